@@ -24,6 +24,7 @@ const DEFAULTS = {
   keys: 'uniform',
   firstKey: 0,
   valueBytes: 256,
+  ttlMs: undefined,
   outstanding: 256,
   clients: 1,
   perSecond: 0,

@@ -3,7 +3,7 @@
  * `begin` and `end` around the measured window, `ack NUMBER BEGUN ANSWERED` for each put if the order asks for it, and
  * finally the result as JSON. Ends early when its standard input does. drivers/etcd-load.go does the same in Go.
  * @typedef {object} Driver
- * @property {(key: string, value: Uint8Array, timeoutMs: number) => Promise<unknown>} put
+ * @property {(key: string, value: Uint8Array, timeoutMs: number, ttlMs?: number) => Promise<unknown>} put
  * @property {(key: string) => Promise<unknown>} [get] linearizable
  * @property {(key: string) => Promise<unknown>} [localGet] from one node's own state
  * @property {(prefix: string, hear: (value: Uint8Array) => void) => Promise<unknown>} [watch] resolves once it has begun
@@ -20,6 +20,7 @@
  * @property {'sequential' | 'uniform' | 'zipf'} keys
  * @property {number} firstKey
  * @property {number} valueBytes
+ * @property {number | undefined} [ttlMs] of the keys that are put; only for Quorate
  * @property {number} outstanding in a closed loop: so many requests at any time
  * @property {number} clients who share them, each with connections of its own
  * @property {number} perSecond above 0: an open loop, which begins so many whatever comes back
@@ -212,7 +213,12 @@ class Load {
     const isPut =
       this.#order.operation === 'put' || (this.#order.putShare > 0 && Math.random() < this.#order.putShare);
     if (isPut)
-      return driver.put(name, this.#order.watchers > 0 ? stamped(value) : value, this.#order.timeoutMs);
+      return driver.put(
+        name,
+        this.#order.watchers > 0 ? stamped(value) : value,
+        this.#order.timeoutMs,
+        this.#order.ttlMs,
+      );
     const read = driver[this.#order.operation];
     if (read === undefined) throw new Error(`${this.#order.contender} has no ${this.#order.operation}`);
     return read(name, value, this.#order.timeoutMs);

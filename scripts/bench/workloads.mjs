@@ -69,6 +69,17 @@ export const DEFAULT_WORKLOADS = [
   steady('R2c', '64 clients with one get each', { operation: 'get', outstanding: 64, clients: 64 }),
   W2,
   onNewCluster(W2),
+  // Its keys are new ones, and expire while it runs. A cluster of its own keeps their history from the other workloads.
+  {
+    ...steady('E1', '64 puts in flight, of keys that expire after 0.5 s', {
+      outstanding: 64,
+      keys: 'sequential',
+      ttlMs: 500,
+    }),
+    cluster: 'E1',
+    phase: 'first load',
+    onlyQuorate: true,
+  },
   R2,
   {
     ...steady('V1', '64 puts of 16 KiB in flight', { outstanding: 64, valueBytes: 16_384 }),

@@ -11,7 +11,7 @@ import { createInterface } from 'node:readline';
  *   readonly snapshots?: 'often' | 'never', readonly watches?: 'often' | 'never',
  *   readonly locks?: 'often' | 'never', readonly extras?: 'often' | 'never',
  *   readonly reads?: 'every' | 'plain', readonly kinds?: readonly string[],
- *   readonly protocols?: 'all' | 'websocket',
+ *   readonly protocols?: 'all' | 'websocket', readonly expiry?: 'often' | 'never',
  * }} Options
  * @typedef {Options & { readonly seed: number }} Job
  * @typedef {{ readonly type: 'held', readonly seed: number, readonly result: RunResult, readonly cpuMs: number }} Held

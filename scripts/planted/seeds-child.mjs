@@ -17,7 +17,7 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 
 /** @param {import('./run-seeds.mjs').Options} options */
-function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras, protocols, kinds }) {
+function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras, protocols, expiry, kinds }) {
   return {
     durationMs: minutes * 60_000,
     ...(size === undefined ? {} : { size }),
@@ -28,6 +28,7 @@ function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras,
     ...(locks === undefined ? {} : { locks }),
     ...(extras === undefined ? {} : { extras }),
     ...(protocols === undefined ? {} : { protocols }),
+    ...(expiry === undefined ? {} : { expiry }),
     ...(kinds === undefined ? {} : { kinds: kinds.map(kindOf) }),
   };
 }

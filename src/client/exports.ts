@@ -24,7 +24,7 @@ export type { TracedCall } from './requests/platform.ts';
 export type { Keyspace } from './keyspace/keyspace.ts';
 export type { Namespace } from './namespace.ts';
 export type { Lease } from './leases/lease.ts';
-export type { LeaseDetails, Leases, LeaseState } from './leases/leases.ts';
+export type { LeaseDetails, LeaseLimit, Leases, LeaseState } from './leases/leases.ts';
 export type {
   CallOptions,
   ConnectOptions,
@@ -39,7 +39,9 @@ export type {
   RevisionBounds,
   ScanOptions,
   TlsOptions,
+  TouchOptions,
   TransactOptions,
+  TtlOptions,
 } from './arguments/options.ts';
 export type { Range } from './arguments/ranges.ts';
 export type {

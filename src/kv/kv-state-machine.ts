@@ -117,6 +117,10 @@ class KvStateMachine implements StateMachine {
     return this.#state.tables.records.size;
   }
 
+  get expiringKeyCount(): number {
+    return this.#state.tables.records.expiring.size;
+  }
+
   get sessionCount(): number {
     return this.#state.tables.sessions.size;
   }
@@ -191,7 +195,11 @@ class KvStateMachine implements StateMachine {
 
   get earliestDeadlineMs(): number {
     const { leases, sessions } = this.#state.tables;
-    return Math.min(leases.earliestDeadlineMs, sessions.earliestDeadlineMs);
+    return Math.min(leases.earliestDeadlineMs, sessions.earliestDeadlineMs, this.earliestKeyDeadlineMs);
+  }
+
+  get earliestKeyDeadlineMs(): number {
+    return this.#state.tables.records.expiring.earliestMs;
   }
 
   leasesDue(clusterTimeMs: number, max: number): bigint[] {
@@ -235,7 +243,7 @@ class KvStateMachine implements StateMachine {
     if (isLeaseQuery(query)) return runLeaseQuery(this.#state, query, limits, clusterTimeMs);
     if (isFenceQuery(query)) return runFenceQuery(this.#state, query, limits);
     if (isSessionQuery(query)) return runSessionQuery(this.#state, query, limits, clusterTimeMs);
-    const view = this.#state.readView();
+    const view = this.#state.readView('value', clusterTimeMs);
     if (query.type === 'keyHistory') return runKeyHistoryQuery(view, query, limits);
     return query.type === 'txn' ? runReadTxn(view, query) : runRead(view, query, limits);
   }

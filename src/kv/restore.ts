@@ -44,6 +44,9 @@ export class StateRestorer {
       case 'lease':
         leases.grant(row, row.principal);
         break;
+      case 'leaseLimit':
+        this.#state.tables.leaseLimit.set(row.maxLeases);
+        break;
       case 'session':
       case 'storedResponse':
         this.#addToSessions(row);
@@ -97,7 +100,7 @@ export class StateRestorer {
       return;
     }
     this.#addPlaceholderLeaseIfMissing(row.lease);
-    records.put(text, records.find(text), row.key, row.value, row.revision, row.lease);
+    records.put(text, records.find(text), row.key, row.value, row.revision, row);
   }
 
   #addPlaceholderLeaseIfMissing(id: bigint): void {

@@ -45,6 +45,8 @@ export interface StateMachine {
   /** The last import; null if none has begun. While it runs, the server must refuse reads and watches. */
   readonly lastImport: ImportProgress | null;
   readonly keyCount: number;
+  /** How many of the keys have a deadline. */
+  readonly expiringKeyCount: number;
   readonly leaseCount: number;
   readonly sessionCount: number;
   /** How full the tables of sessions, leases and fences are. Reading it is O(n) in the number of client identities. */
@@ -102,10 +104,13 @@ export interface StateMachine {
   leaseOwner(id: bigint): Principal | null;
 
   /**
-   * A cluster time before which no lease or session is due; Infinity if there is none. After a renewal it may be too
-   * early, until `leasesDue` and `sessionsDue` are called.
+   * A cluster time before which no key, lease or session is due; Infinity if there is none. After a renewal it may be
+   * too early, until `leasesDue` and `sessionsDue` are called.
    */
   readonly earliestDeadlineMs: number;
+
+  /** The cluster time from which the leader proposes a `keyExpire`; Infinity if no key has a deadline. */
+  readonly earliestKeyDeadlineMs: number;
 
   /**
    * Returns leases whose deadline has passed at `clusterTimeMs`, which may be later than the last applied entry's
@@ -134,7 +139,8 @@ export interface StateMachine {
    * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in steps of
    * about 2 µs. No log entry may be applied until the generator has finished.
    *
-   * The remaining time of leases and sessions is measured from `clusterTimeMs`, if that is later than the last entry.
+   * The remaining time of keys, leases and sessions is measured from `clusterTimeMs`, if that is later than the last
+   * entry.
    */
   queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
   queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs?: number): Resumable<AnyQueryResult>;

@@ -1,6 +1,9 @@
 /**
  * Copies the keys and leases of a cluster into an empty etcd, through the API of etcd on both sides. etcd gives each key
  * new revisions. Its own revision must be above the cluster's before the copy, so that none of them is lower than before.
+ *
+ * etcd has no keys that expire by themselves. Such a key gets a lease of its remaining time instead, which it shares
+ * with keys of a similar time.
  */
 import * as kv from '../etcd/schema/kv.ts';
 import * as lease from '../etcd/schema/lease.ts';
@@ -24,6 +27,11 @@ const RENEW = ['Lease/LeaseKeepAlive', lease.LeaseKeepAliveRequest, lease.LeaseK
 const MAX_TXN = { puts: 128, bytes: 1024 * 1024 } as const;
 /** What the advised `--bump-revision` leaves for the writes until the export: eleven days with 1,000 a second. */
 const REVISION_MARGIN = 1e9;
+/** A shorter lease could expire between two renewals during the copy. */
+const MIN_LEASE_SECONDS = 5;
+
+/** Returns the remaining milliseconds of all keys that expire, by their Latin-1 text. etcd's API does not show them. */
+export type ListExpiringKeys = (revision: Revision) => Promise<ReadonlyMap<string, number>>;
 
 export class EtcdExport {
   readonly #source: EtcdReader;
@@ -42,15 +50,23 @@ export class EtcdExport {
     this.#reporter = reporter;
   }
 
-  async run(): Promise<MigrationResult> {
+  async run(listExpiringKeys: ListExpiringKeys): Promise<MigrationResult> {
     const total = await this.#source.keyCount();
     const revision = await this.#source.revision();
     await this.#checkTarget(revision);
     this.#source.client.patienceMs = PATIENCE_MS;
     this.#target.client.patienceMs = PATIENCE_MS;
+    const expiring = await listExpiringKeys(revision);
     await this.#copyLeases();
+    const leaseOfSeconds = await this.#grantLeasesFor(expiring.values());
+    const withLease = (record: KvRecord): KvRecord => {
+      const remainingMs = expiring.get(keyToLatin1(record.key));
+      if (remainingMs === undefined) return record;
+      return { ...record, lease: leaseOfSeconds.get(leaseSecondsFor(remainingMs)) ?? NO_LEASE };
+    };
     const waiters: KvRecord[] = [];
-    for await (const records of readAll(this.#source, revision)) {
+    for await (const page of readAll(this.#source, revision)) {
+      const records = page.map(withLease);
       for (const { key, lease: id } of records)
         if (id !== NO_LEASE) this.#leaseOfKey.set(keyToLatin1(key), id);
       // The other records have lost their lease since the revision.
@@ -110,6 +126,18 @@ export class EtcdExport {
     );
   }
 
+  /** Grants the leases for keys with these remaining times. Returns their ids by their seconds. */
+  async #grantLeasesFor(remainingMs: Iterable<number>): Promise<ReadonlyMap<number, bigint>> {
+    const all = [...new Set(Array.from(remainingMs, leaseSecondsFor))].toSorted((a, b) => b - a);
+    const granted = await mapConcurrently(all, async (seconds) => {
+      const renewAtMs = renewalTime(seconds);
+      const { ID: id } = await this.#target.client.call(GRANT, { TTL: seconds });
+      this.#leases.set(id, { seconds, renewAtMs });
+      return [seconds, id] as const;
+    });
+    return new Map(granted);
+  }
+
   async #renewLeases(dueAtMs: number): Promise<void> {
     const due = [...this.#leases].filter(([, { renewAtMs }]) => renewAtMs <= dueAtMs);
     await mapConcurrently(due, async ([id, granted]) => {
@@ -149,6 +177,16 @@ export class EtcdExport {
       details: { hint: 'no program may use etcd during the export' },
     });
   }
+}
+
+/**
+ * Rounds a remaining time up to seconds with two significant digits, so that a million keys need only some hundred
+ * leases.
+ */
+function leaseSecondsFor(remainingMs: number): number {
+  const seconds = Math.max(MIN_LEASE_SECONDS, Math.ceil(remainingMs / 1_000));
+  const step = 10 ** Math.max(0, String(seconds).length - 2);
+  return step * Math.ceil(seconds / step);
 }
 
 function renewalTime(seconds: number): number {

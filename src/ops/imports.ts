@@ -16,7 +16,7 @@ export const importBegin = defineOp({
   since: 2,
   priority: 'normal',
   permission: 'admin',
-  endsLeases: true,
+  deletesUnnamedKeys: true,
   request: { id: 'int64' },
   response: {},
 });
@@ -81,7 +81,7 @@ export const importAbort = defineOp({
   since: 2,
   priority: 'normal',
   permission: 'admin',
-  endsLeases: true,
+  deletesUnnamedKeys: true,
   request: {},
   response: { wasRunning: 'bool' },
 });

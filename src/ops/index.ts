@@ -2,11 +2,12 @@
 import { accessChange } from './access.ts';
 import { compact } from './compact.ts';
 import { remove } from './delete.ts';
+import { keyExpire } from './expiry.ts';
 import type { FailureResponse } from './failures.ts';
 import { fenceRemove, fenceSet } from './fences.ts';
 import { importAbort, importBatch, importBegin, importFinish } from './imports.ts';
 import { increment } from './increment.ts';
-import { leaseExpire, leaseGrant, leaseRenew, leaseRevoke } from './leases.ts';
+import { leaseExpire, leaseGrant, leaseLimitSet, leaseRenew, leaseRevoke } from './leases.ts';
 import { logbookWrite } from './logbook.ts';
 import { put } from './put.ts';
 import type { Read, ReadResult } from './reads.ts';
@@ -39,6 +40,8 @@ export const OPS = {
   importBatch,
   importFinish,
   importAbort,
+  keyExpire,
+  leaseLimitSet,
 };
 
 type Ops = typeof OPS;

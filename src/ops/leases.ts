@@ -36,7 +36,7 @@ export const leaseRevoke = defineOp({
   since: 2,
   priority: 'normal',
   permission: 'owner',
-  endsLeases: true,
+  deletesUnnamedKeys: true,
   request: { id: 'int64' },
   response: { deleted: 'count' },
 });
@@ -51,8 +51,26 @@ export const leaseExpire = defineOp({
   since: 2,
   priority: 'expiry',
   permission: 'leader',
-  endsLeases: true,
+  deletesUnnamedKeys: true,
   request: { term: 'count', ids: 'ids' },
   /** `expired` lists the leases that were removed. `deleted` is the number of keys that were deleted with them. */
   response: { expired: 'ids', deleted: 'count' },
+});
+
+/** The limit on leases of a new cluster. Each lease takes about 500 bytes of memory. */
+export const DEFAULT_MAX_LEASES = 100_000;
+export const HIGHEST_MAX_LEASES = 1_000_000;
+
+/** Sets how many leases the cluster may have. A lower limit ends no lease; it only refuses new ones. */
+export const leaseLimitSet = defineOp({
+  tag: 24,
+  since: 2,
+  priority: 'normal',
+  permission: 'admin',
+  request: { maxLeases: 'count' },
+  response: {},
+  check: ({ maxLeases }) =>
+    maxLeases >= 1 && maxLeases <= HIGHEST_MAX_LEASES
+      ? null
+      : `the limit on leases must be from 1 to ${HIGHEST_MAX_LEASES}`,
 });

@@ -21,7 +21,16 @@ export const put = defineWrite({
      * key is always new, so such a put must not have conditions.
      */
     sequential: 'sequential',
+    /**
+     * Makes the key expire after this time (expiry.ts), or `keep` to leave its deadline. If omitted, it does not
+     * expire.
+     */
+    ttlMs: 'keyTtlMsOrKeep',
   },
   response: { previous: 'record' },
+  check: ({ lease, ttlMs }) =>
+    lease === undefined || ttlMs === undefined || (lease === 'keep' && ttlMs === 'keep')
+      ? null
+      : 'a key can have a lease or a time to live, but not both',
   touches: ({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }],
 });

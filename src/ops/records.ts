@@ -12,7 +12,17 @@ export interface KvRecord {
   readonly modRevision: Revision;
   readonly version: number;
   readonly lease: bigint;
+  /**
+   * The cluster time from which the record is due to expire (expiry.ts); missing if it does not expire. It has no lease
+   * then.
+   */
+  readonly deadlineMs?: number;
+  /** The time until `deadlineMs` when the record was read. Only the records of responses and watch events have it. */
+  readonly remainingMs?: number;
 }
+
+/** What ends a record, apart from a delete: its lease or its deadline, but not both. */
+export type Lifetime = Pick<KvRecord, 'lease' | 'deadlineMs'>;
 
 /** The value of `lease` in a record that is not attached to any lease. */
 export const NO_LEASE = 0n;

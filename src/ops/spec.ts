@@ -29,6 +29,9 @@ export interface BasicRequestFieldTypes {
   compares: readonly Compare[];
   /** A time to live, from 100 to 2^40 milliseconds. */
   ttlMs: number;
+  /** The time to live of a key, from 1 to 2^40 milliseconds. */
+  keyTtlMs: number;
+  keyTtlMsOrKeep: number | 'keep';
   /** A time to live of at most `MAX_SESSION_TTL_MS`. */
   sessionTtlMs: number;
   /** An integer of 63 bits. */
@@ -47,6 +50,8 @@ export interface BasicRequestFieldTypes {
 /** The types of a response's fields. Stored data is returned only as records, because responses are limited by them. */
 export interface NonRecursiveResponseTypes {
   count: number;
+  /** It must be the last field of its response. */
+  optionalCount: number;
   counts: readonly number[];
   int64: bigint;
   ids: readonly bigint[];
@@ -61,8 +66,15 @@ export type ResponseFields = Readonly<
   Record<string, keyof NonRecursiveResponseTypes | 'results' | 'resolution'>
 >;
 
-/** A request may omit the fields of these types. */
-export type OptionalFieldType = 'fence' | 'lease' | 'sequential' | 'secret';
+/** A request or response may omit the fields of these types. */
+export type OptionalFieldType =
+  | 'fence'
+  | 'lease'
+  | 'sequential'
+  | 'secret'
+  | 'keyTtlMs'
+  | 'keyTtlMsOrKeep'
+  | 'optionalCount';
 
 /** The object that the fields `F` describe. */
 export type OpFieldValues<F, Types = BasicRequestFieldTypes> = {
@@ -134,8 +146,8 @@ export interface OpSpec<Q = RequestFields, R = ResponseFields, Args = object> {
    * entry is read from the log, without limits, so a later version must not make it stricter.
    */
   check?(request: Args, limits: OperationLimits): string | null;
-  /** The operation deletes the keys of leases, so it may take long although it names no key. */
-  readonly endsLeases?: true;
+  /** The operation deletes keys, such as those of a lease, so it may take long although it names none. */
+  readonly deletesUnnamedKeys?: true;
   /** The order of two such operations on one key does not matter, so the SDK may retry one after the other. */
   readonly commutes?: true;
 }
@@ -162,7 +174,7 @@ export function defineOp<const Q extends RequestFields, const R extends Response
  * with a fencing token, it takes effect only if that is the token of the lock's current holder.
  */
 export function defineWrite<const Q extends RequestFields, const R extends ResponseFields>(
-  spec: Omit<WriteSpec<Q, R, OpFieldValues<Q>>, 'permission' | 'endsLeases'> & {
+  spec: Omit<WriteSpec<Q, R, OpFieldValues<Q>>, 'permission' | 'deletesUnnamedKeys'> & {
     readonly request: CheckedHeaderFields<Q>;
   },
 ): WriteSpec<Q & { readonly fence: 'fence' }, R, OpFieldValues<Q>> {

@@ -119,3 +119,6 @@ export const NODE_CERTIFICATE_UNIT = 'Quorate node';
  * missing node about once a second, so a node that has lost its data has heard of them by then.
  */
 export const INIT_MIN_UPTIME_MS = 3_000;
+
+export { MAX_TTL_MS } from '../ops/expiry.ts';
+export { HIGHEST_MAX_LEASES } from '../ops/leases.ts';

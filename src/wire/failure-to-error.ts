@@ -107,7 +107,8 @@ const TABLES = {
 function quotaError({ code, principal, own, free, limit }: QuotaFailure): QuorateError {
   const { rows, list } = TABLES[code];
   const message = `${principal} has ${own} ${rows}, and may not have more while ${free} of ${limit} are free`;
-  const hint = `end those that are not needed (${list}), or raise principalWeights`;
+  const other = code === 'TOO_MANY_LEASES' ? ', give keys a ttlMs instead, raise quorate lease limit' : '';
+  const hint = `end those that are not needed (${list})${other}, or raise principalWeights`;
   return new QuorateError(code, message, { details: { limit, actual: own, hint } });
 }
 

@@ -45,6 +45,26 @@ describe('keys from the command line', () => {
     );
   });
 
+  test('a key with --ttl shows its time, and expires', { tags: ['long'] }, async () => {
+    await ok('put', 'brief', 'x', '--ttl', '1h');
+    expect(await ok('get', 'brief', '-o', 'table')).toMatch(/REMAINING\nbrief +x +\d+ +1 +3\d{6} ms\n$/);
+    expect(JSON.parse(await ok('increment', 'brief-count', '--ttl', '1ms', '-o', 'json'))).toMatchObject({
+      remainingMs: 1,
+    });
+    expect(await fails(2, 'put', 'brief', 'x', '--ttl', '1h', '--lease', '7')).toContain('not both');
+    await ok('touch', 'brief', '1ms');
+    await waitFor('the expiry', async () => (await ok('scan', 'brief', '--count')).trim() === '0');
+    await fails(3, 'touch', 'brief', '1h');
+  });
+
+  test('lease limit shows and changes the limit on leases', { tags: ['long'] }, async () => {
+    expect((await ok('lease', 'limit')).trim()).toBe('100000');
+    expect(JSON.parse(await ok('lease', 'limit', '400000', '-o', 'json'))).toMatchObject({
+      maxLeases: 400_000,
+    });
+    await fails(2, 'lease', 'limit', '1000001');
+  });
+
   test('a value from standard input is stored unchanged, including a final line break', async () => {
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
     const put = await quorate(['put', 'bytes'], { env, input: bytes });

@@ -235,6 +235,8 @@ test('the way back keeps keys, leases and the order of waiters, and no revision 
   const etcdutl = path.join(path.dirname(program), 'etcdutl');
   await promisify(execFile)(etcdutl, [...step.split(' '), '--data-dir', 'raised'], { cwd });
   await using etcd = await EtcdProcess.start(program, { 'data-dir': path.join(cwd, 'raised') });
+  for (const key of ['session', 'kept']) await run(cluster, `put ${key} x --ttl 1000s`);
+  await source('put kept y');
   await source(`put event 1 --lease=${await grant(4)}`);
   expect(await run(cluster, `export etcd --to ${etcd.client}`)).toMatchObject({ code: 0 });
 
@@ -244,6 +246,9 @@ test('the way back keeps keys, leases and the order of waiters, and no revision 
     `lock/${early}\n\nlock/${late}\n\n`,
   );
   expect(await target(`lease keep-alive --once ${early}`)).toContain('TTL(600)');
+  const [, granted = '0'] = /"Lease" : (\d+)/u.exec(await target('get session -w fields')) ?? [];
+  expect(await target(`lease timetolive ${BigInt(granted).toString(16)}`)).toMatch(/TTL\((?:1000|9\d0)s\)/u);
+  expect(await target('get kept -w fields')).toContain('"Lease" : 0');
   expect((await run(cluster, `export etcd --to ${etcd.client}`)).err).toContain('etcd is not empty');
   await waitFor('the event expires', async () => (await target('get event')) === '' || undefined);
 });

@@ -355,4 +355,12 @@ export const SERVER = [
     replace: 'const majority = states.find((ids) => ids.length > 1);',
     finder: { test: 'test/unit/server/integrity/state-comparison.test.ts' },
   },
+  {
+    name: 'server-keys-expire-late',
+    effect: 'The leader expires a key only when it has been due for three seconds.',
+    file: 'src/server/leader/expirer.ts',
+    find: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs',
+    replace: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs + 3_000',
+    finder: { simulator: { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['crash'] } },
+  },
 ];

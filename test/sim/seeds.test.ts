@@ -28,6 +28,17 @@ const EDGES = [
 ];
 /** With clients of the HTTP and etcd APIs. */
 const ADAPTERS = jobs(5_001, 4, { minutes: 1, load: 'light', protocols: 'all' });
+/** With keys that expire: through all faults, through failovers and snapshots, and through restores. */
+const EXPIRY = [
+  ...jobs(6_001, 3, { minutes: 1, load: 'light', expiry: 'often' }),
+  ...jobs(6_101, 2, {
+    minutes: 0.5,
+    load: 'light',
+    expiry: 'often',
+    kinds: ['crash', 'isolate', 'left-behind'],
+  }),
+  ...jobs(6_201, 2, { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['restored-backup'] }),
+];
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 /** The seeds of `npm test`. */
 const SHORT = [...FULL.slice(0, 1), ...EDGES.slice(3, 5)];
@@ -37,7 +48,7 @@ const FRESH =
     : [
         ...jobs(FRESH_SEED, 10, { minutes: MINUTES, load: 'heavy' }),
         ...jobs(FRESH_SEED + 100, 20, { minutes: MINUTES, protocols: 'all' }),
-        ...jobs(FRESH_SEED + 200, 90, { minutes: MINUTES, load: 'light', reads: 'every' }),
+        ...jobs(FRESH_SEED + 200, 90, { minutes: MINUTES, load: 'light', reads: 'every', expiry: 'often' }),
       ];
 const LONG = { tags: ['long'] };
 
@@ -83,7 +94,7 @@ for (const job of [...HEAVY, ...FULL, ...LIGHT, ...EVERY_LEVEL, ...EDGES]) {
   });
 }
 
-for (const job of [...ADAPTERS, ...FRESH]) {
+for (const job of [...ADAPTERS, ...EXPIRY, ...FRESH]) {
   test.concurrent(`${commandOf(job)} passes`, LONG, async () => void (await pass(job)));
 }
 

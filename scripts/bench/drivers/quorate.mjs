@@ -11,7 +11,8 @@ export async function open(targets, checkout = THIS_CHECKOUT, login = {}) {
   /** @type {Promise<void>[]} */
   const watching = [];
   return {
-    put: (key, value, timeoutMs) => db.put(key, value, { timeoutMs }),
+    put: (key, value, timeoutMs, ttlMs) =>
+      db.put(key, value, ttlMs === undefined ? { timeoutMs } : { timeoutMs, ttlMs }),
     get: (key) => db.get(key),
     localGet: (key) => db.get(key, { level: 'local' }),
     async watch(prefix, hear) {

@@ -8,6 +8,7 @@ import {
   addIncrementCommand,
   addPutCommand,
   addScanCommand,
+  addTouchCommand,
 } from '../keys/commands.ts';
 import { addLeaseCommands } from '../lease/command.ts';
 import { addSessionCommands } from '../session/command.ts';
@@ -21,6 +22,7 @@ export function addDataCommands(parent: Command, run: RunWithClient): readonly C
     addDeleteCommand(parent, run),
     addScanCommand(parent, run),
     addIncrementCommand(parent, run),
+    addTouchCommand(parent, run),
     addWatchCommand(parent, run),
     addTxnCommand(parent, run),
     ...addLeaseCommands(parent, run),

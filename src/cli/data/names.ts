@@ -5,6 +5,7 @@ export const DATA_COMMAND_NAMES: readonly string[] = [
   'delete',
   'scan',
   'increment',
+  'touch',
   'watch',
   'txn',
   'lease',

@@ -1,4 +1,4 @@
-/** The actions of put, get, delete, scan and increment. */
+/** The actions of put, touch, get, delete, scan and increment. */
 import type {
   Db,
   Entry,
@@ -8,6 +8,7 @@ import type {
   ReadOptions,
   RevisionBounds,
   ScanOptions,
+  TouchOptions,
 } from '../../client/index.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-text.ts';
@@ -20,8 +21,12 @@ export interface PutFlags {
   readonly ifVersion?: number;
   readonly lease?: bigint;
   readonly keepLease?: boolean;
+  readonly ttl?: number;
+  readonly keepTtl?: boolean;
   readonly fence?: LockToken;
 }
+
+export type IncrementFlags = Pick<PutFlags, 'ttl' | 'fence'>;
 
 export interface ReadFlags {
   readonly level?: ReadLevel;
@@ -53,10 +58,25 @@ export async function putKey(
   await out.printOne({ json: { revision }, raw: String(revision), cells: [`ok (revision ${revision})`] });
 }
 
+export async function touchKey(db: Db, out: Output, key: string, options: TouchOptions): Promise<void> {
+  if (!(await db.touch(key, options))) throw keyNotFoundError(key);
+  const remainingMs = options.ttlMs;
+  await out.printOne({
+    json: { remainingMs },
+    raw: String(remainingMs),
+    cells: [`expires in ${remainingMs} ms`],
+  });
+}
+
 export async function getKey(db: Db, out: Output, key: string, flags: ReadFlags): Promise<void> {
   const { entry } = await db.read(key, readOptions(flags));
   if (entry === undefined) throw keyNotFoundError(key);
-  await out.printOne({ ...toEntryRow(entry), raw: entry.value }, RECORD_COLUMNS);
+  const row = { ...toEntryRow(entry), raw: entry.value };
+  if (entry.remainingMs === undefined) return await out.printOne(row, RECORD_COLUMNS);
+  await out.printOne({ ...row, cells: [...row.cells, `${entry.remainingMs} ms`] }, [
+    ...RECORD_COLUMNS,
+    'REMAINING',
+  ]);
 }
 
 export async function deleteKeys(
@@ -75,12 +95,14 @@ export async function incrementKey(
   out: Output,
   key: string,
   by: bigint,
-  flags: { readonly fence?: LockToken },
+  { ttl, fence }: IncrementFlags,
 ): Promise<void> {
-  const { value, revision } = await db.increment(key, by, flags);
+  const options = { ttlMs: ttl, ...(fence !== undefined && { fence }) };
+  const { value, revision, remainingMs } = await db.increment(key, by, options);
   // The value is a string in JSON, because many parsers lose precision on 64-bit numbers.
-  const json = { value: value.toString(), revision };
-  await out.printOne({ json, raw: value.toString(), cells: [`${value} (revision ${revision})`] });
+  const json = { value: value.toString(), revision, remainingMs };
+  const expiry = remainingMs === undefined ? '' : `, expires in ${remainingMs} ms`;
+  await out.printOne({ json, raw: value.toString(), cells: [`${value} (revision ${revision}${expiry})`] });
 }
 
 export async function scanKeys(db: Db, out: Output, prefix: string, flags: ScanFlags): Promise<void> {
@@ -135,6 +157,8 @@ function putOptions({
   ifVersion,
   lease,
   keepLease,
+  ttl,
+  keepTtl,
   fence,
 }: PutFlags): PutOptions {
   const exact = {
@@ -143,7 +167,7 @@ function putOptions({
     ...(lease !== undefined && { lease }),
     ...(fence !== undefined && { fence }),
   };
-  return { ifAbsent, ifPresent, keepLease, ...exact };
+  return { ifAbsent, ifPresent, keepLease, ttlMs: ttl, keepTtl, ...exact };
 }
 
 /** Converts the read flags to SDK options. `--max-staleness` implies `--level bounded`. */
@@ -172,8 +196,14 @@ function revisionCells({ modRevision, version }: Entry): {
   return { revision: String(modRevision), version: String(version) };
 }
 
-function entryMetadata({ createRevision, modRevision, version, lease }: Entry): Record<string, unknown> {
-  return { createRevision, modRevision, version, lease: lease.toString() };
+function entryMetadata({
+  createRevision,
+  modRevision,
+  version,
+  lease,
+  remainingMs,
+}: Entry): Record<string, unknown> {
+  return { createRevision, modRevision, version, lease: lease.toString(), remainingMs };
 }
 
 function keyNotFoundError(key: string): QuorateError {

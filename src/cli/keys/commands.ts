@@ -12,10 +12,12 @@ import {
   utf8Parser,
   integerParser,
 } from '../command/flags.ts';
-import type { PutFlags, ReadFlags, ScanFlags } from './actions.ts';
+import type { IncrementFlags, PutFlags, ReadFlags, ScanFlags } from './actions.ts';
 import { fenceFlag } from '../fence/command.ts';
-import { parseLeaseId } from '../lease/command.ts';
+import { parseLeaseId, ttlParser } from '../lease/command.ts';
 import type { RunWithClient } from '../command/context.ts';
+
+const parseKeyTtl = ttlParser(1);
 
 export function addPutCommand(parent: Command, run: RunWithClient): Command {
   return parent
@@ -40,6 +42,10 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
         integerParser(1),
       ),
     )
+    .addOption(
+      flagWithoutEnv('--ttl <TIME>', 'delete the key after this time, such as 30s, 5m or 1h', parseKeyTtl),
+    )
+    .addOption(flagWithoutEnv('--keep-ttl', 'keep the time at which the key expires, if it has one'))
     .addOption(flagWithoutEnv('--lease <ID>', 'delete the key when this lease ends', parseLeaseId))
     .addOption(flagWithoutEnv('--keep-lease', 'keep the lease of the key, if it has one'))
     .addOption(fenceFlag())
@@ -48,6 +54,26 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
       await run(command, async ({ db, out, stdin }) => {
         const { putKey } = await import('./actions.ts');
         await putKey(db, out, key, value ?? (await stdin()), flags);
+      });
+    });
+}
+
+export function addTouchCommand(parent: Command, run: RunWithClient): Command {
+  return parent
+    .command('touch')
+    .summary('give a key a new time to live')
+    .description(
+      'Make a key expire after TIME from now, and keep its value. The time replaces its old one or its lease. ' +
+        'Exit code 3 if the key does not exist.',
+    )
+    .argument('<KEY>', '', utf8Parser('key'))
+    .argument('<TIME>', 'time to live, such as 30s, 500ms, 5m or 1h', parseKeyTtl)
+    .addOption(fenceFlag())
+    .addHelpText('after', TOUCH_EXAMPLES)
+    .action(async (key: string, ttlMs: number, { fence }: Pick<PutFlags, 'fence'>, command: Command) => {
+      await run(command, async ({ db, out }) => {
+        const { touchKey } = await import('./actions.ts');
+        await touchKey(db, out, key, { ttlMs, ...(fence !== undefined && { fence }) });
       });
     });
 }
@@ -195,12 +221,15 @@ export function addIncrementCommand(parent: Command, run: RunWithClient): Comman
     .addArgument(
       new Argument('[N]', 'the amount, negative to subtract').argParser(parseInt64).default(1n, '1'),
     )
+    .addOption(
+      flagWithoutEnv('--ttl <TIME>', 'if this creates the key, delete it after this time', parseKeyTtl),
+    )
     .addOption(fenceFlag())
     .addHelpText('after', INCREMENT_EXAMPLES)
-    .action(async (key: string, by: bigint, { fence }: { readonly fence?: LockToken }, command: Command) => {
+    .action(async (key: string, by: bigint, flags: IncrementFlags, command: Command) => {
       await run(command, async ({ db, out }) => {
         const { incrementKey } = await import('./actions.ts');
-        await incrementKey(db, out, key, by, fence === undefined ? {} : { fence });
+        await incrementKey(db, out, key, by, flags);
       });
     });
 }
@@ -237,7 +266,12 @@ Examples:
   quorate put config/colour blue
   quorate put config/motd < motd.txt
   quorate put jobs/7/owner me --if-absent
+  quorate put sessions/42 alice --ttl 30m
   quorate put temperature -- -4`;
+
+const TOUCH_EXAMPLES = `
+Examples:
+  quorate touch sessions/42 30m`;
 
 const GET_EXAMPLES = `
 Examples:
@@ -264,4 +298,5 @@ Examples:
 const INCREMENT_EXAMPLES = `
 Examples:
   quorate increment hits
+  quorate increment requests/alice --ttl 1m   # starts again from 0 after a minute
   quorate increment stock/apples -3`;

@@ -100,6 +100,12 @@ export async function revokeLeasesOfPrincipal(db: Db, out: Output, principal: st
   await out.printOne({ json: { revoked }, raw: String(revoked), cells: [`revoked ${revoked} leases`] });
 }
 
+export async function printLeaseLimit(db: Db, out: Output): Promise<void> {
+  const json = await db.leases.limit();
+  const cells = [`the cluster may have ${json.maxLeases} leases, and has ${json.leaseCount}`];
+  await out.printOne({ json, raw: String(json.maxLeases), cells });
+}
+
 const COLUMNS = ['LEASE', 'PRINCIPAL', 'TTL', 'REMAINING', 'KEYS'];
 
 export async function listLeases(db: Db, out: Output, principal: string | undefined): Promise<void> {

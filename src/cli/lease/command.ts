@@ -1,12 +1,12 @@
 /** Defines `lease …`, for the command line and the shell of `demo`. */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
+import { HIGHEST_MAX_LEASES, MAX_TTL_MS } from '../../server/cli-exports.ts';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
-import { flagWithoutEnv } from '../command/flags.ts';
+import { flagWithoutEnv, integerParser } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';
 
 const MIN_TTL_MS = 100;
-const MAX_TTL_MS = 2 ** 40;
 const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
 
 /** Returns the commands that connect to a cluster. The caller adds the client flags to them. */
@@ -81,6 +81,20 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       .action(async (id: bigint, _flags: object, command: Command) => {
         await run(command, async ({ db, out }) => await (await loadActions()).printLease(db, out, id));
       }),
+    lease
+      .command('limit')
+      .summary('show or change how many leases there may be')
+      .description(
+        'Show how many leases the cluster may have, or set that to N on all nodes. One principal gets about half of ' +
+          'them. A lower limit ends no lease. Keys with --ttl need no lease.',
+      )
+      .argument('[N]', `from 1 to ${HIGHEST_MAX_LEASES}`, integerParser(1, HIGHEST_MAX_LEASES))
+      .action(async (maxLeases: number | undefined, _flags: object, command: Command) => {
+        await run(command, async ({ db, out }) => {
+          if (maxLeases !== undefined) await db.leases.setLimit(maxLeases);
+          await (await loadActions()).printLeaseLimit(db, out);
+        });
+      }),
   ];
 }
 
@@ -94,12 +108,16 @@ export function parseLeaseId(text: string): bigint {
   throw new InvalidArgumentError('it must be the id of a lease: a whole number of at most 64 bits, not 0.');
 }
 
-export function parseTtl(text: string): number {
-  const match = /^(\d{1,12})(ms|s|m|h)$/.exec(text);
-  const unit = Object.entries(UNIT_MS).find(([name]) => name === match?.[2])?.[1] ?? Number.NaN;
-  const ms = Number(match?.[1]) * unit;
-  if (ms >= MIN_TTL_MS && ms <= MAX_TTL_MS) return ms;
-  throw new InvalidArgumentError('it must be a time like 30s, 500ms, 5m or 1h, at least 100ms.');
+export const parseTtl: (text: string) => number = ttlParser(MIN_TTL_MS);
+
+export function ttlParser(minMs: number): (text: string) => number {
+  return (text) => {
+    const match = /^(\d{1,12})(ms|s|m|h)$/.exec(text);
+    const unit = Object.entries(UNIT_MS).find(([name]) => name === match?.[2])?.[1] ?? Number.NaN;
+    const ms = Number(match?.[1]) * unit;
+    if (ms >= minMs && ms <= MAX_TTL_MS) return ms;
+    throw new InvalidArgumentError(`it must be a time like 30s, 500ms, 5m or 1h, at least ${minMs}ms.`);
+  };
 }
 
 const LEASE_EXAMPLES = `
@@ -109,4 +127,5 @@ Examples:
   quorate lease renew "$id"
   quorate lease keep-alive "$id"
   quorate lease show "$id"
-  quorate lease list -o json`;
+  quorate lease list -o json
+  quorate lease limit 400000`;

@@ -17,6 +17,7 @@ import { QuorateError } from '../../server/cli-exports.ts';
 import type { Io } from '../terminal/io.ts';
 import type { MigrationContext } from './context.ts';
 import { etcdAddressOf, type EtcdFlags, invalid, ownAddressOf } from './etcd-address.ts';
+import { listExpiringKeys } from './expiring-keys.ts';
 import { ImportChannel } from './import-channel.ts';
 import { ProgressLine } from './progress-line.ts';
 
@@ -140,7 +141,9 @@ export async function exportEtcd(context: MigrationContext, flags: EtcdFlags<'to
   // This request has the errors of all other commands, if the cluster cannot be reached or needs a login.
   const { rules } = await new ImportChannel(context).readAccess();
   try {
-    const result = await new EtcdExport(source, target, reporter).run();
+    const result = await new EtcdExport(source, target, reporter).run((revision) =>
+      listExpiringKeys(context, revision),
+    );
     if (rules.users.size > 0)
       reporter.notice('Users and roles were not copied; quorate access export lists them.');
     reporter[Symbol.dispose]();

@@ -82,7 +82,8 @@ export function addMigrationCommands(parent: Command, io: Io, runInterruptible: 
     .description(
       'Copy all keys, and the leases with their ids, into an empty etcd, and compare both sides. Stop the writers ' +
         'first. etcd gives the keys new revisions. So that none falls, the revision of etcd must have been raised to ' +
-        'at least that of this cluster; if it is lower, the command prints the steps. Users and roles are not copied.',
+        'at least that of this cluster; if it is lower, the command prints the steps. A key with a time to live ' +
+        'gets a lease of its remaining time. Users and roles are not copied.',
     );
   addClientFlags(addEtcdFlags(to, 'to'))
     .addHelpText('after', EXPORT_HELP)

@@ -86,6 +86,13 @@ export function addSimCommand(parent: Command, io: Io, setExitCode: (code: ExitC
         choiceParser('all', 'websocket'),
       ),
     )
+    .addOption(
+      flagWithoutEnv(
+        '--expiry <WHEN>',
+        'often adds clients that write keys with a time to live; default never',
+        choiceParser('often', 'never'),
+      ),
+    )
     .addOption(flagWithoutEnv('--faults <KINDS>', 'comma-separated kinds of faults; default all', parseList))
     .addOption(
       flagWithoutEnv(

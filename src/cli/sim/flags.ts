@@ -11,6 +11,7 @@ export interface SimFlags {
   readonly watches?: 'often' | 'never';
   readonly locks?: 'often' | 'never';
   readonly extras?: 'often' | 'never';
+  readonly expiry?: 'often' | 'never';
   readonly protocols?: 'all' | 'websocket';
   /** The kinds of faults as the user typed them. `parseFaultKinds` checks them. */
   readonly faults?: readonly string[];

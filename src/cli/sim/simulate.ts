@@ -180,6 +180,7 @@ function toPlanOptions(flags: SimFlags): PlanOptions {
     ...(locks === undefined ? {} : { locks }),
     ...(extras === undefined ? {} : { extras }),
     ...(protocols === undefined ? {} : { protocols }),
+    ...(flags.expiry === undefined ? {} : { expiry: flags.expiry }),
     ...(faults === undefined ? {} : { kinds: parseFaultKinds(faults) }),
   };
 }

@@ -97,6 +97,7 @@ export function replayCommand(seed: number, faultIndexes: readonly number[] | nu
     ...(locks === undefined ? [] : [`--locks ${locks}`]),
     ...(extras === undefined ? [] : [`--extras ${extras}`]),
     ...(protocols === undefined ? [] : [`--protocols ${protocols}`]),
+    ...(flags.expiry === undefined ? [] : [`--expiry ${flags.expiry}`]),
     ...(faults === undefined
       ? []
       : [`--faults ${faults.map((each) => each.replaceAll(' ', '-')).join(',')}`]),

@@ -84,7 +84,7 @@ Compares   {"key": K | "prefix": P | "start": K, "end": K,  "operator": "=" | "!
             the default operator is "="; a key that does not exist has version 0
 Steps      {"put": K, "value": V}   {"delete": K or {"prefix": P}}   {"increment": K, "by": "N"}
             {"get": K}   {"getMany": [K]}   {"scan": {"prefix": P}}   {"count": {"prefix": P}}   {"txn": {…}}
-            a step takes the options of its command, named as in the SDK: ifAbsent, ifRevision, limit, atRevision, …
+            a step takes the options of its command, named as in the SDK: ifAbsent, ifRevision, ttlMs, limit, …
 Fences     in a put, delete or increment step, "fence": "$QUORATE_FENCE" works like --fence; so does
             "fence": {"lock": L, "token": N}
 Bytes      a string, or {"b64": "…"}; 64-bit numbers are strings of digits

@@ -10,7 +10,7 @@ import type {
   ScanQuery,
   RequestedReadLevel,
 } from '../../wire/messages/client-protocol.ts';
-import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
+import { DEFAULT_TIMEOUT_MS, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { parseReadLevel } from '../../wire/messages/read-level.ts';
 import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../wire/operations/revision-bounds.ts';
@@ -26,6 +26,7 @@ import type {
   ScanOptions,
   SequentialOption,
   TlsOptions,
+  TtlOptions,
 } from './options.ts';
 
 const CALL_OPTIONS = ['timeoutMs', 'signal'] as const;
@@ -40,6 +41,8 @@ export const PUT_OPTIONS = [
   'returnPrevious',
   'lease',
   'keepLease',
+  'ttlMs',
+  'keepTtl',
   'fence',
   'sequential',
 ] as const;
@@ -51,7 +54,8 @@ const OPTION_NAMES = {
   scan: new Set<string>([...READ_OPTIONS, ...REVISION_BOUNDS, 'limit', 'reverse', 'keysOnly']),
   count: new Set<string>([...READ_OPTIONS, ...REVISION_BOUNDS]),
   put: new Set<string>([...CALL_OPTIONS, ...PUT_OPTIONS]),
-  increment: new Set<string>([...CALL_OPTIONS, 'fence']),
+  increment: new Set<string>([...CALL_OPTIONS, 'fence', 'ttlMs']),
+  touch: new Set<string>([...CALL_OPTIONS, 'fence', 'ttlMs']),
   grant: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'id']),
   delete: new Set<string>([...CALL_OPTIONS, ...DELETE_OPTIONS]),
   history: new Set<string>([...CALL_OPTIONS, 'limit', 'maxRevision']),
@@ -295,12 +299,35 @@ export function toConditions(options: PutOptions & DeleteOptions): readonly Cond
  * Converts the options `lease` and `keepLease` to the `lease` field of a put operation. The field is a lease id, or
  * `'keep'` to keep the key's current lease. It is omitted if neither option is set.
  */
-export function toLeaseField(options: LeaseOptions): { readonly lease?: bigint | 'keep' } {
+function toLeaseField(options: LeaseOptions): { readonly lease?: bigint | 'keep' } {
   const keeps = checkBoolean('keepLease', options.keepLease, false);
   if (!('lease' in options)) return keeps ? { lease: 'keep' } : {};
   if (keeps) throw invalidArgument('a put takes either lease or keepLease');
   const { lease } = options;
   return { lease: checkLeaseId('lease', typeof lease === 'object' && lease !== null ? lease.id : lease) };
+}
+
+/** Converts the options that say when the key of a put ends, by a lease or by a time to live, to the put's fields. */
+export function toLifetimeFields(options: LeaseOptions & TtlOptions): {
+  readonly lease?: bigint | 'keep';
+  readonly ttlMs?: number | 'keep';
+} {
+  const leased = toLeaseField(options);
+  const keeps = checkBoolean('keepTtl', options.keepTtl, false);
+  if (!keeps && options.ttlMs === undefined) return leased;
+  if (keeps && options.ttlMs !== undefined) throw invalidArgument('a put takes either ttlMs or keepTtl');
+  if (leased.lease !== undefined && !(keeps && leased.lease === 'keep'))
+    throw invalidArgument('a key can have a lease or a time to live, but not both');
+  return keeps ? { ...leased, ttlMs: 'keep' } : toTtlField(options);
+}
+
+export function toTtlField({ ttlMs }: Pick<TtlOptions, 'ttlMs'>): { readonly ttlMs?: number } {
+  return ttlMs === undefined ? {} : { ttlMs: checkKeyTtl(ttlMs) };
+}
+
+export function checkKeyTtl(ttlMs: number): number {
+  if (Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= MAX_TTL_MS) return ttlMs;
+  throw invalidArgument(`ttlMs must be an integer from 1 to 2^40, not ${describeValue(ttlMs)}`);
 }
 
 export function sequentialOptionOf(options: SequentialOption & KeyConditions): {

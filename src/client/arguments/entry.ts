@@ -13,6 +13,7 @@ export interface EntryJson {
   readonly modRevision: number;
   readonly version: number;
   readonly lease: string;
+  readonly remainingMs?: number;
 }
 
 /**
@@ -38,6 +39,11 @@ export class Entry<Out = Uint8Array> {
   readonly version: number;
   /** The id of the lease that the key is attached to; 0n if there is none. */
   readonly lease: bigint;
+  /**
+   * The milliseconds that the key had left when the node sent this entry; undefined if it has no time to live. 0 means
+   * that the key is about to be deleted.
+   */
+  readonly remainingMs: number | undefined;
   readonly #codec: Codec<never, Out>;
   #decoded: { readonly value: Out } | null = null;
 
@@ -56,6 +62,7 @@ export class Entry<Out = Uint8Array> {
     this.modRevision = record.modRevision;
     this.version = record.version;
     this.lease = record.lease;
+    this.remainingMs = record.remainingMs;
     this.#codec = codec;
   }
 
@@ -84,9 +91,10 @@ export class Entry<Out = Uint8Array> {
    * The lease id becomes a decimal string. The HTTP API and the command line use the same format.
    */
   toJSON(): EntryJson {
-    const { key, createRevision, modRevision, version, lease } = this;
+    const { key, createRevision, modRevision, version, lease, remainingMs } = this;
     const value = textOrBase64(this.valueBytes);
-    return { key, value, createRevision, modRevision, version, lease: String(lease) };
+    const json = { key, value, createRevision, modRevision, version, lease: String(lease) };
+    return remainingMs === undefined ? json : { ...json, remainingMs };
   }
 
   /** Returns the decoded value. Without a codec, or if it fails, returns the text, or the bytes if they are not UTF-8. */

@@ -80,6 +80,29 @@ export interface LeaseOptions {
   readonly keepLease?: boolean | undefined;
 }
 
+/** Options that make the key of a put expire. If neither option is set, the put leaves a key that does not expire. */
+export interface TtlOptions {
+  /**
+   * Deletes the key after this many milliseconds, and never earlier. A whole number from 1 to 2^40. Time in which the
+   * cluster has no leader does not count. Cannot be combined with a lease.
+   *
+   * @default the key does not expire
+   */
+  readonly ttlMs?: number | undefined;
+
+  /**
+   * Keeps the time at which the key expires, if it has one.
+   *
+   * @default false
+   */
+  readonly keepTtl?: boolean | undefined;
+}
+
+export interface TouchOptions extends CallOptions, FenceOptions {
+  /** The key's new time to live, counted from now. */
+  readonly ttlMs: number;
+}
+
 export interface GrantOptions extends CallOptions {
   /** The lease's time to live in whole milliseconds, at least 100. The lease expires unless it is renewed in time. */
   readonly ttlMs: number;
@@ -117,7 +140,16 @@ export interface FenceOptions {
   readonly fence?: LockToken;
 }
 
-export interface IncrementOptions extends CallOptions, FenceOptions {}
+export interface CounterTtlOption {
+  /**
+   * If the increment creates the key, the key is deleted after this many milliseconds. An existing key keeps its time.
+   *
+   * @default a new key does not expire
+   */
+  readonly ttlMs?: number | undefined;
+}
+
+export interface IncrementOptions extends CallOptions, FenceOptions, CounterTtlOption {}
 
 export interface SequentialOption {
   /**
@@ -129,7 +161,13 @@ export interface SequentialOption {
   readonly sequential?: boolean | undefined;
 }
 
-export interface PutOptions extends CallOptions, KeyConditions, LeaseOptions, FenceOptions, SequentialOption {
+export interface PutOptions
+  extends CallOptions,
+    KeyConditions,
+    LeaseOptions,
+    TtlOptions,
+    FenceOptions,
+    SequentialOption {
   /**
    * Rejects with CONFLICT if the key already exists.
    *

@@ -9,7 +9,9 @@ import {
   toConditions,
   checkBoolean,
   checkAmount,
-  toLeaseField,
+  checkKeyTtl,
+  toLifetimeFields,
+  toTtlField,
   checkArray,
   checkReadOptions,
   checkScanOptions,
@@ -30,6 +32,7 @@ import type {
   PutOptions,
   ReadOptions,
   ScanOptions,
+  TouchOptions,
   TransactOptions,
 } from '../arguments/options.ts';
 import { queryAtRevision, recordsOf } from '../requests/read-queries-and-pages.ts';
@@ -106,6 +109,32 @@ export class Keyspace<In, Out> {
     return withFenceInError(fence, written);
   }
 
+  /**
+   * Gives a key a new time to live, counted from now, in place of its old one or its lease. Resolves to false if the
+   * key does not exist. It counts as a put of the same value, but does not send the value.
+   */
+  async touch(key: Key, options: TouchOptions): Promise<boolean> {
+    checkOptionNames('touch', options);
+    const fields = {
+      ...DEFAULT_PUT_FIELDS,
+      ttlMs: checkKeyTtl(options.ttlMs),
+      ...toFenceField(options, this.#view),
+    };
+    const written = this.#calls.write(options, {
+      type: 'put',
+      key: this.#view.key(key),
+      value: 'keep',
+      ...fields,
+    });
+    try {
+      await withFenceInError(fields.fence, written.then(this.#toPutResult));
+      return true;
+    } catch (error) {
+      if (QuorateError.is(error) && error.code === 'CONFLICT') return false;
+      throw error;
+    }
+  }
+
   /** Returns the record of a key; undefined if there is none. */
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Entry<Out> | undefined> {
     return this.#get(() => [this.#view.key(key)], options).then(this.#firstEntry);
@@ -150,7 +179,8 @@ export class Keyspace<In, Out> {
 
   /**
    * Adds to a signed 64-bit counter atomically. An absent key counts as 0. Rejects with NOT_A_COUNTER if the value is
-   * not a decimal number, and with COUNTER_OVERFLOW if the sum does not fit. Codecs are not used.
+   * not a decimal number, and with COUNTER_OVERFLOW if the sum does not fit. Codecs are not used. `ttlMs`
+   * applies only if the call creates the key, so the counter of a rate limit starts again after that time.
    */
   async increment(
     key: Key,
@@ -160,7 +190,13 @@ export class Keyspace<In, Out> {
     checkOptionNames('increment', options);
     const amount = checkAmount(by);
     const fenced = toFenceField(options, this.#view);
-    const operation: Operation = { type: 'increment', key: this.#view.key(key), by: amount, ...fenced };
+    const operation: Operation = {
+      type: 'increment',
+      key: this.#view.key(key),
+      by: amount,
+      ...toTtlField(options),
+      ...fenced,
+    };
     const response = this.#calls
       .write(options, operation)
       .then((received) => writeResponseOf('increment', received));
@@ -317,7 +353,7 @@ function toPutFields(options: PutOptions, names: LockNames): PutFields {
   return {
     conditions: toConditions(options),
     returnPrevious: checkBoolean('returnPrevious', options.returnPrevious, false),
-    ...toLeaseField(options),
+    ...toLifetimeFields(options),
     ...sequentialOptionOf(options),
     ...toFenceField(options, names),
   };

@@ -7,13 +7,19 @@
  *    conflicting calls of this client (transaction-turns.ts), or else for a backoff.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkNoUnknownFields, checkAmount, toLeaseField, checkArray } from '../arguments/checked-options.ts';
+import {
+  checkNoUnknownFields,
+  checkAmount,
+  toLifetimeFields,
+  toTtlField,
+  checkArray,
+} from '../arguments/checked-options.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { AttemptKeys, Turn } from './transaction-turns.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
-import type { LeaseOptions } from '../arguments/options.ts';
+import type { CounterTtlOption, LeaseOptions, TtlOptions } from '../arguments/options.ts';
 import type { DeleteStep, IncrementStep, PutStep, TxnCompare } from './txn-types.ts';
 import type { Value } from '../arguments/values.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -108,9 +114,9 @@ async function runBody<In, Out, Result>(
 }
 
 type BufferedWrite =
-  | { readonly type: 'put'; readonly value: Uint8Array; readonly leaseOptions: LeaseOptions }
+  | { readonly type: 'put'; readonly value: Uint8Array; readonly options: LeaseOptions & TtlOptions }
   | { readonly type: 'delete' }
-  | { readonly type: 'increment'; readonly by: bigint };
+  | { readonly type: 'increment'; readonly by: bigint; readonly ttlMs: number | undefined };
 
 /**
  * The argument of the function passed to `transact`, usable only while that function runs. All reads see one revision,
@@ -158,26 +164,32 @@ export class Transaction<In = Value, Out = Uint8Array> {
     });
   }
 
-  /** Buffers a put. Like every put, it detaches the key from its lease unless `lease` or `keepLease` is given. */
-  put(key: Key, value: In, options: LeaseOptions = {}): void {
-    checkNoUnknownFields('a put in a transaction', options, ['lease', 'keepLease']);
-    toLeaseField(options);
+  /** Buffers a put. Like every put, it leaves the key without a lease or a time to live, unless `options` give one. */
+  put(key: Key, value: In, options: LeaseOptions & TtlOptions = {}): void {
+    checkNoUnknownFields('a put in a transaction', options, ['lease', 'keepLease', 'ttlMs', 'keepTtl']);
+    toLifetimeFields(options);
     // Copy the value, because the caller may change it before the transaction is committed.
     const bytes = new Uint8Array(this.#view.value(value));
-    this.#bufferWrite(key, { type: 'put', value: bytes, leaseOptions: { ...options } });
+    this.#bufferWrite(key, { type: 'put', value: bytes, options: { ...options } });
   }
 
   delete(key: Key): void {
     this.#bufferWrite(key, { type: 'delete' });
   }
 
-  /** Adds to a counter without reading it, so that concurrent increments do not conflict. */
-  increment(key: Key, by: number | bigint = 1): void {
+  /**
+   * Adds to a counter without reading it, so that concurrent increments do not conflict. `ttlMs` applies to a new key.
+   */
+  increment(key: Key, by: number | bigint = 1, options: CounterTtlOption = {}): void {
+    checkNoUnknownFields('an increment in a transaction', options, ['ttlMs']);
+    const { ttlMs } = toTtlField(options);
     const earlier = this.#writes.get(this.#view.name(key));
     if (earlier !== undefined && earlier.type !== 'increment') throw setAndIncrementError(key);
     this.#bufferWrite(key, {
       type: 'increment',
       by: checkAmount(checkAmount(by) + (earlier?.by ?? 0n)),
+      // Only the first increment can create the key.
+      ttlMs: earlier === undefined ? ttlMs : earlier.ttlMs,
     });
   }
 
@@ -194,9 +206,14 @@ export class Transaction<In = Value, Out = Uint8Array> {
     if (write.type === 'increment') {
       throw new QuorateError('INVALID_ARGUMENT', `read "${key}" before you increment it`);
     }
-    const { lease } = toLeaseField(write.leaseOptions);
+    const { lease, ttlMs } = toLifetimeFields(write.options);
     const unwritten = { createRevision: 0, modRevision: 0, version: 0 };
-    const record = { key: this.#view.key(key), value: write.value, ...unwritten };
+    const record = {
+      key: this.#view.key(key),
+      value: write.value,
+      ...unwritten,
+      ...(typeof ttlMs === 'number' && { remainingMs: ttlMs }),
+    };
     return this.#view.entry({ ...record, lease: typeof lease === 'bigint' ? lease : 0n });
   }
 
@@ -262,11 +279,11 @@ export class Transaction<In = Value, Out = Uint8Array> {
 function toTxnStep(key: string, write: BufferedWrite): BufferedTxn['do'][number] {
   switch (write.type) {
     case 'put':
-      return { put: key, value: write.value, ...write.leaseOptions };
+      return { put: key, value: write.value, ...write.options };
     case 'delete':
       return { delete: key };
     case 'increment':
-      return { increment: key, by: write.by };
+      return { increment: key, by: write.by, ttlMs: write.ttlMs };
   }
 }
 

@@ -20,7 +20,8 @@ import {
   checkBoolean,
   checkAmount,
   checkInt64,
-  toLeaseField,
+  toLifetimeFields,
+  toTtlField,
   checkArray,
   checkAtRevision,
   checkScanOptions,
@@ -41,7 +42,7 @@ const OPERATORS: ReadonlySet<unknown> = new Set(['=', '!=', '<', '>']);
 const STEP_FIELDS: Readonly<Record<string, readonly string[]>> = {
   put: ['value', ...PUT_OPTIONS],
   delete: DELETE_OPTIONS,
-  increment: ['by', 'fence'],
+  increment: ['by', 'fence', 'ttlMs'],
   get: ['atRevision'],
   getMany: ['atRevision'],
   scan: ['limit', 'reverse', 'keysOnly', 'atRevision', ...REVISION_BOUNDS],
@@ -101,7 +102,7 @@ function toStep<In>(step: TxnStep<In>, view: KeyspaceView<In, unknown>): WireSte
       key: view.key(step.put),
       value,
       ...toPutDeleteOptionFields(step, view),
-      ...toLeaseField(step),
+      ...toLifetimeFields(step),
       ...sequentialOptionOf(step),
     };
   }
@@ -109,7 +110,13 @@ function toStep<In>(step: TxnStep<In>, view: KeyspaceView<In, unknown>): WireSte
     return { type: 'delete', target: view.target(step.delete), ...toPutDeleteOptionFields(step, view) };
   if ('increment' in step) {
     const by = checkAmount(step.by ?? 1);
-    return { type: 'increment', key: view.key(step.increment), by, ...toFenceField(step, view) };
+    return {
+      type: 'increment',
+      key: view.key(step.increment),
+      by,
+      ...toTtlField(step),
+      ...toFenceField(step, view),
+    };
   }
   return 'txn' in step ? toTxn(step.txn, view) : toReadStep(step, view);
 }

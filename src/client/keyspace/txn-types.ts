@@ -2,11 +2,13 @@
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type {
+  CounterTtlOption,
   FenceOptions,
   KeyConditions,
   LeaseOptions,
   RevisionBounds,
   SequentialOption,
+  TtlOptions,
 } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { DeleteResult, IncrementResult, PutResult } from '../requests/responses.ts';
@@ -69,7 +71,12 @@ type AnySteps = readonly TxnStep<unknown>[];
  * A put in a transaction. If one of its conditions does not hold, the whole transaction rejects with CONFLICT. To
  * branch instead of failing, use `when`.
  */
-export interface PutStep<In = Value> extends KeyConditions, LeaseOptions, FenceOptions, SequentialOption {
+export interface PutStep<In = Value>
+  extends KeyConditions,
+    LeaseOptions,
+    TtlOptions,
+    FenceOptions,
+    SequentialOption {
   readonly put: Key;
   readonly value: In;
   readonly ifAbsent?: boolean | undefined;
@@ -83,7 +90,7 @@ export interface DeleteStep extends KeyConditions, FenceOptions {
   readonly returnPrevious?: boolean | undefined;
 }
 
-export interface IncrementStep extends FenceOptions {
+export interface IncrementStep extends FenceOptions, CounterTtlOption {
   readonly increment: Key;
   /** @default 1 */
   readonly by?: number | bigint | undefined;

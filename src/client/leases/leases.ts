@@ -35,6 +35,12 @@ export interface LeaseDetails extends LeaseState {
   readonly keys: readonly string[];
 }
 
+/** How many leases the cluster may have, and how many it has. */
+export interface LeaseLimit {
+  readonly maxLeases: number;
+  readonly leaseCount: number;
+}
+
 const NO_OPTIONS = {};
 /**
  * Timers stand still while the machine sleeps. So `lost` aborts this long after the machine has woken, at the latest.
@@ -206,6 +212,23 @@ export class Leases {
     return result.lease === null
       ? undefined
       : withBigintJson({ ...result.lease, keys: result.keys.map(keyText) });
+  }
+
+  async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {
+    checkOptionNames('call', options);
+    const response = await this.#calls.read(options, () => ({ type: 'leaseLimit' }));
+    const { maxLeases, leaseCount } = readResponseOf('leaseLimit', response).result;
+    return { maxLeases, leaseCount };
+  }
+
+  /** Sets how many leases the cluster may have, from 1 to 1,000,000. A lower limit ends no lease. */
+  async setLimit(maxLeases: number, options: CallOptions = NO_OPTIONS): Promise<void> {
+    checkOptionNames('call', options);
+    const operation: Operation = {
+      type: 'leaseLimitSet',
+      maxLeases: checkInteger('the limit', maxLeases, 1),
+    };
+    writeResponseOf('leaseLimitSet', await this.#calls.write(options, operation));
   }
 
   /** Iterates over all leases in the order of their ids. */

@@ -27,6 +27,8 @@ export interface IncrementResult {
   /** The counter after this increment. */
   readonly value: bigint;
   readonly revision: number;
+  /** The milliseconds until the counter expires; undefined if it has no time to live. */
+  readonly remainingMs: number | undefined;
 }
 
 export interface CompactResult {
@@ -127,8 +129,9 @@ export function toPutResult<Out>(
 export function toIncrementResult({
   value,
   revision,
+  remainingMs,
 }: Extract<OperationResponse, { type: 'increment' }>): IncrementResult {
-  return withBigintJson({ value, revision });
+  return withBigintJson({ value, revision, remainingMs });
 }
 
 export function toDeleteResult<Out>(

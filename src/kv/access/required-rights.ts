@@ -52,6 +52,7 @@ export function requiredRightsForQuery(query: AnyQuery): readonly AccessRight[] 
       return [readRight(rangeOfPrefix(query.waitQueue))];
     case 'fenceList':
     case 'leaseList':
+    case 'leaseLimit':
     case 'sessionList':
       return OBSERVE;
     // No right is needed here: the node checks the lease's owner when it answers (clients/connections.ts).

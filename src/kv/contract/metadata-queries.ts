@@ -9,12 +9,14 @@ export type LeaseQuery =
    * Lists the leases whose ids are greater than `after`; pass null to get the first page. Returns at most `limit`
    * leases, or a full page if `limit` is 0.
    */
-  | { readonly type: 'leaseList'; readonly after: bigint | null; readonly limit: number };
+  | { readonly type: 'leaseList'; readonly after: bigint | null; readonly limit: number }
+  | { readonly type: 'leaseLimit' };
 
 export type LeaseResult =
   /** `lease` is null if there is no such lease. `keys` is the first page of the lease's keys, in key order. */
   | { readonly type: 'leaseInspect'; readonly lease: LeaseInfo | null; readonly keys: readonly Bytes[] }
-  | { readonly type: 'leaseList'; readonly leases: readonly LeaseInfo[]; readonly more: boolean };
+  | { readonly type: 'leaseList'; readonly leases: readonly LeaseInfo[]; readonly more: boolean }
+  | { readonly type: 'leaseLimit'; readonly maxLeases: number; readonly leaseCount: number };
 
 export interface LeaseInfo {
   readonly id: bigint;

@@ -19,11 +19,11 @@ export function isRecordQueryResult(result: AnyQueryResult): result is QueryResu
 }
 
 export function isLeaseQuery(query: AnyQuery): query is LeaseQuery {
-  return query.type === 'leaseInspect' || query.type === 'leaseList';
+  return query.type === 'leaseInspect' || query.type === 'leaseList' || query.type === 'leaseLimit';
 }
 
 export function isLeaseResult(result: AnyQueryResult): result is LeaseResult {
-  return result.type === 'leaseInspect' || result.type === 'leaseList';
+  return result.type === 'leaseInspect' || result.type === 'leaseList' || result.type === 'leaseLimit';
 }
 
 export function isFenceQuery(query: AnyQuery): query is FenceQuery {

@@ -2,6 +2,7 @@
  * The content of a snapshot: the state as a sequence of plain objects, called rows. `capture.ts` produces the rows and
  * `restore.ts` reads them. A `ScalarsRow` comes first, then the rows of each table in the order of `TableRows`.
  */
+import type { Lifetime } from '../../ops/records.ts';
 import type { Principal } from './principal.ts';
 import type {
   Bytes,
@@ -54,6 +55,8 @@ export interface TableRows {
     readonly isInherited: boolean;
     readonly principal: Principal;
   };
+  /** Missing while the limit is the default. */
+  readonly leaseLimit: { readonly type: 'leaseLimit'; readonly maxLeases: number };
   readonly sessions: SessionRow | StoredResponseRow;
   readonly fences: { readonly type: 'fence' } & FencedPrefixWithCreator;
   /** The access rules, as the changes that build them (access/change-codec.ts). Missing if they were never changed. */
@@ -97,12 +100,11 @@ interface StoredResponseRow {
   readonly response: OperationResponse | null;
 }
 
-interface PutRow {
+interface PutRow extends Lifetime {
   readonly type: 'put';
   readonly revision: Revision;
   readonly key: Bytes;
   readonly value: Bytes;
-  readonly lease: bigint;
 }
 
 interface DeleteRow {

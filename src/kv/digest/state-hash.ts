@@ -27,10 +27,12 @@ const SEEDS = {
   inheritedLease: 8,
   access: 9,
   logbook: 10,
+  leaseLimit: 11,
   import: 12,
+  expiringRecord: 13,
 } as const;
 
-/** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and lease as int64. */
+/** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and its lease or deadline. */
 const RECORD_NUMBERS_BYTES = 32;
 const SCALARS_BYTES = 40;
 /** Size of what is hashed for a deletion: the hash of the deleted record, and the revision of the deletion. */
@@ -47,13 +49,15 @@ export class RecordHasher {
 
   /** Returns the hash of a record. The result is overwritten by the next call. */
   hash(record: KvRecord): Hash128 {
-    this.#murmur.start(SEEDS.record);
+    const { deadlineMs } = record;
+    this.#murmur.start(deadlineMs === undefined ? SEEDS.record : SEEDS.expiringRecord);
     this.#absorb(record.key);
     this.#absorb(record.value);
     this.#numbers.setFloat64(0, record.createRevision, true);
     this.#numbers.setFloat64(8, record.modRevision, true);
     this.#numbers.setFloat64(16, record.version, true);
-    this.#numbers.setBigInt64(24, record.lease, true);
+    if (deadlineMs === undefined) this.#numbers.setBigInt64(24, record.lease, true);
+    else this.#numbers.setFloat64(24, deadlineMs, true);
     this.#murmur.absorb(this.#numbers, 0, RECORD_NUMBERS_BYTES);
     return this.#murmur;
   }
@@ -115,6 +119,10 @@ export function hashAccess(revision: number, encoded: Bytes): Hash128 {
 /** The position among the records of its kind counts, because it decides which record is dropped next. */
 export function hashLogbookRecord(position: number, { kind, atMs, details }: TableRows['logbook']): Hash128 {
   return hashNumbersAndBytes(SEEDS.logbook, [position, kind, atMs], details);
+}
+
+export function hashLeaseLimit(maxLeases: number): Hash128 {
+  return hashNumbersAndBytes(SEEDS.leaseLimit, [maxLeases], new Uint8Array(0));
 }
 
 function hashNumbersAndBytes(seed: number, numbers: readonly number[], bytes: Bytes): Hash128 {

@@ -11,7 +11,7 @@ import type { FailureResponse } from '../contract/operation-and-query-types.ts';
 import type { ImportProgress } from '../contract/state-row.ts';
 import { EMPTY_STORE_REVISION, type StateWithTables } from '../entry/apply-progress.ts';
 import type { KeyHistory } from '../history/history.ts';
-import { type LeaseTable, MAX_LEASES } from '../leases/lease-table.ts';
+import type { LeaseTable } from '../leases/lease-table.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { keyToLatin1 } from '../tables/key-text.ts';
 import type { ImportTable } from './import-table.ts';
@@ -63,8 +63,12 @@ function* applyBatch(state: ImportState, batch: OperationOf<'importBatch'>): Ste
   if (batch.number > running.batchCount + 1)
     return rejection(state, `batch ${running.batchCount + 1} of the import is missing`);
   const added = new Set(batch.leases.map(({ id }) => id).filter((id) => leases.find(id) === null));
-  if (leases.size + added.size > MAX_LEASES)
-    return rejection(state, `a cluster can have at most ${MAX_LEASES} leases`);
+  const { maxRows } = leases.quotas;
+  if (leases.size + added.size > maxRows)
+    return rejection(
+      state,
+      `the cluster can have at most ${maxRows} leases; quorate lease limit raises that`,
+    );
   const orphan = batch.records.find(
     ({ lease }) => lease !== NO_LEASE && !added.has(lease) && leases.find(lease) === null,
   );

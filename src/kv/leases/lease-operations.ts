@@ -2,6 +2,7 @@
 import type { HandlerResult, OperationHandlers, LeaseName, ResponseOf } from '../../ops/index.ts';
 import { keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 import type { AccessTable } from '../access/access-table.ts';
+import type { LeaseLimit } from './lease-limit.ts';
 import { mayUseLease } from './lease-rights.ts';
 import type { StoredLease, LeaseTable } from './lease-table.ts';
 import type {
@@ -16,7 +17,9 @@ import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
 
 /** The part of the state that operations on leases use. */
-type LeaseTableState = StateWithTables<LeaseTables & { readonly records: RecordTable }>;
+type LeaseTableState = StateWithTables<
+  LeaseTables & { readonly records: RecordTable; readonly leaseLimit: LeaseLimit }
+>;
 type LeaseTables = { readonly leases: LeaseTable; readonly access: AccessTable };
 
 /**
@@ -54,6 +57,10 @@ export const LEASE_HANDLERS: OperationHandlers<LeaseTableState, LeaseName> = {
   }),
   leaseRevoke: (state, { id }) => revokeLease(state, id),
   leaseExpire: (state, { ids, term }) => expireLeases(state, ids, term),
+  leaseLimitSet: (state, { maxLeases }) => {
+    state.tables.leaseLimit.set(maxLeases);
+    return { type: 'leaseLimitSet', revision: state.revision };
+  },
 };
 
 function grantLease(state: LeaseTableState, chosen: bigint, ttlMs: number): HandlerResult<'leaseGrant'> {
@@ -128,6 +135,8 @@ export function runLeaseQuery(
   clusterTimeMs: number,
 ): LeaseResult {
   const { leases } = state.tables;
+  if (query.type === 'leaseLimit')
+    return { type: 'leaseLimit', maxLeases: leases.quotas.maxRows, leaseCount: leases.size };
   const nowMs = Math.max(state.clusterTimeMs, clusterTimeMs);
   if (query.type === 'leaseInspect') {
     const lease = leases.find(query.id);

@@ -9,15 +9,13 @@ import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-ro
 import { DeadlineHeap } from '../tables/deadline-heap.ts';
 import { IdMap } from '../tables/id-map.ts';
 import { KeySet, type ReadonlyKeySet } from '../tables/key-set.ts';
+import { DEFAULT_MAX_LEASES } from '../../ops/leases.ts';
 import { NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type LeaseFields, LeaseHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
-
-/** Maximum number of leases; the same on every node. Each lease takes about 500 bytes of memory. */
-export const MAX_LEASES = 100_000;
 
 /** etcd does not record who was granted a lease, so an imported lease has this owner, which no client can have. */
 export const IMPORTED_LEASE_OWNER: Principal = 'node';
@@ -50,7 +48,7 @@ export class LeaseTable {
     toSnapshotRows,
   );
   readonly #order = new OrderedIds();
-  readonly quotas = new PrincipalQuotas(MAX_LEASES);
+  readonly quotas = new PrincipalQuotas(DEFAULT_MAX_LEASES);
   readonly #deadlines = new DeadlineHeap();
   readonly #hasher = new LeaseHasher();
   /** The most recently removed lease. Its keys are deleted after its removal, and `detach` still needs its key set. */

@@ -17,7 +17,8 @@ import { isInt64, parseCounter, formatCounter } from '../records/counter.ts';
 import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
 import { IMPORT_HANDLERS } from '../imports/import-operations.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range, type TextRange } from '../tables/key-text.ts';
-import { NO_LEASE } from '../../ops/records.ts';
+import { withRemainingMs } from '../../ops/expiry.ts';
+import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
 import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
 import { executeLogbookWrite } from '../logbook/logbook-table.ts';
 import type {
@@ -103,6 +104,7 @@ const HANDLERS: OperationHandlers<KvState, OpName> = {
   put: executePut,
   delete: executeDelete,
   increment: executeIncrement,
+  keyExpire: expireKeys,
   compact: executeCompact,
   txn: (state, txn) => performTxn(state, txn, (step) => checkFenceAndWrite(state, step)),
   accessChange: executeAccessChange,
@@ -129,7 +131,7 @@ function executeOperation(state: KvState, operation: Operation): Resumable<Opera
 }
 
 function usesKeysOrLeases({ type }: Operation): boolean {
-  return OPS[type].permission === 'keys' || type in LEASE_HANDLERS;
+  return OPS[type].permission === 'keys' || (type in LEASE_HANDLERS && type !== 'leaseLimitSet');
 }
 
 /**
@@ -147,7 +149,7 @@ function checkFenceAndWrite(
 
 function executePut(
   state: KvState,
-  { key, value, conditions, returnPrevious, lease: wanted = NO_LEASE }: PutOperation,
+  { key, value, conditions, returnPrevious, lease: wanted = NO_LEASE, ttlMs }: PutOperation,
 ): HandlerResult<'put'> {
   const { records } = state.tables;
   const text = keyToLatin1(key);
@@ -163,7 +165,8 @@ function executePut(
   const written = value === 'keep' ? valueOf(records, row) : value;
   if (written === null) return conflictResponse(state, row, key);
   const revision = state.allocateRevision();
-  records.put(text, row, key, written, revision, lease);
+  const deadlineMs = ttlMs === 'keep' ? deadlineOf(records, row) : deadlineAfter(state, ttlMs);
+  records.put(text, row, key, written, revision, lifetimeOf(lease, deadlineMs));
   return { type: 'put', revision, previous: returnPrevious ? current : null };
 }
 
@@ -172,12 +175,12 @@ function executePut(
  * include the previous value. Conditions never use the value, and reading it may need a disk access.
  */
 function readCurrentRecord(
-  { tables, valueMode }: KvState,
+  { tables, valueMode, clusterTimeMs }: KvState,
   row: RowNumber,
   key: Bytes,
   withValue: boolean,
 ): KvRecord {
-  return tables.records.read(row, key, withValue ? valueMode : 'nothing');
+  return withRemainingMs(tables.records.read(row, key, withValue ? valueMode : 'nothing'), clusterTimeMs);
 }
 
 /**
@@ -185,7 +188,8 @@ function readCurrentRecord(
  * this uses `get` rather than `read`: only `get` moves frequently read values from disk back into memory.
  */
 function conflictResponse(state: KvState, row: RowNumber | undefined, key: Bytes): FailureResponse {
-  const current = row === undefined ? null : state.tables.records.get(row, key, state.valueMode);
+  const found = row === undefined ? null : state.tables.records.get(row, key, state.valueMode);
+  const current = found && withRemainingMs(found, state.clusterTimeMs);
   return failureResponse(state, { code: 'CONFLICT', current });
 }
 
@@ -195,6 +199,26 @@ function valueOf(records: RecordTable, row: RowNumber | undefined): Bytes | null
 
 function leaseOf(records: RecordTable, row: RowNumber | undefined): bigint {
   return row === undefined ? NO_LEASE : records.lease(row);
+}
+
+function deadlineOf(records: RecordTable, row: RowNumber | undefined): number | undefined {
+  return row === undefined ? undefined : records.deadlineMs(row);
+}
+
+function deadlineAfter({ clusterTimeMs }: KvState, ttlMs: number | undefined): number | undefined {
+  return ttlMs === undefined ? undefined : clusterTimeMs + ttlMs;
+}
+
+function lifetimeOf(lease: bigint, deadlineMs: number | undefined): Lifetime {
+  return deadlineMs === undefined ? { lease } : { lease: NO_LEASE, deadlineMs };
+}
+
+function expireKeys(state: KvState, { limit }: OperationOf<'keyExpire'>): HandlerResult<'keyExpire'> {
+  const { records } = state.tables;
+  const due = records.expiring.dueKeys(state.clusterTimeMs, limit);
+  const keys = { size: due.length, [Symbol.iterator]: () => due.values() };
+  if (keys.size > 0) state.deferWork(records.removeKeys(keys, state.allocateRevision()));
+  return { type: 'keyExpire', revision: state.revision, deleted: keys.size };
 }
 
 function executeDelete(state: KvState, operation: DeleteOperation): HandlerResult<'delete'> {
@@ -244,7 +268,7 @@ function* removeRangeWithPrevious(
   for (const text of records.eachKey(range)) {
     const record = records.read(records.rowOf(text), latin1ToBytes(text), state.valueMode);
     if (!size.addAndCheckLimit(record)) return failureResponse(state, resultTooLarge());
-    found.push(record);
+    found.push(withRemainingMs(record, state.clusterTimeMs));
     yield;
   }
   return startRangeDelete(state, range, found);
@@ -265,7 +289,10 @@ function deleteResponse(state: KvState, count: number, previous: readonly KvReco
 }
 
 /** Adds to a counter. Adding 0 to an existing counter changes nothing and creates no revision. */
-function executeIncrement(state: KvState, { key, by }: IncrementOperation): HandlerResult<'increment'> {
+function executeIncrement(
+  state: KvState,
+  { key, by, ttlMs }: IncrementOperation,
+): HandlerResult<'increment'> {
   const { records } = state.tables;
   const text = keyToLatin1(key);
   const row = records.find(text);
@@ -273,10 +300,14 @@ function executeIncrement(state: KvState, { key, by }: IncrementOperation): Hand
   if (before === null) return failureResponse(state, { code: 'NOT_A_COUNTER' });
   const value = before + by;
   if (!isInt64(value)) return failureResponse(state, { code: 'COUNTER_OVERFLOW', value: before });
+  const deadlineMs = row === undefined ? deadlineAfter(state, ttlMs) : records.deadlineMs(row);
   if (row === undefined || by !== 0n) {
-    records.put(text, row, key, formatCounter(value), state.allocateRevision(), leaseOf(records, row));
+    const lifetime = lifetimeOf(leaseOf(records, row), deadlineMs);
+    records.put(text, row, key, formatCounter(value), state.allocateRevision(), lifetime);
   }
-  return { type: 'increment', revision: state.revision, value };
+  const response = { type: 'increment', revision: state.revision, value } as const;
+  if (deadlineMs === undefined) return response;
+  return { ...response, remainingMs: Math.max(0, deadlineMs - state.clusterTimeMs) };
 }
 
 /**

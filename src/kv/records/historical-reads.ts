@@ -2,6 +2,7 @@
  * Reads at an earlier revision. Deleted keys are kept in a separate list, so that they do not slow down reads of the
  * current state. A historical scan merges the current keys with the deleted keys.
  */
+import { withRemainingMs } from '../../ops/expiry.ts';
 import { getWithinSizeLimitInSteps } from './response-size.ts';
 import type { KeyHistory } from '../history/history.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
@@ -41,6 +42,8 @@ export interface ReadView {
   readonly revision: Revision;
   /** Whether the response needs the bytes of record values, only their lengths, or neither. */
   readonly wanted: ValueReadMode;
+  /** The cluster time from which the remaining time of records is measured, also that of earlier records. */
+  readonly nowMs: number;
 }
 
 /**
@@ -65,7 +68,8 @@ export function runHistoricalQuery(
       const record = view.records.readBeforeEvent(boundary, text, key, 'nothing');
       if (record === null || !matchesFilter(filter, record)) return null;
     }
-    return view.records.readBeforeEvent(boundary, text, key, wanted);
+    const found = view.records.readBeforeEvent(boundary, text, key, wanted);
+    return found && withRemainingMs(found, view.nowMs);
   };
   if (read.type === 'scan') return scanAtRevision(view, find, read, limits);
   return getAtRevision(find, read.keys);

@@ -2,6 +2,7 @@
  * Answers gets and scans. A read of the current state runs in one go, and the size limits bound its duration. A read of
  * a past revision can take longer, so it runs in small steps.
  */
+import { withRemainingMs } from '../../ops/expiry.ts';
 import { getWithinSizeLimit } from './response-size.ts';
 import { invariant } from '../contract/assert.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
@@ -31,13 +32,13 @@ export function runRead(
   return { type: 'scan', records: [], count: records.count(toLatin1Range(query.range)), more: false };
 }
 
-function getCurrentRecord({ records, wanted }: ReadView, key: Bytes): KvRecord | null {
+function getCurrentRecord({ records, wanted, nowMs }: ReadView, key: Bytes): KvRecord | null {
   const row = records.find(keyToLatin1(key));
-  return row === undefined ? null : records.get(row, key, wanted);
+  return row === undefined ? null : withRemainingMs(records.get(row, key, wanted), nowMs);
 }
 
 /** Returns one page of a scan: as many records as the limits allow, but at least one if the range has any. */
-function scanPage({ records, wanted }: ReadView, query: ScanQuery, limits: PageLimits): ScanResult {
+function scanPage({ records, wanted, nowMs }: ReadView, query: ScanQuery, limits: PageLimits): ScanResult {
   invariant(limits.maxPageRecords >= 1, 'maxPageRecords must be at least 1');
   const { maxPageRecords, maxPageBytes } = limits;
   const maxRecords = query.limit === 0 ? maxPageRecords : Math.min(query.limit, maxPageRecords);
@@ -50,7 +51,7 @@ function scanPage({ records, wanted }: ReadView, query: ScanQuery, limits: PageL
     bytes += text.length + (query.keysOnly ? 0 : records.valueBytes(row));
     if (found.length === maxRecords || (found.length > 0 && bytes > maxPageBytes)) break;
     const key = latin1ToBytes(text);
-    found.push(records.read(row, key, query.keysOnly ? 'nothing' : wanted));
+    found.push(withRemainingMs(records.read(row, key, query.keysOnly ? 'nothing' : wanted), nowMs));
   }
   return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };
 }

@@ -6,13 +6,15 @@
 import { invariant } from '../contract/assert.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory, Savepoint } from '../history/history.ts';
+import { KeyDeadlines } from '../tables/key-deadlines.ts';
 import { KeyHashTable } from '../tables/key-hash-table.ts';
 import { keyToLatin1, type TextRange } from '../tables/key-text.ts';
-import { NO_LEASE } from '../../ops/records.ts';
+import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
 import type { ReadonlyKeySet } from '../tables/key-set.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
+import { withDeadline } from '../rows/record-layout.ts';
 import { RecordRows, type RowNumber } from '../rows/record-rows.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { RecordHasher } from '../digest/state-hash.ts';
@@ -44,6 +46,9 @@ export class RecordTable {
   readonly #leases: LeaseKeyIndex;
   readonly #rowOf: KeyHashTable;
   readonly #order = new OrderedKeys();
+  readonly #deadlines = new KeyDeadlines();
+  /** The keys that expire. Each record has its own deadline, so this is only an index, and not part of the digest. */
+  readonly expiring: Omit<KeyDeadlines, 'move'> = this.#deadlines;
   readonly #rows: RecordRows;
   readonly #hasher = new RecordHasher();
   /** Defragments value storage: moves the values of current records and of history out of mostly empty blocks. */
@@ -95,6 +100,10 @@ export class RecordTable {
 
   lease(row: RowNumber): bigint {
     return this.#rows.lease(row);
+  }
+
+  deadlineMs(row: RowNumber): number | undefined {
+    return this.#rows.deadlineMs(row);
   }
 
   createRevision(row: RowNumber): Revision {
@@ -154,16 +163,18 @@ export class RecordTable {
     key: Bytes,
     value: Bytes,
     revision: Revision,
-    lease: bigint = NO_LEASE,
+    { lease, deadlineMs }: Lifetime,
   ): void {
     const modRevision = revision;
     if (row === undefined) {
-      this.#insert(text, { key, value, createRevision: revision, modRevision, version: 1, lease }, revision);
+      const created = { key, value, createRevision: revision, modRevision, version: 1, lease };
+      this.#insert(text, withDeadline(created, deadlineMs), revision);
       return;
     }
     const createRevision = this.#rows.createRevision(row);
     const version = this.#rows.version(row) + 1;
-    this.#replace(text, row, { key, value, createRevision, modRevision, version, lease }, revision);
+    const changed = { key, value, createRevision, modRevision, version, lease };
+    this.#replace(text, row, withDeadline(changed, deadlineMs), revision);
   }
 
   /** Creates or overwrites a record with the given revisions and version. Its history event gets `revision`. */
@@ -180,6 +191,7 @@ export class RecordTable {
     this.digest.add(hash);
     const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
     this.#moveKeyBetweenLeases(text, this.#rows.lease(row), record.lease);
+    this.#deadlines.move(text, this.#rows.deadlineMs(row), record.deadlineMs);
     this.#rows.write(row, record, hash, event);
   }
 
@@ -204,6 +216,7 @@ export class RecordTable {
   #storeNewRecord(text: string, record: KvRecord, hash: Hash128, lastEvent: EventNumber): void {
     this.digest.add(hash);
     this.#leases.attach(record.lease, text);
+    this.#deadlines.move(text, undefined, record.deadlineMs);
     this.#rows.write(this.#allocateAndIndexRow(text), record, hash, lastEvent);
   }
 
@@ -267,6 +280,7 @@ export class RecordTable {
   #releaseRow(text: string, row: RowNumber): void {
     this.#rowOf.delete(text);
     this.#leases.detach(this.#rows.lease(row), text);
+    this.#deadlines.move(text, this.#rows.deadlineMs(row), undefined);
     this.digest.subtract(this.#rows.hash(row));
     this.#rows.release(row);
   }
@@ -296,6 +310,7 @@ export class RecordTable {
       return;
     }
     const lease = row === undefined ? NO_LEASE : this.#rows.lease(row);
+    const deadlineMs = row === undefined ? undefined : this.#rows.deadlineMs(row);
     if (row === undefined) this.#history.takeTombstone(text);
     else {
       this.digest.subtract(this.#rows.hash(row));
@@ -305,6 +320,7 @@ export class RecordTable {
     events.restorePreviousRecord(this.#rows, restored);
     this.digest.add(this.#rows.hash(restored));
     this.#moveKeyBetweenLeases(text, lease, this.#rows.lease(restored));
+    this.#deadlines.move(text, deadlineMs, this.#rows.deadlineMs(restored));
   }
 }
 

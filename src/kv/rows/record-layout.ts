@@ -7,9 +7,13 @@
  *        16  version          float64             52  length of the value          uint32
  *        24  lease            int64               56  number of its key's last event float64
  *
+ * A record that expires has no lease. Its deadline takes the place of the lease, as a float64, and its version is
+ * stored with a minus sign to say so.
+ *
  * The row contains neither the key nor the value. The value is in a shared block (value-blocks.ts). The row has the
  * value's offset within that block, and the block's number is stored in a separate array.
  */
+import { NO_LEASE } from '../../ops/records.ts';
 import { type Hash128, writeHash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord } from '../contract/operation-and-query-types.ts';
 import type { BlockNumber, ValueBlocks, ValueReadMode } from './value-blocks.ts';
@@ -17,8 +21,8 @@ import type { BlockNumber, ValueBlocks, ValueReadMode } from './value-blocks.ts'
 export const ROW_BYTES = 64;
 export const CREATE_REVISION = 0;
 export const MOD_REVISION = 8;
-export const VERSION = 16;
-export const LEASE = 24;
+const VERSION = 16;
+const LEASE = 24;
 export const HASH = 32;
 export const VALUE_OFFSET = 48;
 export const VALUE_LENGTH = 52;
@@ -33,22 +37,46 @@ export function writeRecord(
 ): void {
   fields.setFloat64(at + CREATE_REVISION, record.createRevision, true);
   fields.setFloat64(at + MOD_REVISION, record.modRevision, true);
-  fields.setFloat64(at + VERSION, record.version, true);
-  fields.setBigInt64(at + LEASE, record.lease, true);
+  const { version, lease, deadlineMs } = record;
+  fields.setFloat64(at + VERSION, deadlineMs === undefined ? version : -version, true);
+  if (deadlineMs === undefined) fields.setBigInt64(at + LEASE, lease, true);
+  else fields.setFloat64(at + LEASE, deadlineMs, true);
   writeHash128(fields, at + HASH, hash);
   fields.setUint32(at + VALUE_OFFSET, valueOffset, true);
   fields.setUint32(at + VALUE_LENGTH, record.value.length, true);
 }
 
 export function readRecord(fields: DataView, at: number, key: Bytes, value: Bytes): KvRecord {
-  return {
+  const record = {
     key,
     value,
     createRevision: fields.getFloat64(at + CREATE_REVISION, true),
     modRevision: fields.getFloat64(at + MOD_REVISION, true),
-    version: fields.getFloat64(at + VERSION, true),
-    lease: fields.getBigInt64(at + LEASE, true),
+    version: readVersion(fields, at),
+    lease: readLease(fields, at),
   };
+  return withDeadline(record, readDeadline(fields, at));
+}
+
+/** Adds the field only if there is a deadline, because the hash of a stored response covers every field. */
+export function withDeadline(record: KvRecord, deadlineMs: number | undefined): KvRecord {
+  return deadlineMs === undefined ? record : { ...record, deadlineMs };
+}
+
+export function readVersion(fields: DataView, at: number): number {
+  return Math.abs(fields.getFloat64(at + VERSION, true));
+}
+
+export function readLease(fields: DataView, at: number): bigint {
+  return hasDeadline(fields, at) ? NO_LEASE : fields.getBigInt64(at + LEASE, true);
+}
+
+export function readDeadline(fields: DataView, at: number): number | undefined {
+  return hasDeadline(fields, at) ? fields.getFloat64(at + LEASE, true) : undefined;
+}
+
+function hasDeadline(fields: DataView, at: number): boolean {
+  return fields.getFloat64(at + VERSION, true) < 0;
 }
 
 export function readValue(

@@ -18,13 +18,14 @@ import {
   CREATE_REVISION,
   HASH,
   LAST_EVENT,
-  LEASE,
   moveValue,
+  readDeadline,
+  readLease,
   readRecord,
   readValue,
+  readVersion,
   ROW_BYTES,
   VALUE_LENGTH,
-  VERSION,
   writeRecord,
 } from './record-layout.ts';
 import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from './value-blocks.ts';
@@ -199,11 +200,15 @@ export class RecordRows implements ValueOwnerTable {
   }
 
   version(row: RowNumber): number {
-    return this.#pageOf(row).fields.getFloat64(slotInPage(row) * ROW_BYTES + VERSION, true);
+    return readVersion(this.#pageOf(row).fields, slotInPage(row) * ROW_BYTES);
   }
 
   lease(row: RowNumber): bigint {
-    return this.#pageOf(row).fields.getBigInt64(slotInPage(row) * ROW_BYTES + LEASE, true);
+    return readLease(this.#pageOf(row).fields, slotInPage(row) * ROW_BYTES);
+  }
+
+  deadlineMs(row: RowNumber): number | undefined {
+    return readDeadline(this.#pageOf(row).fields, slotInPage(row) * ROW_BYTES);
   }
 
   lastEvent(row: RowNumber): number {

@@ -46,6 +46,7 @@ export class CopyOnWriteCapture implements StateCapture {
   readonly #tables: KvTables;
   readonly #unfinished: UnfinishedEntry;
   readonly #history: CapturedHistory;
+  readonly #leaseLimit: readonly TableRows['leaseLimit'][];
   readonly #imports: readonly TableRows['imports'][];
   /** A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no copy-on-write. */
   readonly #fences: readonly TableRows['fences'][];
@@ -58,6 +59,7 @@ export class CopyOnWriteCapture implements StateCapture {
     const { leases, sessions, fences, access, logbook, records, history } = state.tables;
     this.#history = new CapturedHistory(records, history);
     this.#imports = state.tables.imports.rows();
+    this.#leaseLimit = state.tables.leaseLimit.rows();
     leases.captured.beginSnapshot();
     sessions.captured.beginSnapshot();
     this.#fences = fences.rows();
@@ -88,6 +90,7 @@ export class CopyOnWriteCapture implements StateCapture {
     };
     const captured: CapturedTables = {
       leases: this.#tables.leases.captured.pages(maxCost),
+      leaseLimit: this.#leaseLimit.map((row) => [row]),
       sessions: this.#tables.sessions.captured.pages(maxCost),
       fences: [this.#fences],
       access: this.#access.map((row) => [row]),

@@ -107,8 +107,9 @@ export class CapturedHistory {
       next === null
         ? this.#records.readBeforeEvent(this.#boundary, text, key)
         : events.recordBefore(next, key);
-    return record === null
-      ? { type: 'delete', revision, key }
-      : { type: 'put', revision, key, value: record.value, lease: record.lease };
+    if (record === null) return { type: 'delete', revision, key };
+    const { value, lease, deadlineMs } = record;
+    const put = { type: 'put', revision, key, value, lease } as const;
+    return deadlineMs === undefined ? put : { ...put, deadlineMs };
   }
 }

@@ -8,6 +8,7 @@ import { ALL_IN_MEMORY, type MemoryOptions } from '../rows/memory-options.ts';
 import { FenceTable } from '../fences/fence-table.ts';
 import { KeyHistory, type Savepoint } from '../history/history.ts';
 import { ImportTable } from '../imports/import-table.ts';
+import { LeaseLimit } from '../leases/lease-limit.ts';
 import { LeaseTable } from '../leases/lease-table.ts';
 import { LogbookTable } from '../logbook/logbook-table.ts';
 import type { ReadView } from '../records/historical-reads.ts';
@@ -25,6 +26,7 @@ export interface KvTables {
   readonly history: KeyHistory;
   readonly imports: ImportTable;
   readonly leases: LeaseTable;
+  readonly leaseLimit: LeaseLimit;
   readonly sessions: SessionTable;
   readonly fences: FenceTable;
   readonly access: AccessTable;
@@ -60,11 +62,12 @@ export class KvState extends ApplyProgress {
 
   /**
    * Returns the parts of the state that reads need. `wanted` says whether the reads return the bytes of values, only
-   * their lengths, or neither.
+   * their lengths, or neither. `clusterTimeMs` counts if it is later than the last entry.
    */
-  readView(wanted: ValueReadMode = 'value'): ReadView {
+  readView(wanted: ValueReadMode = 'value', clusterTimeMs = 0): ReadView {
     const { records, history } = this.tables;
-    return { records, history, revision: this.revision, wanted };
+    const nowMs = Math.max(this.clusterTimeMs, clusterTimeMs);
+    return { records, history, revision: this.revision, wanted, nowMs };
   }
 
   /** Returns a point to roll back to. Call this after an operation has begun and before its first change. */
@@ -100,6 +103,7 @@ function emptyTables(sessionLimits: SessionLimits, values: ValueBlocks, keySeed:
     history,
     imports: new ImportTable(),
     leases,
+    leaseLimit: new LeaseLimit(leases.quotas),
     sessions: new SessionTable(sessionLimits),
     fences: new FenceTable(),
     access: new AccessTable(),

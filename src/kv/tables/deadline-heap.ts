@@ -72,9 +72,9 @@ export class DeadlineHeap {
   }
 
   #rebuild(): void {
-    const entries = [...this.#deadlineOf].map(([id, deadlineMs]) => ({ id, deadlineMs }));
-    // A sorted array is a valid min-heap.
-    this.#heap = entries.toSorted((left, right) => (hasEarlierDeadline(left, right) ? -1 : 1));
+    this.#heap = [];
+    // A push takes constant time on average. So this is faster than sorting, which matters with a million leases.
+    for (const [id, deadlineMs] of this.#deadlineOf) this.#push({ deadlineMs, id });
   }
 
   #push(entry: DeadlineEntry): void {

@@ -39,11 +39,12 @@ export interface TableOccupancy {
 
 export class PrincipalQuotas {
   readonly #shares = new Map<Principal, QuotaUsage>();
-  readonly #maxRows: number;
+  /** It may be set below the number of rows. The table then takes no new row until enough are removed. */
+  maxRows: number;
   #rows = 0;
 
   constructor(maxRows: number) {
-    this.#maxRows = maxRows;
+    this.maxRows = maxRows;
   }
 
   /**
@@ -55,8 +56,8 @@ export class PrincipalQuotas {
     { principal, weight }: { readonly principal: Principal; readonly weight: number },
   ): QuotaFailure | null {
     const own = this.#shares.get(principal)?.rows ?? 0;
-    const free = Math.max(0, this.#maxRows - this.#rows);
-    return own < weight * free ? null : { code, principal, own, free, limit: this.#maxRows };
+    const free = Math.max(0, this.maxRows - this.#rows);
+    return own < weight * free ? null : { code, principal, own, free, limit: this.maxRows };
   }
 
   /** Counts a new row for the client. Does not check the quota, because restoring a snapshot must accept every row. */
@@ -88,6 +89,6 @@ export class PrincipalQuotas {
         largest === null || rows > largest.count || (rows === largest.count && principal < largest.principal);
       if (isLarger) largest = { principal, count: rows };
     }
-    return { count: this.#rows, max: this.#maxRows, largest };
+    return { count: this.#rows, max: this.maxRows, largest };
   }
 }

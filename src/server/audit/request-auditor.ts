@@ -281,7 +281,7 @@ function keysFor(
 /** Whether the write may have to be audited even if `auditWrites` is empty. */
 function isAdminOrEndsLeases({ operation }: WriteRequest): boolean {
   const spec = peekOperationSpec(operation);
-  return spec?.permission === 'admin' || spec?.endsLeases === true;
+  return spec?.permission === 'admin' || spec?.deletesUnnamedKeys === true;
 }
 
 /** Returns the keys under the operation's field `prefix` if it has one, or else its fields, such as `revision 7`. */

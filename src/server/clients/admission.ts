@@ -125,9 +125,7 @@ export class AdmissionControl {
   #checkRenewalBytes(connection: ConnectionId, { length }: Bytes): string | null {
     if (length <= SMALL_RENEWAL_BYTES) return null;
     const bytes = this.#requests.openRenewalBytes(connection) + length;
-    return bytes > MAX_OPEN_RENEWAL_BYTES
-      ? 'this connection has more open renewals than there can be leases and sessions'
-      : null;
+    return bytes > MAX_OPEN_RENEWAL_BYTES ? 'this connection has too many open renewals' : null;
   }
 
   #checkOverload(kind: ClientRequest['kind'], sender: RequestOrigin): string | null {

@@ -31,6 +31,8 @@ export interface ClientConnectionsParts {
   readonly reads: ReadPath;
   /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
   readonly newestAccess: () => AccessState | null;
+  /** Returns the cluster time that this node has last heard. */
+  readonly clusterTimeMs: () => number;
   readonly timers: TimerQueue;
   readonly options: ClientConnectionsOptions;
 }

@@ -90,6 +90,7 @@ export class ClientConnections {
     writes,
     reads,
     newestAccess,
+    clusterTimeMs,
     timers,
     options,
   }: ClientConnectionsParts) {
@@ -120,6 +121,7 @@ export class ClientConnections {
       ports,
       timers,
       limits: options.limits,
+      clusterTimeMs,
       authorizeWatch: (...watch) => this.#authorizeWatch(...watch),
     });
     this.members = options.members;

@@ -39,6 +39,7 @@ function metadataResultBytes(result: MetadataResult): number {
       );
     case 'keyHistory':
       return OVERHEAD_BYTES + result.revisions.length * REVISION_BYTES;
+    case 'leaseLimit':
     case 'fenceVerify':
       return OVERHEAD_BYTES;
   }

@@ -26,6 +26,8 @@ import {
   leaseOf,
   readLevelOf,
   timeoutOf,
+  ttlOf,
+  ttlOrKeepOf,
   integerParam,
 } from './params.ts';
 import { bytesJson, recordsBody, valueBody } from './record-bodies.ts';
@@ -82,16 +84,16 @@ export async function handleKeyRequest(
   switch (method) {
     case 'PUT': {
       checkParamNames('put', url);
-      const lease = leaseOf(url);
+      const lifetime = { ...leaseOf(url), ...ttlOrKeepOf(url) };
       const conditions = conditionsOf(url);
       const value = await body();
-      return write(url, client, { type: 'put', key, value, conditions, returnPrevious: false, ...lease });
+      return write(url, client, { type: 'put', key, value, conditions, returnPrevious: false, ...lifetime });
     }
     case 'POST': {
       checkParamNames('increment', url);
       const by = bigintParam(url, 'increment');
       if (by === null) throw invalidArgumentError('POST needs ?increment=N; a value is written with PUT');
-      return write(url, client, { type: 'increment', key, by });
+      return write(url, client, { type: 'increment', key, by, ...ttlOf(url) });
     }
     case 'DELETE': {
       checkParamNames('delete', url);
@@ -127,6 +129,7 @@ async function get(url: HttpTarget, client: KvClient, key: Bytes): Promise<KeyRe
   headers['quorate-mod-revision'] = record.modRevision;
   headers['quorate-create-revision'] = record.createRevision;
   headers['quorate-version'] = record.version;
+  if (record.remainingMs !== undefined) headers['quorate-remaining-ms'] = record.remainingMs;
   headers['content-length'] = record.value.length;
   return { headers, content: { type: 'application/octet-stream', body: valueBody(record.value) } };
 }
@@ -237,7 +240,12 @@ function responseJson(response: Exclude<OperationResponse, { type: 'failure' }>)
   if (response.type === 'put') return { revision: response.revision };
   if (response.type === 'delete') return { deleted: response.deleted, revision: response.revision };
   // The counter is sent as a string, because many JSON parsers lose precision with 64-bit numbers.
-  if (response.type === 'increment') return { value: response.value.toString(), revision: response.revision };
+  if (response.type === 'increment')
+    return {
+      value: response.value.toString(),
+      revision: response.revision,
+      remainingMs: response.remainingMs,
+    };
   if (response.type === 'compact')
     return { compactRevision: response.compactRevision, revision: response.revision };
   throw new QuorateError('INTERNAL', `no path asks for ${response.type}`);

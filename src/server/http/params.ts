@@ -15,8 +15,18 @@ const READ = ['timeoutMs', 'level', 'maxStalenessMs', 'minRevision', 'atRevision
 const NAMES = {
   get: READ,
   scan: [...READ, ...REVISION_BOUNDS, 'prefix', 'after', 'limit', 'reverse', 'keysOnly', 'countOnly'],
-  put: ['timeoutMs', 'ifAbsent', 'ifPresent', 'ifRevision', 'ifVersion', 'lease', 'keepLease'],
-  increment: ['timeoutMs', 'increment'],
+  put: [
+    'timeoutMs',
+    'ifAbsent',
+    'ifPresent',
+    'ifRevision',
+    'ifVersion',
+    'lease',
+    'keepLease',
+    'ttlMs',
+    'keepTtl',
+  ],
+  increment: ['timeoutMs', 'increment', 'ttlMs'],
   delete: ['timeoutMs', 'ifPresent', 'ifRevision', 'ifVersion'],
   compact: ['timeoutMs', 'revision'],
   init: ['timeoutMs', 'minUptimeMs'],
@@ -102,6 +112,18 @@ export function leaseOf(url: HttpTarget): { readonly lease?: bigint | 'keep' } {
   if (lease === 0n || BigInt.asIntN(64, lease) !== lease)
     throw invalidArgumentError(`${lease} is not the id of a lease`);
   return { lease };
+}
+
+/** Returns the time to live that a write gives to its key. */
+export function ttlOf(url: HttpTarget): { readonly ttlMs?: number } {
+  const ttlMs = integerParam(url, 'ttlMs', 1);
+  return ttlMs === null ? {} : { ttlMs };
+}
+
+export function ttlOrKeepOf(url: HttpTarget): { readonly ttlMs?: number | 'keep' } {
+  if (!booleanParam(url, 'keepTtl')) return ttlOf(url);
+  if (url.searchParams.has('ttlMs')) throw invalidArgumentError('ttlMs and keepTtl exclude each other');
+  return { ttlMs: 'keep' };
 }
 
 /** Returns the revision filter of a scan (`minModRevision` and so on), or undefined if no such parameter is given. */

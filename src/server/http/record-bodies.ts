@@ -54,8 +54,14 @@ function* recordsJson(
 ): Generator<string> {
   yield `${JSON.stringify(head).slice(0, -1)},"records":[`;
   let isFirst = true;
-  for (const { key, value, createRevision, modRevision, version, lease } of records) {
-    const facts = JSON.stringify({ createRevision, modRevision, version, lease: lease.toString() });
+  for (const { key, value, createRevision, modRevision, version, lease, remainingMs } of records) {
+    const facts = JSON.stringify({
+      createRevision,
+      modRevision,
+      version,
+      lease: lease.toString(),
+      remainingMs,
+    });
     yield `${isFirst ? '' : ','}{"key":${JSON.stringify(bytesJson(key))},"value":`;
     yield* valueJson(value);
     yield `,${facts.slice(1)}`;

@@ -45,7 +45,8 @@ GET    /v1/kv/KEY                  the value; ?level=local reads this node's own
                                    ?level=bounded&maxStalenessMs=N a state of at most this age
 GET    /v1/kv/?prefix=P&limit=N    records as JSON; for the next page add ?after=RESUME (and ?atRevision=REVISION)
 PUT    /v1/kv/KEY                  the body becomes the value; ?ifAbsent, ?ifPresent, ?ifRevision=N, ?ifVersion=N, ?lease=ID
-POST   /v1/kv/KEY?increment=N      atomic counter
+                                   ?ttlMs=N makes it expire (see quorate-remaining-ms in GET); ?keepTtl keeps its time
+POST   /v1/kv/KEY?increment=N      atomic counter; &ttlMs=N makes a new one expire
 DELETE /v1/kv/KEY
 POST   /v1/init?timeoutMs=N        founds a new cluster, as quorate init does; never for a node that has lost its data.
                                    The body may hold the first access rules

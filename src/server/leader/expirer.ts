@@ -1,8 +1,8 @@
 /**
- * Expires leases and sessions. The leader sleeps until the earliest deadline is near, then compares the deadlines with
- * the current cluster time, and proposes an entry that expires those that are due. At most one entry for leases and one
- * for sessions is in progress, and each has a size limit. So other writes are still served while 20,000 leases expire
- * together.
+ * Expires keys, leases and sessions. The leader sleeps until the earliest deadline is near, then compares the deadlines
+ * with the current cluster time, and proposes an entry that expires those that are due. At most one entry of each of
+ * the three kinds is in progress, and each has a size limit. So other writes are still served, and leases still expire
+ * on time, while a million keys expire together.
  *
  *   check ─► nothing due: check again 50 ms before the earliest deadline, and from then on every 50 ms
  *         ├► the process was paused: check again in 50 ms
@@ -26,10 +26,13 @@ export const EXPIRY_CHECK_INTERVAL_MS = 50;
  * most one such entry (writes/write-batches.ts).
  */
 const MAX_LEASE_EXPIRY_ITEMS = 8_192;
+/** Limits the keys that one entry expires by their own deadlines, for the same reasons. */
+export const MAX_KEYS_PER_EXPIRY = 8_192;
 const MAX_SESSIONS_PER_EXPIRY = 256;
 /**
- * While there are leases, the leader writes the cluster time to the log at least this often. Heartbeats carry the
- * time in between, but only in memory. So a restart of all nodes prolongs every lease by the time since the last entry.
+ * While there are leases or keys that expire, the leader writes the cluster time to the log at least this often.
+ * Heartbeats carry the time in between, but only in memory. So a restart of all nodes prolongs each of them by the time
+ * since the last entry.
  */
 export const TIME_CHECKPOINT_INTERVAL_MS = 10_000;
 
@@ -58,6 +61,11 @@ export class Expirer {
   #term: Term | null = null;
   #nextCheckAt: Millis = 0;
   /**
+   * The cluster time of the last check. Only keys that were due then lead to an entry. Otherwise a steady stream of
+   * deadlines would make the leader write one small entry after the other.
+   */
+  #checkedTimeMs: Millis = 0;
+  /**
    * True if the last check for expired leases was skipped, because the process had been paused. Lease renewals may then
    * be waiting unread in the sockets, and must be read first. The next check always runs, because some machines pause
    * the process before every check.
@@ -73,6 +81,10 @@ export class Expirer {
         toExpiryOperation('leaseExpire', machine.leasesDue(timeMs, MAX_LEASE_EXPIRY_ITEMS), term),
       (timeMs, term) =>
         toExpiryOperation('sessionExpire', machine.sessionsDue(timeMs, MAX_SESSIONS_PER_EXPIRY), term),
+      () =>
+        this.#checkedTimeMs < machine.earliestKeyDeadlineMs
+          ? null
+          : { type: 'keyExpire', limit: MAX_KEYS_PER_EXPIRY },
       (timeMs) => this.#timeCheckpointIfDue(timeMs),
     ];
     this.#tasks = finders.map((findDue) => new RecurringProposal(findDue));
@@ -95,7 +107,7 @@ export class Expirer {
     this.#timer.runBy(continues ? now : now + EXPIRY_CHECK_INTERVAL_MS);
   }
 
-  /** Proposes the expiry of leases and sessions that are due. */
+  /** Proposes the expiry of keys, leases and sessions that are due. */
   #proposeDueExpiries(now: Millis, pausedMs: Millis): void {
     const { machine, clock, propose, hasPeers } = this.#parts;
     const term = this.#term;
@@ -109,22 +121,28 @@ export class Expirer {
     }
     if (this.#hasSkipped) return this.#timer.runBy(this.#nextCheckAt);
     const timeMs = clock.stamp(now);
+    if (due) this.#checkedTimeMs = timeMs;
     for (const task of this.#tasks) {
       if (task.isDone(machine.appliedIndex) || (due && task.isIdle)) task.run(timeMs, term, propose);
     }
-    // A pause is measured from the time at which the loop should have run. Leases must not age in it, so a leader
-    // without heartbeats keeps running.
-    if (machine.leaseCount > 0 && !hasPeers()) this.#timer.runBy(this.#nextCheckAt);
+    // A pause is measured from the time at which the loop should have run. Leases and keys must not age in it, so
+    // a leader without heartbeats keeps running.
+    if (this.#hasAgingData && !hasPeers()) this.#timer.runBy(this.#nextCheckAt);
     // Cluster time never runs faster than this node's clock, so the timer is never late. It is one interval early, so
     // that a pause around the deadline is long enough to be noticed.
     const dueMs = Math.min(machine.earliestDeadlineMs, this.#timeCheckpointDueMs);
     this.#timer.runBy(Math.max(this.#nextCheckAt, now + dueMs - timeMs - EXPIRY_CHECK_INTERVAL_MS));
   }
 
-  /** The cluster time at which the next time checkpoint is due; infinite without leases. */
+  /** Whether the store has leases, or keys that expire. */
+  get #hasAgingData(): boolean {
+    const { leaseCount, expiringKeyCount } = this.#parts.machine;
+    return leaseCount > 0 || expiringKeyCount > 0;
+  }
+
+  /** The cluster time at which the next time checkpoint is due; infinite if none is needed. */
   get #timeCheckpointDueMs(): Millis {
-    const { leaseCount, clusterTimeMs } = this.#parts.machine;
-    return leaseCount === 0 ? NEVER : clusterTimeMs + TIME_CHECKPOINT_INTERVAL_MS;
+    return this.#hasAgingData ? this.#parts.machine.clusterTimeMs + TIME_CHECKPOINT_INTERVAL_MS : NEVER;
   }
 
   /** Returns an empty lease renewal, which only writes the cluster time to the log, or null if none is due. */

@@ -171,6 +171,7 @@ export class NodeLoop {
       writes: this.#writes,
       reads: this.#reads,
       newestAccess: this.#newestAccess,
+      clusterTimeMs: () => raft.clusterTimeMs,
       timers,
       options: {
         ...options,

@@ -3,6 +3,7 @@ import type { ApiResponse } from '../../api/connection.ts';
 import type { Change, ChangePosition } from '../../kv/records/change-log.ts';
 import { latin1ToBytes } from '../../kv/tables/key-text.ts';
 import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation-and-query-types.ts';
+import { withRemainingMs } from '../../ops/expiry.ts';
 import { encodeWatchEvents } from '../../wire/messages/watch-events.ts';
 import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import type { ServerWatch } from './watch-types.ts';
@@ -63,10 +64,11 @@ export interface RevisionChanges {
  * Converts the changes of a revision lazily, in parts of about `batchBytes`. A part ends with the event that reaches
  * that size, so it may be larger.
  */
-export function* toEventBatches(
+function* toEventBatches(
   { changes, hasMore }: RevisionChanges,
   previous: boolean,
   batchBytes: number,
+  nowMs: number,
 ): Generator<EventBatch> {
   let events: WireWatchEvent[] = [];
   let bytes = LIST_BYTES;
@@ -79,7 +81,7 @@ export function* toEventBatches(
       bytes = LIST_BYTES;
       ({ position } = change);
     }
-    const event = toWatchEvent(change, previous);
+    const event = toWatchEvent(change, previous, nowMs);
     events.push(event);
     const own = event.type === 'put' ? sizeOf(event.record) : event.key.length;
     bytes += EVENT_BYTES + own + sizeOf(event.previous);
@@ -93,19 +95,26 @@ export function* toEventBatches(
  * not cached. The cache has a size limit, because thousands of watched ranges may each select different changes.
  */
 export class EventBatchCache {
+  readonly #nowMs: number;
   #cachedBytes = 0;
   readonly #withPrevious = new Map<ChangePosition | readonly Change[], readonly EventBatch[]>();
   readonly #withoutPrevious = new Map<ChangePosition | readonly Change[], readonly EventBatch[]>();
 
+  /** `nowMs` is the cluster time from which the remaining time of records is measured. */
+  constructor(nowMs: number) {
+    this.#nowMs = nowMs;
+  }
+
   batchesOf(revisionChanges: RevisionChanges, previous: boolean, batchBytes: number): Iterable<EventBatch> {
     const { changes, hasMore } = revisionChanges;
     const [change] = changes;
-    if (change === undefined || hasMore) return toEventBatches(revisionChanges, previous, batchBytes);
+    if (change === undefined || hasMore)
+      return toEventBatches(revisionChanges, previous, batchBytes, this.#nowMs);
     const cache = previous ? this.#withPrevious : this.#withoutPrevious;
     const name = changes.length === 1 ? change.position : changes;
     const shared = cache.get(name);
     if (shared !== undefined) return shared;
-    const batches = toEventBatches(revisionChanges, previous, batchBytes);
+    const batches = toEventBatches(revisionChanges, previous, batchBytes, this.#nowMs);
     const first = batches.next();
     if (first.done === true) return [];
     if (first.value.more) return prepend(first.value, batches);
@@ -125,10 +134,11 @@ function* prepend(first: EventBatch, others: Iterable<EventBatch>): Generator<Ev
   yield* others;
 }
 
-function toWatchEvent(change: Change, previous: boolean): WireWatchEvent {
-  const before = previous ? change.before() : null;
+function toWatchEvent(change: Change, previous: boolean, nowMs: number): WireWatchEvent {
+  const replaced = previous ? change.before() : null;
+  const before = replaced && withRemainingMs(replaced, nowMs);
   const record = change.after();
-  if (record !== null) return { type: 'put', record, previous: before };
+  if (record !== null) return { type: 'put', record: withRemainingMs(record, nowMs), previous: before };
   return { type: 'delete', key: latin1ToBytes(change.text), revision: change.revision, previous: before };
 }
 

@@ -10,13 +10,12 @@
  * watch. A watch fails when its position is compacted out of history.
  */
 import type { ChangePosition } from '../../kv/records/change-log.ts';
-import { type TextRange, toLatin1Range } from '../../kv/tables/key-text.ts';
+import { toLatin1Range } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { RequestId } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { toFailedMessage } from '../requests/client-failure.ts';
-import type { LeaderView } from '../loop/leader-view.ts';
 import type { ConnectionId, LoopPorts } from '../loop/loop-types.ts';
 import type { RequestOrigin } from '../requests/request-table.ts';
 import type { NodeLimits } from '../config/settings.ts';
@@ -33,17 +32,7 @@ import { UnsentChanges } from './unsent-changes.ts';
 import type { ServerWatch } from './watch-types.ts';
 import { rangeBytesOf, WatchMemory } from './watch-memory.ts';
 import { groupByConnection, WatchTable } from './watch-table.ts';
-import type { TimerQueue } from '../scheduling/timer-queue.ts';
-
-interface WatchesParts {
-  readonly view: LeaderView;
-  readonly machine: StateMachine;
-  readonly ports: Pick<LoopPorts, 'sendToClient' | 'responseMemory' | 'scheduler'>;
-  readonly timers: TimerQueue;
-  readonly limits: NodeLimits;
-  /** Returns why the principal of a connection may not watch these keys, or null if it may. @default () => null */
-  readonly authorizeWatch?: (connection: ConnectionId, keys: TextRange) => RequestRejection | null;
-}
+import type { WatchesParts } from './watches-parts.ts';
 
 export class Watches {
   readonly #parts: WatchesParts;
@@ -94,6 +83,10 @@ export class Watches {
 
   get count(): number {
     return this.#table.count;
+  }
+
+  get #clusterTimeMs(): Millis {
+    return Math.max(this.#machine.clusterTimeMs, this.#parts.clusterTimeMs?.() ?? 0);
   }
 
   has(connection: ConnectionId, id: RequestId): boolean {
@@ -321,7 +314,7 @@ export class Watches {
   }
 
   *#sendRevision({ changes, hasMore }: RevisionChanges): Generator<Micros, void> {
-    const cache = new EventBatchCache();
+    const cache = new EventBatchCache(this.#clusterTimeMs);
     let recipients: WatchRecipients | null = null;
     for (const [group, matching] of this.#groups.matchChanges(changes)) {
       // A revision changes each key at most once, so even a partly read revision is complete for a single-key watch.
@@ -415,7 +408,7 @@ export class Watches {
   #catchUp(watch: ServerWatch): 'done' | 'more' | 'nextTurn' {
     if (this.#unchecked !== null || !this.#hasSendBudget(watch.connection) || this.#mustWaitForUnsent(watch))
       return 'nextTurn';
-    this.#history ??= new EventBatchCache();
+    this.#history ??= new EventBatchCache(this.#clusterTimeMs);
     this.#ports.scheduler.catchUp.charge(
       watch.principal,
       costs.CHUNK_US + this.#sendHistory(watch, this.#history),

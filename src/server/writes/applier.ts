@@ -210,7 +210,7 @@ export class Applier {
  */
 function applyCostInWrites(operation: Operation): number {
   if (operation.type === 'txn') return operation.do.length;
-  return 'ids' in operation && !OPS[operation.type].endsLeases ? operation.ids.length : 1;
+  return 'ids' in operation && !OPS[operation.type].deletesUnnamedKeys ? operation.ids.length : 1;
 }
 
 /** Returns the extra cost of the long keys that an operation writes. Both branches of a transaction count. */

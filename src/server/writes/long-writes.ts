@@ -44,7 +44,9 @@ export function isLongWrite({ keys }: Pick<Proposal, 'keys'>): boolean {
 /** Whether the operation may affect an unbounded number of keys. Call it once per write: it decodes transactions. */
 export function mayAffectManyKeys(operation: Bytes): boolean {
   if (peekOperationType(operation) !== 'txn')
-    return peekOperationFlag(operation, FLAG_RANGE) || peekOperationSpec(operation)?.endsLeases === true;
+    return (
+      peekOperationFlag(operation, FLAG_RANGE) || peekOperationSpec(operation)?.deletesUnnamedKeys === true
+    );
   const decoded = decodeOperationWithAck(operation, ANY_SIZE);
   return decoded.ok && hasRange(decoded.value.operation);
 }

@@ -4,7 +4,8 @@
  * reports wrong revisions cannot mislead it.
  *
  * This checker skips operations that were certainly not applied. It also skips `local` and bounded-staleness reads,
- * reads of earlier revisions, and compactions. The replay checker (replay/) covers those.
+ * reads of earlier revisions, compactions, and groups with a key that has a time to live, because it does not know the
+ * cluster time. The replay checker (replay/) covers those.
  */
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import { flattenTxn } from '../model/txn.ts';
@@ -82,6 +83,7 @@ export function checkBlackBox(history: History, options: BlackBoxOptions = {}): 
   const lost = judged.filter((call) => hasUnknownKey(call, options));
   if (lost.length > 0) return { type: 'unknown', keys: [], operationCount: lost.length };
   for (const part of partition([...judged, ...(options.leaseEnds ?? leaseEnds(judged))])) {
+    if (part.operations.some(setsTimeToLive)) continue;
     const found = checkPartition(part, budget, options);
     if (found.type === 'illegal') return found;
     if (found.type === 'unknown') verdict = found;
@@ -94,6 +96,13 @@ function isBlackBoxCheckable(operation: ClientOperation): boolean {
   if (operation.type === 'write') return operation.operation.type !== 'compact';
   if (operation.query.type === 'historical') return false;
   return operation.outcome.type === 'ok' && isLinearizable(operation.outcome.output.level);
+}
+
+function setsTimeToLive(call: ClientOperation): boolean {
+  if (call.type === 'read') return false;
+  return flattenTxn(call.operation).some(
+    (part) => (part.type === 'put' || part.type === 'increment') && part.ttlMs !== undefined,
+  );
 }
 
 /** Whether the call is a sequential put, whose key ends with the call's revision, and that revision is not known. */

@@ -36,6 +36,11 @@ export const LEASE_ROWS: OperationModels<LeaseOperation['type']> = {
     },
     workload: [],
   },
+  // The model has no quotas.
+  leaseLimitSet: {
+    step: (state) => ({ state, response: { type: 'leaseLimitSet', revision: state.revision } }),
+    workload: [],
+  },
   leaseExpire: {
     step(before, { ids, term }, context) {
       let state = before;

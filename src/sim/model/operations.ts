@@ -59,14 +59,19 @@ const MODEL: OperationModels<OpName> = {
     }),
   },
   put: {
-    step(before, { key, value: given, conditions, returnPrevious, lease: wanted = NO_LEASE }, context) {
+    step(
+      before,
+      { key, value: given, conditions, returnPrevious, lease: wanted = NO_LEASE, ttlMs },
+      context,
+    ) {
       const current = findRecord(before.records, key);
       if (!meetsConditions(current, conditions, context)) return { code: 'CONFLICT', current };
       const lease = wanted === 'keep' ? (current?.lease ?? NO_LEASE) : wanted;
       if (lease !== NO_LEASE && !before.leases.has(lease)) return { code: 'LEASE_NOT_FOUND', lease };
       const value = given === 'keep' ? current?.value : given;
       if (value === undefined) return { code: 'CONFLICT', current };
-      const state = withRecord(before, key, value, lease);
+      const deadlineMs = ttlMs === 'keep' ? current?.deadlineMs : deadlineAfter(before, ttlMs);
+      const state = withRecord(before, key, value, lease, deadlineMs);
       return {
         state,
         response: { type: 'put', revision: state.revision, previous: returnPrevious ? current : null },
@@ -130,17 +135,19 @@ const MODEL: OperationModels<OpName> = {
   },
 
   increment: {
-    step(before, { key, by }) {
+    step(before, { key, by, ttlMs }) {
       const current = findRecord(before.records, key);
       const number = current === null ? 0n : parseCounter(bytesText(current.value));
       if (number === null) return { code: 'NOT_A_COUNTER' };
       const value = number + by;
       if (!isInt64(value)) return { code: 'COUNTER_OVERFLOW', value: number };
       const isChange = current === null || by !== 0n;
+      const deadlineMs = current === null ? deadlineAfter(before, ttlMs) : current.deadlineMs;
       const state = isChange
-        ? withRecord(before, key, textBytes(String(value)), current?.lease ?? NO_LEASE)
+        ? withRecord(before, key, textBytes(String(value)), current?.lease ?? NO_LEASE, deadlineMs)
         : before;
-      return { state, response: { type: 'increment', revision: state.revision, value } };
+      const left = deadlineMs !== undefined && { remainingMs: Math.max(0, deadlineMs - state.clusterTimeMs) };
+      return { state, response: { type: 'increment', revision: state.revision, value, ...left } };
     },
     workload: [
       {
@@ -166,6 +173,23 @@ const MODEL: OperationModels<OpName> = {
 
   txn: { step: (state, txn, context) => runTxn(state, txn, context, checkFenceAndApplyWrite), workload: [] },
 
+  keyExpire: {
+    step(before, { limit }) {
+      const all = before.records.values();
+      // The sort is stable, so records with equal deadlines stay in the order of their keys.
+      const due = all
+        .filter(({ deadlineMs = Infinity }) => deadlineMs <= before.clusterTimeMs)
+        .toSorted((a, b) => (a.deadlineMs ?? 0) - (b.deadlineMs ?? 0))
+        .slice(0, limit);
+      const state = withoutRecords(
+        before,
+        all.filter((record) => due.includes(record)),
+      );
+      return { state, response: { type: 'keyExpire', revision: state.revision, deleted: due.length } };
+    },
+    workload: [],
+  },
+
   compact: {
     step(state, { revision: requested }) {
       const { revision, compactRevision } = state;
@@ -187,7 +211,8 @@ const MODEL: OperationModels<OpName> = {
 
 /** Applies one operation, and returns the new state and the response. */
 export function step(state: ModelState, operation: Operation, context: StepContext): StepOutcome {
-  if (isImporting(state) && (isWrite(operation) || operation.type === 'txn' || operation.type in LEASE_ROWS))
+  const isOnLeases = operation.type in LEASE_ROWS && operation.type !== 'leaseLimitSet';
+  if (isImporting(state) && (isWrite(operation) || operation.type === 'txn' || isOnLeases))
     return failureOutcome(state, { code: 'IMPORTING' });
   const result = isWrite(operation)
     ? checkFenceAndApplyWrite(state, withSequentialKey(state, operation), context)
@@ -220,6 +245,10 @@ function applyOperationModel<N extends OpName>(
 export function writeGeneratorsFor(on: WriteGenerator['on']): readonly WriteGenerator[] {
   const all = Object.values(MODEL).flatMap(({ workload }): readonly WriteGenerator[] => workload);
   return all.filter((generator) => generator.on === on);
+}
+
+function deadlineAfter({ clusterTimeMs }: ModelState, ttlMs: number | undefined): number | undefined {
+  return ttlMs === undefined ? undefined : clusterTimeMs + ttlMs;
 }
 
 function drawPut(source: RandomWriteInputs, key: Bytes, conditions: readonly Condition[]): WriteOperation {

@@ -144,7 +144,13 @@ export function nextRevision(state: ModelState): Revision {
 }
 
 /** Creates or replaces a record, at the next revision. */
-export function withRecord(state: ModelState, key: Bytes, value: Bytes, lease: bigint): ModelState {
+export function withRecord(
+  state: ModelState,
+  key: Bytes,
+  value: Bytes,
+  lease: bigint,
+  deadlineMs?: number,
+): ModelState {
   const revision = nextRevision(state);
   const text = bytesText(key);
   const before = state.records.get(text) ?? null;
@@ -156,6 +162,7 @@ export function withRecord(state: ModelState, key: Bytes, value: Bytes, lease: b
     modRevision: revision,
     version: (before?.version ?? 0) + 1,
     lease,
+    ...(deadlineMs !== undefined && { deadlineMs }),
   };
   const lastChange = { revision, key: text, before, after, earlier: state.lastChange };
   return { ...state, revision, records: state.records.with(text, after), lastChange };

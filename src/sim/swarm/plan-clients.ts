@@ -32,6 +32,7 @@ export function createPlanClients(
     endpoints,
     watchers,
     bulkClients: plan.bulkClients,
+    hasExpiringKeys: plan.hasExpiringKeys,
     floodMachines: plan.floodMachines,
     adapterNodes: plan.protocols === 'all' ? nodes : [],
     timing: { maxThinkMs: plan.maxThinkMs, timeoutsMs: [200, 400, 1_500, MAX_RESPONSE_MS] },

@@ -11,6 +11,7 @@ import { AdapterClient } from './adapters/adapter-client.ts';
 import { createEtcdTranslator } from './adapters/etcd.ts';
 import { overHttp } from './adapters/http.ts';
 import { drawPrincipal } from './recording/principals.ts';
+import { ExpiringKeyWriter } from './expiring-key-writer.ts';
 import { FloodClients } from './flood-clients.ts';
 import { BulkClient } from './bulk-client.ts';
 import { LeaseHolder } from './lease-holder.ts';
@@ -40,6 +41,8 @@ const SESSIONS_PERCENT = 60;
 const SESSION_TTLS_MS = [400, 1_500, 60_000] as const;
 /** The number of client machines that run a `LeaseHolder`. */
 const HOLDERS = 2;
+/** The number of `ExpiringKeyWriter`s on each client machine, if the run has any. */
+const EXPIRING_KEY_WRITERS = 2;
 /** The number of client machines that run a `LockHolder`. */
 const LOCK_HOLDERS = 3;
 /** The number of client machines that run an `AdapterClient` for each of `PROTOCOLS`. */
@@ -49,6 +52,7 @@ const PROTOCOLS = { http: overHttp, grpc: createEtcdTranslator('grpc'), json: cr
 export interface AllClients {
   readonly clients: readonly RandomClient[];
   readonly holders: readonly LeaseHolder[];
+  readonly expiringKeyWriters: readonly ExpiringKeyWriter[];
   readonly sessionAbandoners: readonly SessionAbandoner[];
   readonly watchers: readonly WatchClient[];
   readonly lockHolders: readonly LockHolder[];
@@ -65,6 +69,7 @@ export function countInFlight(all: AllClients): number {
   const senders = [
     ...clients,
     ...holders,
+    ...all.expiringKeyWriters,
     ...lockHolders,
     ...unfencedWriters,
     ...bulkClients,
@@ -88,6 +93,8 @@ export interface AllClientsOptions {
   readonly levels?: readonly RequestedReadLevel[];
   /** The checker to which lock clients report the responses that they get. @default null: no client uses a lock */
   readonly locks?: LockChecker | null;
+  /** Whether each machine has clients that write keys with a time to live. @default false */
+  readonly hasExpiringKeys?: boolean;
   /** The number of machines with a client that sends large requests. @default 0 */
   readonly bulkClients?: number;
   /** The number of machines that can flood the cluster with requests from many clients at once. @default 0 */
@@ -107,6 +114,7 @@ export function createClients(
     aheadMs,
     levels = [],
     locks = null,
+    hasExpiringKeys = false,
     bulkClients: bulkCount = 0,
     floodMachines: floodCount = 0,
     adapterNodes: nodes = [],
@@ -114,6 +122,7 @@ export function createClients(
   recording: HistorySink,
 ): AllClients {
   const holders: LeaseHolder[] = [];
+  const expiringKeyWriters: ExpiringKeyWriter[] = [];
   const sessionAbandoners: SessionAbandoner[] = [];
   const lockHolders: LockHolder[] = [];
   const unfencedWriters: UnfencedWriter[] = [];
@@ -132,8 +141,13 @@ export function createClients(
     const known = drawPrincipal(host, random.stream(`caller ${host}`));
     const machine = new ClientMachine(host, world.kernel, { principal: known });
     const driver = simulatedDriver(machine, world, random.stream(`client ${host} engine`), reach);
+    const holding = { driver, maxPollMs: timing.maxThinkMs, aheadMs };
+    for (let number = 0; number < (hasExpiringKeys ? EXPIRING_KEY_WRITERS : 0); number += 1) {
+      const name = `${host}-${number}`;
+      const draws = random.stream(`client ${name} expiring keys`);
+      expiringKeyWriters.push(new ExpiringKeyWriter({ name, world: holding, draws, recording }));
+    }
     if (position < HOLDERS) {
-      const holding = { driver, maxPollMs: timing.maxThinkMs, aheadMs };
       holders.push(
         new LeaseHolder({
           name: host,
@@ -207,6 +221,7 @@ export function createClients(
   return {
     clients,
     holders,
+    expiringKeyWriters,
     sessionAbandoners,
     watchers,
     lockHolders,

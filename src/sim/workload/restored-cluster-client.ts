@@ -1,11 +1,13 @@
 /**
- * The client of a restored cluster. It tries the fencing tokens of the backup, watches the backup's leases end, and
- * keeps writing and granting leases. invariants/histories/restored-clusters.ts judges the responses.
+ * The client of a restored cluster. It tries the fencing tokens of the backup, watches the backup's leases and keys
+ * end, and keeps writing and granting leases. invariants/histories/restored-clusters.ts judges the responses.
  */
 import type { ResponseMessage } from '../../client/engine/state/request.ts';
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type {
   AnyQuery,
+  KeyRange,
+  KvRecord,
   LeaseInfo,
   Operation,
   Revision,
@@ -13,6 +15,7 @@ import type {
 import type { StateMachine } from '../../kv/index.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RestoreInvariants } from '../invariants/histories/restored-clusters.ts';
+import { EXPIRING_KEYS } from './expiring-key-writer.ts';
 import type { LeaseHolderContext } from './lease-holder.ts';
 import { ClientLoop } from './recording/client-loop.ts';
 import { leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
@@ -27,6 +30,7 @@ const TTL_MS = 600;
 export interface InheritedState {
   readonly cluster: string;
   readonly leases: readonly LeaseInfo[];
+  readonly expiringKeys: readonly KvRecord[];
   /** The fencing tokens of the lock's holder and waiters. */
   readonly tokens: readonly Revision[];
 }
@@ -46,6 +50,7 @@ export class RestoredClusterClient {
   readonly #loop: ClientLoop;
   readonly #restoredAtMs: number;
   #leases: readonly LeaseInfo[];
+  #expiringKeys: readonly KvRecord[];
 
   /** Create the client before the first node of the restored cluster starts. */
   constructor(parts: RestoreClientParts) {
@@ -54,6 +59,7 @@ export class RestoredClusterClient {
     this.#loop = new ClientLoop(parts.recording, () => this.#run());
     this.#restoredAtMs = this.#runtime.now();
     this.#leases = parts.inheritance.leases;
+    this.#expiringKeys = parts.inheritance.expiringKeys;
   }
 
   start(): void {
@@ -67,6 +73,7 @@ export class RestoredClusterClient {
   async #run(): Promise<void> {
     const { invariant, inheritance } = this.#parts;
     while (this.#loop.shouldRun) {
+      if (this.#expiringKeys.length > 0) await this.#pollExpiringKeys();
       if (this.#leases.length > 0) {
         for (const token of inheritance.tokens) await this.#checkOldTokenRejected(token);
         await this.#pollLeases();
@@ -102,6 +109,17 @@ export class RestoredClusterClient {
     this.#leases = this.#leases.filter(({ id }) => living.has(id));
   }
 
+  async #pollExpiringKeys(): Promise<void> {
+    const { invariant, aheadMs } = this.#parts;
+    const response = await this.#read({ type: 'get', keys: this.#expiringKeys.map(({ key }) => key) });
+    if (response?.type !== 'readResponse' || response.result.type !== 'get') return;
+    const { records } = response.result;
+    const sinceMs = this.#restoredAtMs - aheadMs(this.#restoredAtMs, this.#runtime.now());
+    for (const [at, saved] of this.#expiringKeys.entries())
+      invariant.onExpiringKeyRead(saved, records[at] ?? null, sinceMs);
+    this.#expiringKeys = this.#expiringKeys.filter((_, at) => records[at] !== null);
+  }
+
   #write(operation: Operation): Promise<ResponseMessage | null> {
     return this.#runtime.sendUnrecorded({ kind: 'write', operation: encodeOperation(operation) });
   }
@@ -122,7 +140,11 @@ const PUT = {
 const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
 
 export function inheritedStateOf(machine: StateMachine): Omit<InheritedState, 'cluster'> {
-  return { leases: leasesIn(machine), tokens: fencingTokensIn(machine) };
+  return {
+    leases: leasesIn(machine),
+    expiringKeys: recordsIn(machine, EXPIRING_KEYS).filter(({ deadlineMs }) => deadlineMs !== undefined),
+    tokens: recordsIn(machine, WAIT_QUEUE_RANGE).map(({ createRevision }) => createRevision),
+  };
 }
 
 function leasesIn(machine: StateMachine): InheritedState['leases'] {
@@ -130,15 +152,15 @@ function leasesIn(machine: StateMachine): InheritedState['leases'] {
   return result.type === 'leaseList' ? result.leases : [];
 }
 
-function fencingTokensIn(machine: StateMachine): InheritedState['tokens'] {
+function recordsIn(machine: StateMachine, range: KeyRange): readonly KvRecord[] {
   const scan = {
     type: 'scan',
-    range: WAIT_QUEUE_RANGE,
+    range,
     limit: 0,
     reverse: false,
     keysOnly: true,
     countOnly: false,
   } as const;
   const result = machine.query(scan, PAGE);
-  return result.type === 'scan' ? result.records.map(({ createRevision }) => createRevision) : [];
+  return result.type === 'scan' ? result.records : [];
 }

@@ -11,6 +11,8 @@ export interface Shape<T> {
   toWire: (value: T) => WireValue;
   /** Reads and validates one value. Throws `SchemaMismatchError` if the value does not match this schema. */
   read: (from: WireReader) => T;
+  /** See `trailing`. */
+  readonly isTrailing?: true;
 }
 
 /** Thrown for a value that does not match its schema. `tryDecode` catches it and returns a failed result. */
@@ -97,6 +99,18 @@ export function nullable<T>(shape: Shape<T>): Shape<T | null> {
   return {
     toWire: (value) => (value === null ? null : shape.toWire(value)),
     read: (from) => (from.skipNil() ? null : shape.read(from)),
+  };
+}
+
+/**
+ * Returns the schema of an optional field at the end of a tuple. The tuple ends before the first such field that is
+ * missing, so the field takes no bytes then.
+ */
+export function trailing<T>(shape: Shape<T>): Shape<T> & Shape<T | undefined> {
+  return {
+    toWire: (value: T | undefined) => (value === undefined ? null : shape.toWire(value)),
+    read: shape.read,
+    isTrailing: true,
   };
 }
 
@@ -216,7 +230,11 @@ function tupleFieldsOf(fields: object): readonly TupleField[] {
 
 function appendTupleFields(tuple: WireValue[], columns: readonly TupleField[], value: object): WireValue {
   const fields = uncheckedCast<Readonly<Record<string, unknown>>>(value);
-  for (const { name, shape } of columns) tuple.push(shape.toWire(fields[name]));
+  for (const { name, shape } of columns) {
+    const field = fields[name];
+    if (field === undefined && shape.isTrailing === true) break;
+    tuple.push(shape.toWire(field));
+  }
   return tuple;
 }
 
@@ -232,10 +250,14 @@ function readTupleFields(
   read: number,
 ): object {
   if (length < 0) return throwMismatch(`a tuple of ${columns.length}`, from.read());
-  if (length !== columns.length + read) {
+  if (length !== columns.length + read && columns[length - read]?.shape.isTrailing !== true) {
     throw new SchemaMismatchError(`expected a tuple of ${columns.length + read}, got a list of ${length}`);
   }
-  for (const { name, shape } of columns) value[name] = shape.read(from);
+  let left = length - read;
+  for (const { name, shape } of columns) {
+    if (left-- === 0) break;
+    value[name] = shape.read(from);
+  }
   from.leaveList();
   return value;
 }

@@ -39,6 +39,7 @@ import {
   record,
   text,
   taggedUnionShape,
+  trailing,
   unionByTypeShape,
 } from '../frames/shape.ts';
 import type { FieldShapes, Shape } from '../frames/shape.ts';
@@ -125,6 +126,8 @@ export const kvRecord: Shape<KvRecord> = record<KvRecord>({
   modRevision: count,
   version: count,
   lease: int64,
+  deadlineMs: trailing(count),
+  remainingMs: trailing(count),
 });
 
 /**
@@ -173,6 +176,7 @@ const nonTxnQuery = unionByTypeShape<Exclude<AnyQuery, ReadTxn>>({
   fenceList: { tag: 8, fields: { after: nullable(bytes) } },
   sessionList: { tag: 9, fields: { after: nullable(int64), limit: count } },
   keyHistory: { tag: 10, fields: { key: bytes, maxRevision: count, limit: count } },
+  leaseLimit: { tag: 11, fields: {} },
 });
 
 /**
@@ -290,6 +294,7 @@ const resolvedResponse: Shape<OperationResponse> = {
 
 const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: Shape<ResponseFieldTypes[T]> } = {
   count,
+  optionalCount: trailing(count),
   counts: list(count),
   int64,
   ids: list(int64),
@@ -351,4 +356,5 @@ export const queryResult: Shape<AnyQueryResult> = unionByTypeShape<AnyQueryResul
   fenceList: { tag: 9, fields: { fences: list(ownedFence), more: bool } },
   sessionList: { tag: 10, fields: { sessions: list(sessionInfo), more: bool } },
   keyHistory: { tag: 11, fields: { revisions: list(count), more: bool, compactRevision: count } },
+  leaseLimit: { tag: 12, fields: { maxLeases: count, leaseCount: count } },
 });

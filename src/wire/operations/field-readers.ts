@@ -1,4 +1,5 @@
 /** Decodes and validates the fields of an operation, by their types. field-writers.ts describes the bytes. */
+import { MAX_TTL_MS } from '../../ops/expiry.ts';
 import { type FieldTypes, type Operation, type OpName, OPS } from '../../ops/index.ts';
 import type { Bytes, Condition } from '../../ops/records.ts';
 import type { OptionalFieldType } from '../../ops/spec.ts';
@@ -19,6 +20,7 @@ import {
   FLAG_PREVIOUS,
   FLAG_RANGE,
   FLAG_SEQUENTIAL,
+  FLAG_TTL,
 } from './header.ts';
 
 export const INVALID_FLAGS = 'invalid flags or conditions for this kind of operation';
@@ -28,8 +30,6 @@ export const INVALID_FLAGS = 'invalid flags or conditions for this kind of opera
  */
 const SEQUENTIAL_SUFFIX_BYTES = 16;
 const MIN_TTL_MS = 100;
-/** The longest time to live in milliseconds, about 34 years. With this limit every deadline is a safe integer. */
-const MAX_TTL_MS = 2 ** 40;
 
 /** An operation whose header has been read. */
 interface OperationInput {
@@ -103,6 +103,11 @@ const ttlMs: FieldReader<number> = (from, { reader }) => {
   return ms;
 };
 
+function checkKeyTtl(from: OperationFieldReader, ms: number): number {
+  from.require(ms >= 1 && ms <= MAX_TTL_MS, 'the time to live of a key must be from 1 ms to 2^40 ms');
+  return ms;
+}
+
 /** Stops at the end of the input, so a forged length cannot cause a long loop. */
 function listReader<T>(readItem: FieldReader<T>): FieldReader<readonly T[]> {
   return (from, input, name, type) => {
@@ -142,6 +147,12 @@ const READERS: {
     return revision;
   },
   ttlMs,
+  keyTtlMs: (from, { reader }) => (from.flag(FLAG_TTL) ? checkKeyTtl(from, reader.uint53()) : undefined),
+  keyTtlMsOrKeep: (from, { reader }) => {
+    if (!from.flag(FLAG_TTL)) return undefined;
+    const ms = reader.uint53();
+    return ms === 0 ? 'keep' : checkKeyTtl(from, ms);
+  },
   sessionTtlMs: ttlMs,
   int64: (_, { reader }) => reader.int64(),
   secret: (from, { reader }) => {

@@ -9,6 +9,7 @@
  *   ids, renewedIds       2 bytes count, and 8 bytes for each
  *   keys, records, leases 2 bytes count, and the items. Each item has its fields in the order of its type
  *   lease                 with flag 4: the id, which is not 0. Flag 8 keeps the lease
+ *   keyTtlMs(OrKeep)      with flag 128: 8 bytes milliseconds. 0 keeps the deadline
  *   fence                 with flag 32: the lock's key prefix, encoded like a key, and 8 bytes fencing token
  *   returnPrevious        flag 1
  *   sequential            flag 16
@@ -26,6 +27,7 @@ import {
   FLAG_PREVIOUS,
   FLAG_RANGE,
   FLAG_SEQUENTIAL,
+  FLAG_TTL,
 } from './header.ts';
 import { type OperationEncoder, writeCompare, writeRange, writeStep } from './txn-codec.ts';
 
@@ -35,6 +37,12 @@ type FieldWriter<T> = (to: ByteWriter, value: T, encode: OperationEncoder) => nu
 const key: FieldWriter<Uint8Array> = (to, bytes) => to.key(bytes);
 const count: FieldWriter<number> = (to, number) => to.uint53(number);
 const int64: FieldWriter<bigint | undefined> = (to, number = 0n) => to.int64(number);
+
+const keyTtlMs: FieldWriter<number | 'keep' | undefined> = (to, ttlMs) => {
+  if (ttlMs === undefined) return 0;
+  to.uint53(ttlMs === 'keep' ? 0 : ttlMs);
+  return FLAG_TTL;
+};
 
 function listWriter<T>(writeItem: FieldWriter<T>): FieldWriter<readonly T[]> {
   return (to, items, encode) => {
@@ -62,6 +70,8 @@ const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<FieldValue<T>> } 
   count,
   revision: count,
   ttlMs: count,
+  keyTtlMs,
+  keyTtlMsOrKeep: keyTtlMs,
   sessionTtlMs: count,
   int64,
   secret: int64,

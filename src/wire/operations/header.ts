@@ -22,6 +22,7 @@ export const FLAG_KEEP_LEASE = 8;
 export const FLAG_SEQUENTIAL = 16;
 export const FLAG_FENCE = 32;
 export const FLAG_KEEP_VALUE = 64;
+export const FLAG_TTL = 128;
 
 const TYPE_OF_TAG: (OpName | undefined)[] = [];
 for (const type of Object.keys(OPS).filter((name): name is OpName => name in OPS))

@@ -66,7 +66,8 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
 }
 
 function isPlainPut(put: PutOperation): put is PutOperation & { readonly value: Uint8Array } {
-  const hasOptions = put.returnPrevious || (put.lease ?? put.sequential ?? put.fence) !== undefined;
+  const hasOptions =
+    put.returnPrevious || (put.lease ?? put.ttlMs ?? put.sequential ?? put.fence) !== undefined;
   return !hasOptions && put.conditions.length === 0 && put.value !== 'keep';
 }
 

@@ -13,6 +13,9 @@
  *   8 fence      fenced prefix (as a key), owner, the key prefix of the lock (as a value)
  *   9 access     revision of the access rules, the changes that build them (as a value)
  *  10 logbook    kind of the record, its time, its details (as a value)
+ *  11 limit      the limit on leases; missing while it is the default
+ *  12 import     phase, id, number of batches, revision
+ *  13, 14        like 5 and 6 for a record that expires, with its deadline in place of the lease
  *
  * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix. A key of
  * 65,535 bytes or more is ff ff followed by a value. All other fields are 8-byte big-endian numbers; ids and leases are signed.
@@ -20,6 +23,7 @@
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { KvRecord, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { ImportProgress, StateRow } from '../../kv/contract/state-row.ts';
+import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import { isPrincipal } from '../names/principals.ts';
 import { ChunkedBytes } from '../bytes/chunked-bytes.ts';
@@ -55,8 +59,11 @@ export const KIND = {
   fence: 8,
   access: 9,
   logbook: 10,
+  leaseLimit: 11,
   import: 12,
-} as const satisfies Record<StateRow['type'], number>;
+  expiringRecord: 13,
+  expiringPut: 14,
+} as const satisfies Record<StateRow['type'] | 'expiringRecord' | 'expiringPut', number>;
 
 /** The phases of an import. A row has the position in this list. */
 export const IMPORT_PHASES: readonly ImportProgress['phase'][] = ['running', 'finished', 'aborted'];
@@ -191,13 +198,17 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
       return { type: 'logbook', kind: readCount(reader), atMs: readCount(reader), details: reader.bytes32() };
     case KIND.import:
       return { type: 'import', ...decodeImport(reader) };
+    case KIND.leaseLimit:
+      return { type: 'leaseLimit', maxLeases: readCount(reader) };
     case KIND.record:
-      return { type: 'record', record: decodeRecord(reader) };
+    case KIND.expiringRecord:
+      return { type: 'record', record: decodeRecord(reader, kind) };
     case KIND.put:
+    case KIND.expiringPut:
       return {
         type: 'put',
         revision: readCount(reader),
-        lease: reader.int64(),
+        ...readLifetime(reader, kind),
         key: reader.key(),
         value: reader.bytes32(),
       };
@@ -214,12 +225,18 @@ function decodeImport(reader: ByteReader): ImportProgress {
   return { phase, id: reader.int64(), batchCount: readCount(reader), revision: readCount(reader) };
 }
 
-function decodeRecord(reader: ByteReader): KvRecord {
+function readLifetime(reader: ByteReader, kind: number): Lifetime {
+  return kind === KIND.expiringRecord || kind === KIND.expiringPut
+    ? { lease: NO_LEASE, deadlineMs: readCount(reader) }
+    : { lease: reader.int64() };
+}
+
+function decodeRecord(reader: ByteReader, kind: number): KvRecord {
   return {
     createRevision: readCount(reader),
     modRevision: readCount(reader),
     version: readCount(reader),
-    lease: reader.int64(),
+    ...readLifetime(reader, kind),
     key: reader.key(),
     value: reader.bytes32(),
   };

@@ -11,6 +11,7 @@
  */
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateRow } from '../../kv/contract/state-row.ts';
+import type { Lifetime } from '../../ops/records.ts';
 import { QuorateError } from '../errors.ts';
 import { packFrame } from '../frames/frame.ts';
 import { FORMAT, IMPORT_PHASES, storedResponse, KIND, LENGTH_BYTES, MAX_ROW_BYTES } from './state-codec.ts';
@@ -72,7 +73,7 @@ export class StateRowWriter {
 
   /** Writes all fields of the row except its trailing value, and returns that value for the caller to write. */
   #writeHead(row: StateRow): Bytes {
-    this.#writeByte(KIND[row.type]);
+    this.#writeByte(kindOf(row));
     switch (row.type) {
       case 'scalars':
         this.#writeCount(row.appliedIndex);
@@ -88,6 +89,9 @@ export class StateRowWriter {
         this.#writeCount(row.deadlineMs);
         this.#writeCount(row.isInherited ? 1 : 0);
         this.#writePrincipal(row.principal);
+        return EMPTY_BYTES;
+      case 'leaseLimit':
+        this.#writeCount(row.maxLeases);
         return EMPTY_BYTES;
       case 'session':
         this.#writeId(row.id);
@@ -122,12 +126,12 @@ export class StateRowWriter {
         this.#writeCount(row.record.createRevision);
         this.#writeCount(row.record.modRevision);
         this.#writeCount(row.record.version);
-        this.#writeId(row.record.lease);
+        this.#writeLifetime(row.record);
         this.#writeKey(row.record.key);
         return this.#writeValueLength(row.record.value);
       case 'put':
         this.#writeCount(row.revision);
-        this.#writeId(row.lease);
+        this.#writeLifetime(row);
         this.#writeKey(row.key);
         return this.#writeValueLength(row.value);
       case 'delete':
@@ -150,6 +154,11 @@ export class StateRowWriter {
   #writeId(id: bigint): void {
     this.#view.setBigInt64(this.#filled, id);
     this.#filled += 8;
+  }
+
+  #writeLifetime({ lease, deadlineMs }: Lifetime): void {
+    if (deadlineMs === undefined) this.#writeId(lease);
+    else this.#writeCount(deadlineMs);
   }
 
   #writeKey(key: Bytes): void {
@@ -185,4 +194,9 @@ export class StateRowWriter {
     this.#filled += part.length;
     this.#restOfValue = isWhole ? EMPTY_BYTES : value.subarray(freeBytes);
   }
+}
+
+function kindOf(row: StateRow): number {
+  if (row.type === 'record' && row.record.deadlineMs !== undefined) return KIND.expiringRecord;
+  return row.type === 'put' && row.deadlineMs !== undefined ? KIND.expiringPut : KIND[row.type];
 }

@@ -15,6 +15,7 @@ export function* responsesOf(machine: StateMachine): Generator {
   const { compactRevision, revision } = machine.history;
   yield { ...numbersOf(machine), compactRevision };
   yield machine.digest();
+  yield [machine.expiringKeyCount, machine.earliestKeyDeadlineMs];
   yield machine.leasesDue(Number.MAX_SAFE_INTEGER, 99);
   yield machine.sessionsDue(Number.MAX_SAFE_INTEGER, 99);
   yield machine.query({ type: 'leaseList', after: null, limit: 0 }, PAGE);

@@ -222,6 +222,27 @@ export const anyOperation: fc.Arbitrary<DataOperation> = fc.oneof(
   { weight: 1, arbitrary: anyLeaseOperation },
 );
 
+const anyTtlMs = fc.integer({ min: 1, max: 30 });
+const anyExpiringWrite: fc.Arbitrary<WriteOperation> = fc.oneof(
+  fc.record({
+    type: fc.constant('put'),
+    key: anyKey,
+    value: fc.oneof({ weight: 5, arbitrary: anyValue }, fc.constant('keep' as const)),
+    conditions: anyConditions,
+    returnPrevious: fc.boolean(),
+    ttlMs: fc.oneof({ weight: 4, arbitrary: anyTtlMs }, fc.constant('keep' as const)),
+  }),
+  fc.record({ type: fc.constant('increment'), key: anyKey, by: anyBy, ttlMs: anyTtlMs }),
+);
+
+/** With keys that expire. The records of its responses have a `remainingMs`, which the model lacks. */
+export const anyOperationWithExpiry: fc.Arbitrary<DataOperation> = fc.oneof(
+  { weight: 6, arbitrary: anyOperation },
+  { weight: 3, arbitrary: anyExpiringWrite },
+  { weight: 1, arbitrary: txnOf(fc.oneof(anyExpiringWrite, anyStep)) },
+  { weight: 1, arbitrary: fc.record({ type: fc.constant('keyExpire'), limit: fc.nat({ max: 4 }) }) },
+);
+
 export const anyLimits: fc.Arbitrary<PageLimits> = fc.record({
   maxPageRecords: fc.integer({ min: 1, max: 8 }),
   maxPageBytes: fc.integer({ min: 1, max: 120 }),

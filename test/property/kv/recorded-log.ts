@@ -8,7 +8,7 @@ import {
   type SessionLimits,
 } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import { anyOperation, LEASES } from './arbitraries.ts';
+import { anyOperationWithExpiry, LEASES } from './arbitraries.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 
@@ -37,7 +37,7 @@ const anyTurn: fc.Arbitrary<Turn> = fc.oneof(
     weight: 6,
     arbitrary: fc.record({
       type: fc.constant('operations'),
-      operations: fc.array(anyOperation, { minLength: 1, maxLength: 12 }),
+      operations: fc.array(anyOperationWithExpiry, { minLength: 1, maxLength: 12 }),
     }),
   },
   { weight: 2, arbitrary: fc.record({ type: fc.constant('compact'), back: fc.nat({ max: 12 }) }) },

@@ -11,7 +11,15 @@ import type {
   ScanQuery,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import { anyKey, anyLimits, anyOperation, anyRange, anyScan, anyTimelessOperation } from './arbitraries.ts';
+import {
+  anyKey,
+  anyLimits,
+  anyOperation,
+  anyOperationWithExpiry,
+  anyRange,
+  anyScan,
+  anyTimelessOperation,
+} from './arbitraries.ts';
 import { Reference } from './reference.ts';
 import { pageOf } from '../../../src/sim/model/reads.ts';
 import type { PageLimits, CommittedRequest } from '../../../src/kv/contract/request.ts';
@@ -19,7 +27,7 @@ import { runs } from '../../support/runs.ts';
 
 const anyEntry = fc.record({
   clusterTimeMs: fc.nat({ max: 50 }),
-  operations: fc.array(anyOperation, { maxLength: 6 }),
+  operations: fc.array(anyOperationWithExpiry, { maxLength: 6 }),
 });
 const anyHistory = fc.array(anyEntry, { maxLength: 30 });
 
@@ -45,6 +53,14 @@ function scanned(
   return result;
 }
 
+/** Adds `remainingMs` to every record of the model that has a deadline. */
+function withTimeLeft(data: unknown, nowMs: number): unknown {
+  if (typeof data !== 'object' || data === null || data instanceof Uint8Array) return data;
+  if (Array.isArray(data)) return data.map((each) => withTimeLeft(each, nowMs));
+  if ('deadlineMs' in data) return { ...data, remainingMs: Math.max(0, Number(data.deadlineMs) - nowMs) };
+  return Object.fromEntries(Object.entries(data).map(([name, each]) => [name, withTimeLeft(each, nowMs)]));
+}
+
 test('any operations give the same responses, records and digest as the reference model', () => {
   fc.assert(
     fc.property(anyHistory, (entries) => {
@@ -52,13 +68,20 @@ test('any operations give the same responses, records and digest as the referenc
       const model = new Reference();
       for (const [i, { clusterTimeMs, operations }] of entries.entries()) {
         const responses = machine.apply(i + 1, clusterTimeMs, requests(operations));
-        expect(responses).toEqual(model.apply(clusterTimeMs, operations));
+        expect(responses).toEqual(
+          withTimeLeft(model.apply(clusterTimeMs, operations), machine.clusterTimeMs),
+        );
         const { revision, records } = model.state;
         expect(machine).toMatchObject({ appliedIndex: i + 1, revision, keyCount: records.size });
         expect(machine.clusterTimeMs).toBe(model.state.clusterTimeMs);
         expect(readAll(machine, ALL, false, { maxPageRecords: 1_000, maxPageBytes: 1 << 20 })).toEqual(
-          model.within(ALL),
+          withTimeLeft(model.within(ALL), machine.clusterTimeMs),
         );
+        const deadlines = model.within(ALL).flatMap(({ deadlineMs }) => deadlineMs ?? []);
+        expect([machine.expiringKeyCount, machine.earliestKeyDeadlineMs]).toEqual([
+          deadlines.length,
+          Math.min(...deadlines),
+        ]);
         expect(machine.digest()).toBe(model.digest());
       }
     }),

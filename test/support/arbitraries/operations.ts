@@ -68,6 +68,7 @@ function txnOf<Step>(step: Arbitrary<Step>): Arbitrary<Txn<Step>> {
 
 export const ids = fc.array(int64, { maxLength: 4 });
 const ttlMs = fc.integer({ min: 100, max: 2 ** 40 });
+const keyTtlMs = fc.integer({ min: 1, max: 2 ** 40 });
 const orOmitted = <T>(value: Arbitrary<T>): Arbitrary<T | undefined> =>
   fc.oneof(fc.constant(undefined), value);
 
@@ -82,6 +83,8 @@ const FIELDS: { readonly [T in keyof FieldTypes]: Arbitrary<FieldTypes[T] | unde
   count: fc.oneof(count, fc.nat(1)),
   revision: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
   ttlMs,
+  keyTtlMs: orOmitted(keyTtlMs),
+  keyTtlMsOrKeep: orOmitted(fc.oneof(keyTtlMs, fc.constant('keep' as const))),
   sessionTtlMs: ttlMs,
   int64,
   secret: orOmitted(fc.bigInt({ min: 1n, max: 2n ** 63n - 1n })),

@@ -16,17 +16,21 @@ import type {
   TxnResponse,
   WriteResponse,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
+import { withRemainingMs } from '../../../src/ops/expiry.ts';
 import { ids } from './operations.ts';
 import { bytes, count, int64, key, name, orNull } from './values.ts';
 
-export const kvRecord: Arbitrary<KvRecord> = fc.record({
-  key,
-  value: bytes,
-  createRevision: count,
-  modRevision: count,
-  version: count,
-  lease: int64,
-});
+const recordFields = { key, value: bytes, createRevision: count, modRevision: count, version: count };
+
+/** A record as the state has it. */
+export const storedRecord: Arbitrary<KvRecord> = fc.oneof(
+  fc.record({ ...recordFields, lease: int64 }),
+  fc.record({ ...recordFields, lease: fc.constant(0n), deadlineMs: count }),
+);
+
+export const kvRecord: Arbitrary<KvRecord> = fc
+  .tuple(storedRecord, count)
+  .map(([record, nowMs]) => withRemainingMs(record, nowMs));
 
 const stepFailure: Arbitrary<StepFailure> = fc.oneof(
   fc.record({ code: fc.constant('CONFLICT' as const), current: orNull(kvRecord) }),
@@ -79,6 +83,7 @@ const writeResponse: Arbitrary<WriteResponse> = fc.oneof(
     previous: fc.array(kvRecord, { maxLength: 2 }),
   }),
   fc.record({ type: fc.constant('increment' as const), revision: count, value: int64 }),
+  fc.record({ type: fc.constant('increment' as const), revision: count, value: int64, remainingMs: count }),
 );
 
 function txnResponseOf(step: Arbitrary<StepResult>): Arbitrary<TxnResponse> {
@@ -109,11 +114,17 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
   }),
   fc.record({ type: fc.constant('compact' as const), revision: count, compactRevision: count }),
   fc.record({ type: fc.constant('leaseGrant' as const), revision: count, lease: int64, ttlMs: count }),
-  fc.record({ type: fc.constant('leaseRevoke' as const), revision: count, deleted: count }),
+  fc.record({
+    type: fc.constantFrom('leaseRevoke' as const, 'keyExpire' as const),
+    revision: count,
+    deleted: count,
+  }),
   fc.record({ type: fc.constant('leaseExpire' as const), revision: count, expired: ids, deleted: count }),
   fc.record({ type: fc.constant('accessChange' as const), revision: count, accessRevision: count }),
   fc.record({
-    type: fc.constantFrom(...(['fenceSet', 'importBegin', 'importBatch', 'importFinish'] as const)),
+    type: fc.constantFrom(
+      ...(['fenceSet', 'leaseLimitSet', 'importBegin', 'importBatch', 'importFinish'] as const),
+    ),
     revision: count,
   }),
   fc.record({ type: fc.constant('importAbort' as const), revision: count, wasRunning: fc.boolean() }),

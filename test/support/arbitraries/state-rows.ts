@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import type { Arbitrary } from 'fast-check';
 import type { Principal } from '../../../src/kv/contract/principal.ts';
 import type { StateRow } from '../../../src/kv/contract/state-row.ts';
-import { kvRecord, response } from './responses.ts';
+import { response, storedRecord } from './responses.ts';
 import { bytes, count, int64, key, orNull } from './values.ts';
 
 const scalars: Arbitrary<StateRow> = fc.record({
@@ -44,7 +44,16 @@ const otherRow: Arbitrary<StateRow> = fc.oneof(
   fc.record({ type: fc.constant('fence' as const), prefix: key, waitQueue: key, principal }),
   fc.record({ type: fc.constant('logbook' as const), kind: count, atMs: count, details: bytes }),
   fc.record({ type: fc.constant('access' as const), revision: count, changes: bytes }),
-  fc.record({ type: fc.constant('record' as const), record: kvRecord }),
+  fc.record({ type: fc.constant('record' as const), record: storedRecord }),
+  fc.record({ type: fc.constant('leaseLimit' as const), maxLeases: count }),
+  fc.record({
+    type: fc.constant('put' as const),
+    revision: count,
+    key,
+    value: bytes,
+    lease: fc.constant(0n),
+    deadlineMs: count,
+  }),
   fc.record({ type: fc.constant('put' as const), revision: count, key, value: bytes, lease: int64 }),
   fc.record({ type: fc.constant('delete' as const), revision: count, key }),
 );

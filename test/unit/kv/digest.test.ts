@@ -158,6 +158,7 @@ const TOUCHED: Readonly<Record<keyof KvTables, (tables: KvTables) => void>> = {
   history: ({ history }) => history.events.total.add(LANES),
   imports: ({ imports }) => imports.digest.add(LANES),
   leases: ({ leases }) => leases.digest.add(LANES),
+  leaseLimit: ({ leaseLimit }) => leaseLimit.set(7),
   sessions: ({ sessions }) => sessions.digest.add(LANES),
   fences: ({ fences }) => fences.digest.add(LANES),
   access: ({ access }) => access.digest.add(LANES),

@@ -41,6 +41,7 @@ function line(row: StateRow): string {
       return `${row.revision} ${text(row.key)} gone`;
     case 'scalars':
     case 'lease':
+    case 'leaseLimit':
     case 'session':
     case 'storedResponse':
     case 'fence':

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { AdmissionControl } from '../../../src/server/clients/admission.ts';
 import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
 import { toReadRequest, RequestTable } from '../../../src/server/requests/request-table.ts';
-import { MAX_LEASES } from '../../../src/kv/leases/lease-table.ts';
+import { DEFAULT_MAX_LEASES } from '../../../src/ops/leases.ts';
 import type { ReadTxn } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { ReadRequest, WriteRequest } from '../../../src/server/requests/request-table.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -221,8 +221,8 @@ test('a client that renews the same leases repeatedly does not delay others', ()
   const many = encodeOperation({ type: 'leaseRenew', ids });
   let renewed = 0;
   while (node.offer(many)) renewed += ids.length;
-  expect(renewed).toBeGreaterThan(MAX_LEASES);
-  expect(renewed).toBeLessThan(1.5 * MAX_LEASES);
+  expect(renewed).toBeGreaterThan(DEFAULT_MAX_LEASES);
+  expect(renewed).toBeLessThan(1.5 * DEFAULT_MAX_LEASES);
   expect([node.offer(RENEWAL), node.offer(many, MODEST)]).toEqual([true, true]);
 });
 

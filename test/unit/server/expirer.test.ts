@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import { EXPIRY_CHECK_INTERVAL_MS } from '../../../src/server/leader/expirer.ts';
+import { EXPIRY_CHECK_INTERVAL_MS, MAX_KEYS_PER_EXPIRY } from '../../../src/server/leader/expirer.ts';
+import { decodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { Bench, DEFAULT_STEPS_PER_TURN, increment, N2, STEPS_PER_TURN } from './loop-bench.ts';
 
 const FIRST_LEASE = 1n;
@@ -205,6 +206,100 @@ describe('a lease on a leader', () => {
     node.took('leaseRenew');
     node.pass(20_000);
     expect(node.took('leaseRenew')).toBe(0);
+  });
+});
+
+function expiringPut(key: string, ttlMs: number) {
+  const put = { key: Buffer.from(key), value: Buffer.from('v'), conditions: [], returnPrevious: false };
+  return { type: 'put', ...put, ttlMs } as const;
+}
+
+describe('a key with a time to live on a leader', () => {
+  it('is deleted not before its time and soon after it, also if a key with a later deadline came first', () => {
+    const node = new Node();
+    node.ask(expiringPut('later', 9_000));
+    node.pass(500);
+    node.ask(expiringPut('k', 1_000));
+    node.pass(999);
+    expect(node.has('k')).toBe(true);
+    node.pass(EXPIRY_CHECK_INTERVAL_MS + 1);
+    expect([node.has('k'), node.has('later'), node.took('keyExpire')]).toEqual([false, true, 1]);
+  });
+
+  it('is extended by the time during which its leader was paused', () => {
+    const node = new Node();
+    node.ask(expiringPut('k', 60_000));
+    node.pass(100);
+    node.pause(5_000);
+    node.pass(59_800);
+    expect(node.has('k')).toBe(true);
+    node.pass(200);
+    expect(node.has('k')).toBe(false);
+  });
+
+  it('has a remaining time that decreases although nothing is written, in reads and in watches', () => {
+    const node = new Node();
+    node.ask(expiringPut('k', 8_000));
+    node.pass(5_000);
+    node.has('k');
+    expect(node.bench.responses().at(-1)).toMatchObject({ result: { records: [{ remainingMs: 3_000 }] } });
+    const range = { start: Buffer.from('k'), end: null };
+    const options = { filter: 'all', previous: false, progressMs: 0, creditBytes: 1_000 } as const;
+    node.bench.say({ type: 'watch', id: 9, range, from: 2, ...options }, node.now);
+    node.settle();
+    const batches = node.bench.toClient.flatMap((each) => (each.type === 'events' ? [each.events] : []));
+    expect(batches.map((events) => decodeWatchEvents(events, { maxFrameBytes: 1_000 }))).toMatchObject([
+      { value: [{ record: { remainingMs: 3_000 } }] },
+    ]);
+  });
+
+  it('shares an entry with the other keys that become due between two checks', () => {
+    const node = new Node();
+    const { loop, machine, writes } = node.bench;
+    for (let ms = 1; ms <= 100; ms += 1) node.ask(expiringPut(`k${ms}`, ms));
+    const { revision } = machine;
+    while (machine.keyCount > 0) {
+      for (const { seq } of writes.splice(0)) loop.step({ type: 'persisted', through: seq }, node.now);
+      loop.turn((node.now += 1));
+    }
+    expect(machine.revision - revision).toBeLessThanOrEqual(3);
+  });
+
+  it('makes the leader log the cluster time every ten seconds', () => {
+    const node = new Node();
+    node.ask(expiringPut('k', 35_000));
+    node.pass(60_000);
+    expect(node.took('leaseRenew')).toBe(3);
+  });
+
+  it('expires among very many in short turns, between the writes of others and the end of a lease', {
+    tags: ['long'],
+  }, () => {
+    const node = new Node(DEFAULT_STEPS_PER_TURN);
+    const { loop, machine, writes } = node.bench;
+    const count = 6 * MAX_KEYS_PER_EXPIRY;
+    for (let first = 0; first < count; first += 128) {
+      const puts = Array.from({ length: 128 }, (_, place) => expiringPut(`k${first + place}`, 1_000));
+      node.ask({ type: 'txn', when: [], do: puts, otherwise: [] });
+    }
+    node.grant(1_060);
+    node.pass(999);
+    const left: Record<string, number> = {};
+    let isAsked = false;
+    while (machine.expiringKeyCount > 0) {
+      for (let isBusy = true; isBusy; isBusy = machine.isUnfinished) {
+        const before = machine.expiringKeyCount;
+        loop.turn((node.now += 5));
+        expect(before - machine.expiringKeyCount).toBeLessThanOrEqual(DEFAULT_STEPS_PER_TURN);
+        if (machine.isUnfinished && !isAsked) node.bench.say(increment(count), node.now);
+        isAsked ||= machine.isUnfinished;
+        if (node.responseTo(count) !== undefined) left['write'] ??= machine.expiringKeyCount;
+        if (machine.leaseCount === 0) left['lease'] ??= machine.expiringKeyCount;
+      }
+      for (const { seq } of writes.splice(0)) loop.step({ type: 'persisted', through: seq }, node.now);
+    }
+    expect(left['write']).toBeGreaterThanOrEqual(count - 2 * MAX_KEYS_PER_EXPIRY);
+    expect(left['lease']).toBeGreaterThanOrEqual(count - 3 * MAX_KEYS_PER_EXPIRY);
   });
 });
 

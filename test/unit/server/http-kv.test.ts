@@ -114,6 +114,8 @@ test.each([
   ['PUT', 'a?ifRevision=3&ifRevision=2', 'a repeated condition'],
   ['PUT', 'a?lease=0', 'the invalid lease id 0'],
   ['PUT', 'a?lease=3&keepLease', 'a lease together with keepLease'],
+  ['PUT', 'a?ttlMs=0', 'a time to live of zero'],
+  ['PUT', 'a?ttlMs=5&keepTtl', 'a time to live together with keepTtl'],
   ['PUT', 'a?ifVersion=9007199254740993', 'a version that is too large'],
   ['DELETE', 'a?prefix=b', 'a prefix together with a key'],
   ['GET', 'a?atRevision=0', 'a revision below the first'],
@@ -235,4 +237,15 @@ test('GET and HEAD both return the byte length of the value in Content-Length', 
 
 test('a misspelt limit for readiness is refused, so that a delayed node does not appear ready', async () => {
   expect((await sent('GET', '/readyz?maxLag=500')).text).toContain('allowed: maxLagMs');
+});
+
+test('a put and an increment take a time to live, and reads say what is left', async () => {
+  await call('PUT', 'ttl/a?ttlMs=500', 'x');
+  await call('PUT', 'ttl/a?keepTtl', 'y');
+  expect((await fetch(`${base}ttl/a`)).headers.get('quorate-remaining-ms')).toBe('500');
+  expect(JSON.parse((await call('POST', 'ttl/b?increment=1&ttlMs=600')).text)).toMatchObject({
+    remainingMs: 600,
+  });
+  const { records } = JSON.parse((await call('GET', '?prefix=ttl/')).text);
+  expect(records).toMatchObject([{ remainingMs: 500 }, { remainingMs: 600 }]);
 });

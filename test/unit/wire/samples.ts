@@ -103,6 +103,8 @@ export const OPERATIONS: OneOfEach<Operation> = {
     accessChanges: text.encode('[]'),
   },
   importAbort: { type: 'importAbort' },
+  keyExpire: { type: 'keyExpire', limit: 8_192 },
+  leaseLimitSet: { type: 'leaseLimitSet', maxLeases: 400_000 },
   resolve: { type: 'resolve', session: 2n ** 40n, sequence: 2 ** 33 },
 };
 

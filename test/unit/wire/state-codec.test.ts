@@ -39,6 +39,7 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
   fence: { type: 'fence', prefix: key, waitQueue: value, principal },
   logbook: { type: 'logbook', kind: 2, atMs: 7, details: value },
   access: { type: 'access', revision: 5, changes: value },
+  leaseLimit: { type: 'leaseLimit', maxLeases: 300 },
   import: { type: 'import', phase: 'finished', id: -5n, batchCount: 3, revision: 300 },
   record: {
     type: 'record',
@@ -74,6 +75,7 @@ const GOLDEN: readonly (readonly [row: StateRow, hex: string])[] = [
   ],
   [ROWS.put, '0000001b 06 000000000000012c 0000000000000006 0001 61 00000003 6f6e65'],
   [ROWS.delete, '0000000c 07 000000000000012c 0001 61'],
+  [ROWS.leaseLimit, '00000009 0b 000000000000012c'],
   [ROWS.import, '00000021 0c 0000000000000001 fffffffffffffffb 0000000000000003 000000000000012c'],
   [ROWS.access, '00000010 09 0000000000000005 00000003 6f6e65'],
   [ROWS.fence, '00000014 08 0001 61 0007 757365723a6369 00000003 6f6e65'],

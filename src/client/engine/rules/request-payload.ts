@@ -47,6 +47,7 @@ export function payloadSizeUpperBound(payload: RequestPayload): number {
 function bytesOfQuery(query: AnyQuery): number {
   if (query.type === 'leaseInspect' || query.type === 'leaseList' || query.type === 'sessionList') return 0;
   if (query.type === 'keyHistory') return query.key.length;
+  if (query.type === 'leaseLimit') return 0;
   if (query.type === 'fenceVerify') return query.waitQueue.length;
   if (query.type === 'fenceList') return query.after?.length ?? 0;
   if (query.type === 'txn') return encodeOperation(query).length;

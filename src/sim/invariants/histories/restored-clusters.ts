@@ -7,14 +7,18 @@
  *   granted lease 7                never grant lease 7
  *   gave the lock to token 57      refuse token 42, although its sequential key is first in the backup
  *   renewed a lease of 3 s         keep that lease for 3 s, because its holder counts on it
+ *   gave a key 3 s, of which 1 s   keep that key for 2 s, and with the same deadline
+ *   had passed at the backup
  */
-import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
+import type { KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 
 export const REVISIONS_ABOVE_OLD = 'a restored cluster begins above all earlier revisions';
 export const NEW_LEASE_IDS = 'a restored cluster repeats no lease id';
 export const NO_OLD_TOKEN = 'a restored cluster accepts no earlier token';
 export const NO_EARLY_EXPIRY = 'a restored cluster ends no lease early';
+
+export const KEYS_KEEP_THEIR_TIME = 'a restored cluster gives each key the time that it had left';
 
 export class RestoreInvariants {
   readonly #now: () => number;
@@ -54,6 +58,19 @@ export class RestoreInvariants {
   onLeaseEnded(lease: bigint, dueMs: number): void {
     const earlyMs = dueMs - this.#now();
     if (earlyMs > 0) this.#fail(NO_EARLY_EXPIRY, `lease ${lease} has ended ${earlyMs.toFixed(1)} ms early`);
+  }
+
+  /** Compares a key from the backup with what the restored cluster has now. `sinceMs` is when its time began to run. */
+  onExpiringKeyRead(saved: KvRecord, found: KvRecord | null, sinceMs: number): void {
+    const key = Buffer.from(saved.key).toString();
+    const earlyMs = sinceMs + (saved.remainingMs ?? 0) - this.#now();
+    if (found === null && earlyMs > 0)
+      this.#fail(KEYS_KEEP_THEIR_TIME, `${key} has ended ${earlyMs.toFixed(1)} ms early`);
+    if (found !== null && found.deadlineMs !== saved.deadlineMs)
+      this.#fail(
+        KEYS_KEEP_THEIR_TIME,
+        `${key} has the deadline ${found.deadlineMs}, not ${saved.deadlineMs}`,
+      );
   }
 
   #fail(invariant: string, detail: string): never {

@@ -120,8 +120,9 @@ export function formatEvents(events: readonly WireWatchEvent[], previous: boolea
 
 function recordText(record: KvRecord | null): string {
   if (record === null) return 'nothing';
-  const { key, value, createRevision, modRevision, version, lease } = record;
-  return `${keyToLatin1(key)}=${keyToLatin1(value)}@${createRevision}-${modRevision}.${version}/${lease}`;
+  const { key, value, createRevision, modRevision, version, lease, deadlineMs } = record;
+  const until = deadlineMs === undefined ? '' : ` until ${deadlineMs}`;
+  return `${keyToLatin1(key)}=${keyToLatin1(value)}@${createRevision}-${modRevision}.${version}/${lease}${until}`;
 }
 
 /** Returns the changes of a whole log by executing it again. */

@@ -56,6 +56,8 @@ const stored = record<KvRecord>({
   modRevision: unstated,
   version: unstated,
   lease: withDefault(bigint, 0n),
+  deadlineMs: optional(number),
+  remainingMs: optional(number),
 });
 const optionalRecord = withDefault(nullable(stored), null);
 const conditions = withDefault(
@@ -159,6 +161,11 @@ const REQUEST_FIELDS: {
   leases: list(record<FieldTypes['leases'][number]>({ id: bigint, ttlMs: number })),
   renewedIds: list(bigint),
   ttlMs: unstated,
+  keyTtlMs: optional(number),
+  keyTtlMsOrKeep: optional<number | 'keep'>({
+    encode: (ttlMs) => ttlMs,
+    decode: (json, path) => (json === 'keep' ? json : number.decode(json, path)),
+  }),
   sessionTtlMs: number,
   secret: optional(bigint),
   conditions,
@@ -248,8 +255,13 @@ const stepResult: JsonShape<StepResult> = lazy(() =>
   derivedUnion<'type', StepResult>('type', { ...txnStepCodecs(responses), ...readResults }),
 );
 
-const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: JsonShape<ResponseFieldTypes[T]> } = {
+const RESPONSE_FIELDS: {
+  readonly [T in keyof ResponseFieldTypes]: JsonShape<
+    ResponseFieldTypes[T] | (T extends OptionalFieldType ? undefined : never)
+  >;
+} = {
   count: number,
+  optionalCount: optional(number),
   counts: list(number),
   int64: bigint,
   ids: list(bigint),

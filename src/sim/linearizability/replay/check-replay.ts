@@ -67,7 +67,8 @@ export function checkReplay(
   checkLogOrder(log, findings);
   const reads = completedReads(history);
   const asked = new Set(history.map((each) => (each.type === 'write' ? each.operation.type : 'read')));
-  const isRecorded = ({ type }: Operation): boolean => !type.startsWith('lease') || asked.has(type);
+  const isRecorded = ({ type }: Operation): boolean =>
+    type !== 'keyExpire' && (!type.startsWith('lease') || asked.has(type));
   const limits: ModelSessionLimits = {
     maxSessions,
     canStoreResponse: (_request, _state, { index, ordinal }) => !wasSessionFull(index, ordinal),

@@ -215,7 +215,16 @@ function recordsOf(machine: StateMachine): readonly KvRecord[] {
   return result.type === 'scan' ? result.records : [];
 }
 
-function describeRecord({ key, value, createRevision, modRevision, version, lease }: KvRecord): string {
+function describeRecord({
+  key,
+  value,
+  createRevision,
+  modRevision,
+  version,
+  lease,
+  deadlineMs,
+}: KvRecord): string {
   const [keyText, valueText] = [key, value].map((bytes) => Buffer.from(bytes).toString('latin1'));
-  return `${keyText}=${valueText} (${createRevision}, ${modRevision}, version ${version}, lease ${lease})`;
+  const lifetime = deadlineMs === undefined ? `lease ${lease}` : `deadline ${deadlineMs}`;
+  return `${keyText}=${valueText} (${createRevision}, ${modRevision}, version ${version}, ${lifetime})`;
 }

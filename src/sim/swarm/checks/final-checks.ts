@@ -2,6 +2,7 @@
 import type { Entry } from '../../../raft/contract/entry.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import { checkKeyExpiry, KEY_EXPIRES_ON_TIME } from '../../invariants/service/key-expiry.ts';
 import { checkLeaseExpiry } from '../../invariants/service/lease-expiry.ts';
 import type { LeaseExpiryStats, ProposedEntry } from '../../invariants/service/lease-expiry.ts';
 import { checkReplicas, findSessionFullRejections } from '../../invariants/service/replicas.ts';
@@ -46,7 +47,7 @@ export interface FaultFreePeriod {
 }
 
 /**
- * Runs the final checks: linearizability, replicas, watches, lease expiry. Returns lease statistics. @throws
+ * Runs the final checks: linearizability, replicas, watches, expiry. Returns lease statistics. @throws
  * InvariantViolation
  */
 export function runFinalChecks(
@@ -72,23 +73,28 @@ export function runFinalChecks(
   });
   checkReplicas(log, replicas, nowMs, { sessionLimits });
   checkWatches(log, watchers, { nowMs, dueMs: hasRecovered ? nowMs - NOTIFIED_WITHIN_MS : 0, sessionLimits });
-  return checkLeaseExpiry(
-    entries,
-    (fromMs, toMs) => faultFree.reduce((sum, each) => sum + overlapMs(each, fromMs, toMs), 0),
-    (fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs),
-  );
+  const faultFreeMs = (fromMs: number, toMs: number): number =>
+    faultFree.reduce((sum, each) => sum + overlapMs(each, fromMs, toMs), 0);
+  if (plan.hasExpiringKeys) checkKeyExpiry(entries, sessionLimits, faultFreeMs);
+  return checkLeaseExpiry(entries, faultFreeMs, (fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
 }
 
 function overlapMs(faultFree: FaultFreePeriod, fromMs: number, toMs: number): number {
   return Math.max(0, Math.min(toMs, faultFree.untilMs) - Math.max(fromMs, faultFree.fromMs));
 }
 
-/** Checks that no node has a lease left. Call this long after the last renewal and the last fault. */
+/**
+ * Checks that no node has a lease or a key with a time to live left. Call this long after the last renewal and the last
+ * fault.
+ */
 export function checkAllLeasesEnded(nodes: readonly SimulatedNode[], nowMs: number): void {
   for (const { id, running } of nodes) {
     const left = running?.core?.machine.leaseCount ?? 0;
     if (left > 0)
       throw new InvariantViolation('a lease expires on time', id, nowMs, `${left} leases have not ended`);
+    const keys = running?.core?.machine.expiringKeyCount ?? 0;
+    if (keys > 0)
+      throw new InvariantViolation(KEY_EXPIRES_ON_TIME, id, nowMs, `${keys} keys have not expired`);
   }
 }
 

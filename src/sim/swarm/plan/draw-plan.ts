@@ -67,6 +67,11 @@ export interface PlanOptions {
    * @default 'websocket'
    */
   readonly protocols?: RunPlan['protocols'];
+  /**
+   * `often` adds clients that write keys with a time to live. It does not change the faults of a seed.
+   * @default 'never'
+   */
+  readonly expiry?: 'often' | 'never';
   /** The kinds of faults that the plan may contain. @default all kinds */
   readonly kinds?: readonly FaultKind[];
 }
@@ -165,6 +170,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
     clients,
     watchers: watches === 'never' ? 0 : WATCHERS,
     locks: locks !== 'never',
+    hasExpiringKeys: options.expiry === 'often',
     protocols: options.protocols ?? 'websocket',
     hasArchive:
       options.protocols === 'all' || (extras !== 'never' && source.stream('archive').chance(ARCHIVE_PERCENT)),

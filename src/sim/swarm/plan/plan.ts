@@ -37,6 +37,8 @@ export interface RunPlan extends HeavyLoad {
   readonly floodMachines: number;
   /** Whether the run has clients that use a lock, and one client that tries to write without holding it. */
   readonly locks: boolean;
+  /** Whether the run has clients that write keys with a time to live. */
+  readonly hasExpiringKeys: boolean;
   /** With `all`, the run also has clients of the HTTP and etcd APIs. */
   readonly protocols: 'all' | 'websocket';
   /** Whether a job archives the log. */

@@ -88,7 +88,14 @@ describe('while no majority has disk space, a leader', () => {
     bench.say(increment(1), 600);
     looks(bench, true, 610);
     expect(bench.loop.space.rejection).not.toBeNull();
-    const { put: _put, txn: _txn, leaseExpire: _own, sessionExpire: _too, ...rest } = OPERATIONS;
+    const {
+      put: _put,
+      txn: _txn,
+      leaseExpire: _own,
+      sessionExpire: _too,
+      keyExpire: _keys,
+      ...rest
+    } = OPERATIONS;
     const {
       importBegin: _begin,
       importBatch: _batch,

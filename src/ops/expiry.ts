@@ -1,0 +1,32 @@
+/**
+ * Keys that expire. A put or increment with `ttlMs` gives its record a deadline in cluster time. Like a lease, the
+ * record outlives its deadline until the leader commits a `keyExpire`. Until then it can be read and written as usual.
+ */
+import type { KvRecord } from './records.ts';
+import { defineOp } from './spec.ts';
+
+/** The longest time to live in milliseconds, about 34 years. With this limit every deadline is a safe integer. */
+export const MAX_TTL_MS: number = 2 ** 40;
+
+/**
+ * Deletes records whose deadline has passed, in one revision and without regard to fences. If more than `limit` are
+ * due, it takes those with the earliest deadlines, and among equal deadlines the smallest keys. The request names no
+ * key, so it cannot delete a key that was put again after the leader proposed it.
+ */
+export const keyExpire = defineOp({
+  tag: 23,
+  since: 2,
+  priority: 'expiry',
+  permission: 'leader',
+  deletesUnnamedKeys: true,
+  request: { limit: 'count' },
+  response: { deleted: 'count' },
+});
+
+/**
+ * Returns the record as a client gets it at the cluster time `nowMs`: with the time that it has left, if it expires.
+ */
+export function withRemainingMs(record: KvRecord, nowMs: number): KvRecord {
+  const { deadlineMs } = record;
+  return deadlineMs === undefined ? record : { ...record, remainingMs: Math.max(0, deadlineMs - nowMs) };
+}
