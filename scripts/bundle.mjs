@@ -136,7 +136,7 @@ await build({
   target: 'es2022',
 });
 
-for (const folder of ['client', 'client/msgpack', 'server', 'sim'])
+for (const folder of ['client', 'client/msgpack', 'server', 'testing', 'sim'])
   await writeRequirable(path.join(root, 'dist', folder));
 
 /**

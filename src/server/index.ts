@@ -1,11 +1,11 @@
-/** `quorate/server`: runs a node inside your own process. */
-export { RunningNode } from './node/node.ts';
-export { startNode } from './node/start-node.ts';
-export type { StartOptions } from './node/start-node.ts';
+/** `quorate/server`: runs a node inside your own process (docs/embedding.md). */
+/// <reference lib="esnext.disposable" preserve="true" />
+export { startNode } from './embedding/start-node.ts';
+export type { EmbeddedNode, NodeOptions } from './embedding/start-node.ts';
 export type { InitOptions, InitResult } from './cluster/init-requests.ts';
 export type { Logger } from './host/logger.ts';
-export { resolveSettings } from './config/resolve.ts';
-export type { HostPort, LogLevel, NodeLimits, NodeSettings, PeerAddress } from './config/settings.ts';
+export type { NodeSettingOptions } from './config/setting-options.ts';
+export type { LogLevel } from './config/settings.ts';
 export type { MemberStatus, NodeStatus } from './status/node-status.ts';
 export { QuorateError } from '../wire/errors.ts';
 export type { ErrorCode } from '../wire/errors.ts';

@@ -80,6 +80,7 @@ test('only the public entry points can be imported', async () => {
   const entries = [
     'quorate',
     'quorate/server',
+    'quorate/testing',
     'quorate/simulator',
     'quorate/msgpack',
     'quorate/package.json',
@@ -163,7 +164,8 @@ test('programs that are compiled to CommonJS or to modules find the types in the
     import { startNode } from 'quorate/server';
     import { msgpack } from 'quorate/msgpack';
     import { runSeed } from 'quorate/simulator';
-    export const parts: readonly unknown[] = [startNode, runSeed, msgpack<Date>()];
+    import { startTestCluster } from 'quorate/testing';
+    export const parts: readonly unknown[] = [startNode({ id: 'a', data: 'a' }), startTestCluster, runSeed, msgpack<Date>()];
     export async function open(): Promise<Db> {
       const db = await connect('quorate://127.0.0.1:1', { lazy: true });
       const { revision }: { readonly revision: number } = await db.put('a', 'b');
@@ -209,7 +211,7 @@ test('the types of an embedded node require those of Node.js, and no others', {
   await symlink(path.join(ROOT, 'node_modules/@types/node'), path.join(types, 'node'));
   await installed.write(
     'server.ts',
-    `export * from 'quorate/server';\nexport * as simulator from 'quorate/simulator';`,
+    `export * from 'quorate/server';\nexport * from 'quorate/testing';\nexport * as simulator from 'quorate/simulator';`,
   );
   const compilerOptions = {
     strict: true,

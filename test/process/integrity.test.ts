@@ -5,7 +5,8 @@ import { expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { asMemberId } from '../../src/wire/names/member-id.ts';
-import type { NodeStatus, RunningNode } from '../../src/server/index.ts';
+import type { NodeStatus } from '../../src/server/index.ts';
+import type { RunningNode } from '../../src/server/node/node.ts';
 import { Nodes, until } from '../support/nodes-inside.ts';
 
 /**

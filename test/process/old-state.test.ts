@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
-import type { RunningNode } from '../../src/server/index.ts';
+import type { RunningNode } from '../../src/server/node/node.ts';
 import { formatEndpoint } from '../../src/wire/names/endpoints.ts';
 import { Nodes, until } from '../support/nodes-inside.ts';
 

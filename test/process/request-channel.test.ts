@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { expect, onTestFinished, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
-import { Nodes } from '../support/nodes-inside.ts';
+import { startTestCluster } from '../../src/testing/index.ts';
 
 const CHANNEL = 'quorate.node.request';
 
@@ -11,8 +11,8 @@ test('a node reports writes, reads and failed writes on its diagnostics channel'
   const listen = (report: unknown): void => void reports.push(report);
   subscribe(CHANNEL, listen);
   onTestFinished(() => void unsubscribe(CHANNEL, listen));
-  await using nodes = await Nodes.start();
-  await using db = await connect(nodes.plan.endpoints, { timeoutMs: 30_000 });
+  await using cluster = await startTestCluster();
+  await using db = await connect(cluster.url, { timeoutMs: 30_000 });
 
   await db.put('key', 'value');
   await db.get('key');

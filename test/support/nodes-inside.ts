@@ -2,8 +2,10 @@
 import { expect } from 'vitest';
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { resolveSettings, type RunningNode, startNode } from '../../src/server/index.ts';
+import { resolveSettings } from '../../src/server/config/resolve.ts';
 import { machineHost } from '../../src/server/node/machine-host.ts';
+import type { RunningNode } from '../../src/server/node/node.ts';
+import { openNode } from '../../src/server/node/open-node.ts';
 
 const HOST = {
   ...machineHost,
@@ -50,7 +52,7 @@ export class Nodes implements AsyncDisposable {
     const flags = { id, data, client, peer, cluster: 'test', peers, snapshotLogBytes: '65536' };
     const say = (_facts: object, message: string): void => hears(message);
     const log = { error: say, warn: say, info: say, debug: say };
-    const node = await startNode(resolveSettings({ flags }).settings, { log, host: HOST });
+    const node = await openNode(resolveSettings({ flags }).settings, { log, host: HOST });
     this.#running.set(id, node);
     return node;
   }

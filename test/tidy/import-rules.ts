@@ -34,7 +34,7 @@ interface Room {
  *          cli      (and server, client)
  *
  * `health` uses only `wire`, and is used by `cli` and `dashboard`. `migration` builds on `etcd`, and is used by `cli`
- * and `sim`.
+ * and `sim`. `testing` builds on `server`, and no other folder uses it.
  */
 export const IMPORT_RULES: Readonly<Record<string, Room>> = {
   raft: { uses: [], knows: [], packages: [], node: false },
@@ -66,6 +66,7 @@ export const IMPORT_RULES: Readonly<Record<string, Room>> = {
     packages: ['ws', 'pino', 'leven', 'bcryptjs'],
     node: true,
   },
+  testing: { uses: ['wire', 'transport', 'server'], knows: [], packages: [], node: true },
   migration: { uses: ['ops', 'kv', 'wire', 'etcd'], knows: [], packages: [], node: true },
   sim: {
     uses: [

@@ -5,6 +5,7 @@ import path from 'node:path';
 export const ENTRY_POINTS: readonly string[] = [
   '.',
   './server',
+  './testing',
   './simulator',
   './msgpack',
   './package.json',

@@ -16,7 +16,7 @@ import { DRILLS } from '../../server/config/setting-definitions.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { setPlacement } from '../placement/actions.ts';
 import { Output } from '../terminal/output.ts';
-import { machineMemoryBytes } from '../start/machine-memory.ts';
+import { machineMemoryBytes } from '../../server/config/machine-memory.ts';
 import { NodeProcess } from './node-process.ts';
 import type { ExitStatus } from './node-process.ts';
 import type { NodePorts } from './ports.ts';

@@ -2,23 +2,21 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import type { Logger } from 'pino';
-import type { RunningNode } from '../../server/index.ts';
-import { divideMemory, minMemoryFor } from '../../server/config/memory-shares.ts';
+import type { RunningNode } from '../../server/node/node.ts';
+import { createLogger } from '../../server/host/json-logger.ts';
+import { divideMemory } from '../../server/config/memory-shares.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { resolveSettings } from '../../server/config/resolve.ts';
+import { resolveForMachine } from '../../server/config/machine-memory.ts';
 import type { SettingsInput } from '../../server/config/sources.ts';
 import { QuorateError, formatEndpoint } from '../../server/cli-exports.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import { waitForFlush, type Io } from '../terminal/io.ts';
-import { createLogger, createLogStream } from './logger.ts';
-import { machineMemoryBytes } from './machine-memory.ts';
+import { createLogStream } from './logger.ts';
 import { ParentPipe } from './parent-pipe.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
 import { tuneV8 } from './v8-tuning.ts';
 import { withRecoveryHint } from './recovery-hints.ts';
-
-const MIB = 1_024 * 1_024;
 
 /** How long a start is repeated while something that it needs is missing. Then the supervisor takes over. */
 const RETRY_FOR_MS = 60_000;
@@ -38,8 +36,7 @@ export async function runStart(
   io: Io,
   options: StartCommandOptions,
 ): Promise<ExitCode> {
-  const { settings } = resolveSettings({ ...input, memoryBytes: machineMemoryBytes() });
-  assertEnoughMemory(settings);
+  const settings = resolveForMachine(input);
   const logStream = createLogStream(io);
   try {
     return await runNode(settings, io, createLogger(settings, logStream), options);
@@ -49,17 +46,6 @@ export async function runStart(
     // The error message must follow the lines of a log file. For other streams, run-process.ts waits.
     if (logStream !== io.stderr) await waitForFlush(logStream, LOG_FLUSH_MS);
   }
-}
-
-/** Refuses to start with too little memory, because the kernel would kill the process under load. */
-function assertEnoughMemory({ memoryBytes, limits: { maxValueBytes } }: NodeSettings): void {
-  const neededBytes = minMemoryFor(maxValueBytes);
-  if (memoryBytes >= neededBytes) return;
-  const [has, needs] = [memoryBytes, neededBytes].map((bytes) => Math.floor(bytes / MIB));
-  const message = `this container or machine has ${has} MiB of memory; with values up to ${maxValueBytes} bytes a node needs ${needs} MiB`;
-  const least = Math.floor(minMemoryFor(0) / MIB);
-  const hint = `add memory, or lower maxValueBytes on all nodes: with 65536, ${least} MiB are enough`;
-  throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
 }
 
 async function runNode(
@@ -112,12 +98,12 @@ async function startNodeWithRetries(
   { stopping, retryForMs, commandLine }: StartRetryOptions,
 ): Promise<RunningNode | null> {
   // The server code is imported only now, so that errors in the settings are reported without waiting for it to load.
-  const { startNode } = await import('../../server/index.ts');
+  const { openNode } = await import('../../server/node/open-node.ts');
   const until = performance.now() + retryForMs;
   let logged = '';
   for (;;) {
     try {
-      return await startNode(settings, { log });
+      return await openNode(settings, { log });
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'RESOURCE_UNAVAILABLE' || performance.now() >= until)
         throw error;

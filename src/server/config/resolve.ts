@@ -8,6 +8,7 @@ import { isLoopback } from '../../wire/names/networks.ts';
 import type { HostPort, NodeLimits, NodeSettings, PeerAddress } from './settings.ts';
 import { UserSettings } from './sources.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput, SettingSource } from './sources.ts';
+import { FREE_PORT } from './bound-ports.ts';
 import { decodeTextFile } from './decode-text-file.ts';
 import { divideMemory } from './memory-shares.ts';
 import * as memory from './memory-limits.ts';
@@ -23,14 +24,15 @@ export interface ResolvedSettings {
 
 /** A low `maxValueBytes` lowers the default of `maxKeyBytes`, but not below this. */
 const MIN_DEFAULT_KEY_BYTES = 4_096;
+/** The default cluster name of a node that a program starts without `peers`. */
+const STANDALONE_CLUSTER = 'standalone';
 
 /** Validates the given settings and fills in defaults. Throws CONFIG_INVALID with the key, value and allowed range. */
 export function resolveSettings(input: SettingsInput): ResolvedSettings {
   const given = new UserSettings(input);
   const id = given.require(table.ID);
   const dataDir = given.require(table.DATA);
-  const clusterName = given.require(table.CLUSTER);
-  const peers = given.require(table.PEERS);
+  const { clusterName, peers } = resolveMembers(given, id, input);
   const own = ownAddress(id, peers);
   const clientListen = given.require(table.CLIENT);
   const { memoryBytes = Infinity } = input;
@@ -73,6 +75,24 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
   return {
     settings,
     sources: Object.fromEntries(table.SETTINGS.map(({ key }) => [key, given.sourceOf(key)])),
+  };
+}
+
+/** Returns true if a program has given no `peers`. Its node is then the only member of a cluster. */
+export function isStandalone({ options }: SettingsInput): boolean {
+  return options !== undefined && Reflect.get(options.values, table.PEERS.key) === undefined;
+}
+
+function resolveMembers(
+  given: UserSettings,
+  id: string,
+  input: SettingsInput,
+): Pick<NodeSettings, 'clusterName' | 'peers'> {
+  if (!isStandalone(input))
+    return { clusterName: given.require(table.CLUSTER), peers: given.require(table.PEERS) };
+  return {
+    clusterName: given.get(table.CLUSTER) ?? STANDALONE_CLUSTER,
+    peers: [{ id, address: given.get(table.PEER) ?? FREE_PORT }],
   };
 }
 
@@ -171,7 +191,12 @@ function checkConsistency(settings: NodeSettings): void {
       hint: 'add --tls DIR; quorate certs makes the certificates',
     });
   if (tls === null) rejectExposedPorts(settings);
-  if (formatEndpoint(clientListen) === formatEndpoint(peerListen)) {
+  if (peerListen.port === 0 && ownAddress(settings.id, settings.peers).port !== 0) {
+    throw configError(`peer is ${formatEndpoint(peerListen)}, but the other nodes need a fixed port`, {
+      hint: 'leave peer out: the node then listens on its address in peers',
+    });
+  }
+  if (clientListen.port !== 0 && formatEndpoint(clientListen) === formatEndpoint(peerListen)) {
     throw configError(
       `client and peer are both ${formatEndpoint(clientListen)}; each needs a port of its own`,
     );

@@ -71,15 +71,16 @@ export const ZONE: Setting<string> = {
 
 export const CLIENT: Setting<HostPort> = {
   key: 'client',
-  kind: kinds.address,
+  kind: kinds.listenAddress,
   group: 'listening',
-  about: 'Address to listen on for clients and HTTP. Without TLS it must be a loopback address.',
+  about:
+    'Address to listen on for clients and HTTP. Without TLS it must be a loopback address. Port 0 takes a free port.',
   fallback: { type: 'value', value: { host: '127.0.0.1', port: DEFAULT_CLIENT_PORT } },
 };
 
 export const PEER: Setting<HostPort> = {
   key: 'peer',
-  kind: kinds.address,
+  kind: kinds.listenAddress,
   group: 'listening',
   about:
     'Address to listen on for other nodes. Needed if this machine cannot listen on the address that --peers gives ' +

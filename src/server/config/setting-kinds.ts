@@ -106,25 +106,28 @@ export function choice<T extends string>(metavar: string, ...words: readonly T[]
   };
 }
 
-export const address: SettingKind<HostPort> = {
-  metavar: 'HOST:PORT',
-  parse: (raw) => {
-    const value = typeof raw === 'string' ? parseAddress(raw) : null;
-    return value === null
-      ? reject(
-          'HOST:PORT with a port from 1 to 65535, an IPv6 address in brackets: 127.0.0.1:7400, [::1]:7400',
-        )
-      : accept(value);
-  },
-  show: formatEndpoint,
-};
+export const address = addressFromPort(1);
+/** An address to listen on. With port 0, the system chooses a free port. */
+export const listenAddress = addressFromPort(0);
+
+function addressFromPort(minPort: number): SettingKind<HostPort> {
+  const rule = `HOST:PORT with a port from ${minPort} to 65535, an IPv6 address in brackets: 127.0.0.1:7400, [::1]:7400`;
+  return {
+    metavar: 'HOST:PORT',
+    parse: (raw) => {
+      const value = typeof raw === 'string' ? parseAddress(raw) : null;
+      return value === null || value.port < minPort ? reject(rule) : accept(value);
+    },
+    show: formatEndpoint,
+  };
+}
 
 function parseAddress(text: string): HostPort | null {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9._-]+)):(\d{1,5})$/.exec(text);
   const [, bracketed, plain, digits = ''] = match ?? [];
   const host = bracketed ?? plain;
   const port = Number(digits);
-  if (host === undefined || port < 1 || port > 65_535) return null;
+  if (host === undefined || port > 65_535) return null;
   if (bracketed !== undefined && isIP(bracketed) !== 6) return null;
   // A host of only digits and dots must be a valid IPv4 address, so that 127.0.0.300 does not pass as a host name.
   if (/^[\d.]+$/.test(host) && isIP(host) !== 4) return null;

@@ -1,7 +1,7 @@
 import type { PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { HistoryRetention } from '../../kv/history/compaction.ts';
 
-/** All settings of a node after validation, as `quorate start` and `startNode` use them. */
+/** All settings of a node after validation, as `openNode` takes them. */
 export interface NodeSettings {
   readonly id: string;
   readonly dataDir: string;

@@ -2,6 +2,7 @@
  * Finds the value of each setting. A flag takes precedence over a variable, then the configuration file, then the
  * default. Unknown keys are errors, because a misspelt setting must not be ignored.
  */
+import { inspect } from 'node:util';
 import { QuorateError } from '../../wire/errors.ts';
 import { closestSpelling } from './spelling.ts';
 import { toFlagName, toEnvName } from './flag-and-env-names.ts';
@@ -13,6 +14,8 @@ export interface SettingsInput {
   readonly flags?: Readonly<Record<string, unknown>>;
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly file?: SettingsFile | null;
+  /** The settings that a program has passed to a function, such as `startNode`. */
+  readonly options?: SettingsOptions;
   /** The machine's memory, or the container's limit if that is lower. If omitted, memory counts as unlimited. */
   readonly memoryBytes?: number;
 }
@@ -22,9 +25,17 @@ export interface SettingsFile {
   readonly content: unknown;
 }
 
+export interface SettingsOptions {
+  /** How errors name the options, such as `the options of startNode`. */
+  readonly name: string;
+  readonly values: object;
+  /** The function's own options, which are not settings. They are suggested for a misspelt key. */
+  readonly otherKeys?: readonly string[];
+}
+
 export interface SettingSource {
-  readonly from: 'flag' | 'variable' | 'file' | 'default';
-  /** The name of the flag, variable or file. */
+  readonly from: 'flag' | 'variable' | 'file' | 'option' | 'default';
+  /** The name of the flag, the variable, the file or the options. */
   readonly name: string;
 }
 
@@ -44,11 +55,14 @@ const KEYS = SETTINGS.map(({ key }) => key);
 const VARIABLES = KEYS.map(toEnvName);
 const DEFAULT: SettingSource = { from: 'default', name: 'default' };
 
-/** The settings from flags, variables and the configuration file, by key. The constructor throws for unknown keys. */
+/** The settings from all sources, by key. The constructor throws for unknown keys. */
 export class UserSettings {
   readonly #given = new Map<string, GivenValue>();
+  readonly #options: SettingsOptions | undefined;
 
-  constructor({ flags = {}, env = {}, file = null }: SettingsInput) {
+  constructor({ flags = {}, env = {}, file = null, options }: SettingsInput) {
+    this.#options = options;
+    if (options !== undefined) this.#addOptions(options);
     if (file !== null) this.#addFile(file);
     this.#addVariables(env);
     for (const [key, raw] of Object.entries(flags)) {
@@ -56,6 +70,18 @@ export class UserSettings {
       if (!KEYS.includes(key))
         throw unknownSettingError(toFlagName(key), closestSpelling(key, KEYS), toFlagName);
       this.#given.set(key, { raw, source: { from: 'flag', name: toFlagName(key) } });
+    }
+  }
+
+  #addOptions({ name, values, otherKeys = [] }: SettingsOptions): void {
+    for (const [key, raw] of Object.entries(values)) {
+      if (!KEYS.includes(key))
+        throw unknownSettingError(
+          `"${key}" in ${name}`,
+          closestSpelling(key, [...KEYS, ...otherKeys]),
+          quote,
+        );
+      if (raw !== undefined) this.#given.set(key, { raw, source: { from: 'option', name } });
     }
   }
 
@@ -118,11 +144,12 @@ export class UserSettings {
   require<T>(setting: Setting<T>): T {
     const value = this.get(setting);
     if (value !== undefined) return value;
-    throw new QuorateError('CONFIG_INVALID', `${setting.key} is not set. ${setting.about}`, {
-      details: {
-        hint: `give ${toFlagName(setting.key)} ${setting.kind.metavar}, ${toEnvName(setting.key)}, or "${setting.key}" in a --config file`,
-      },
-    });
+    const { key, kind, about } = setting;
+    const hint =
+      this.#options === undefined
+        ? `give ${toFlagName(key)} ${kind.metavar}, ${toEnvName(key)}, or "${key}" in a --config file`
+        : `give "${key}" in ${this.#options.name}`;
+    throw new QuorateError('CONFIG_INVALID', `${key} is not set. ${about}`, { details: { hint } });
   }
 
   effective(row: SettingRow): EffectiveSetting {
@@ -152,8 +179,11 @@ function isUnrelatedVariable(variable: string): boolean {
 }
 
 function invalidValueError(key: string, { raw, source }: GivenValue, rule: string): QuorateError {
-  const value = typeof raw === 'string' ? `"${raw}"` : JSON.stringify(raw);
-  const where = source.from === 'file' ? ` in ${source.name}` : ` (from ${source.name})`;
+  // An option may have a value that JSON cannot show, such as NaN or a bigint.
+  const shown = source.from === 'option' ? inspect(raw) : JSON.stringify(raw);
+  const value = typeof raw === 'string' ? `"${raw}"` : shown;
+  const where =
+    source.from === 'file' || source.from === 'option' ? ` in ${source.name}` : ` (from ${source.name})`;
   return new QuorateError('CONFIG_INVALID', `${key} is ${value}${where}; allowed: ${rule}`);
 }
 

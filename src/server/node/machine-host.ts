@@ -2,6 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { channel } from 'node:diagnostics_channel';
 import path from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { clearImmediate, setImmediate } from 'node:timers';
 import { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from '../../kv/rows/memory-options.ts';
 import { openDataDirectory, ScratchFile } from '../../storage/index.ts';
 import { dialWebSocket, systemClock } from '../../transport/index.ts';

@@ -19,6 +19,7 @@ import type { MemberChange } from '../../wire/messages/member-change.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/init-requests.ts';
 import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
+import { withBoundPorts } from '../config/bound-ports.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../host/deferred.ts';
 import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
@@ -48,7 +49,7 @@ export class RunningNode {
   readonly id: string;
   /** Carries out the steps of `quorate recover`. */
   readonly survivor: Survivor;
-  readonly #settings: NodeSettings;
+  #settings: NodeSettings;
   readonly #log: Logger;
   readonly #host: NodeHost;
   readonly #started: StartTime;
@@ -87,7 +88,7 @@ export class RunningNode {
     this.#clients = createClientServices(limits, host, (event) => this.core?.post(event));
     const { memory, scheduler } = this.#clients;
     this.survivor = new Survivor({
-      settings,
+      settings: () => this.#settings,
       host,
       log: this.#log,
       directory: () => (this.#peers === null || this.#closing !== null ? null : this.#directory),
@@ -194,6 +195,7 @@ export class RunningNode {
       isOriginAllowed: (origin) => this.#recentEvents.dashboardOrigins.isAllowed(origin),
     };
     this.#listeners = await this.#host.bind(this.#settings, handlers, this.#protocols.authenticator);
+    this.#settings = withBoundPorts(this.#settings, this);
     this.#watchDescriptors(this.#listeners.client);
     try {
       const hasSpace = await this.#disk.checkSpaceToStart(
@@ -450,10 +452,11 @@ export class RunningNode {
       this.core.post({ type: 'stop' });
       await Promise.race([this.#stopped.promise, this.#failed.promise]);
     }
-    await this.#close();
+    await this.close();
   }
 
-  #close(): Promise<void> {
+  /** Closes everything at once, without a leadership transfer. Open requests fail. */
+  close(): Promise<void> {
     this.#closing ??= this.#closeParts();
     return this.#closing;
   }
@@ -469,7 +472,7 @@ export class RunningNode {
     await this.#protocols.etcd.close();
     await this.#peers?.close();
     if (this.#listeners !== null) await closePorts(this.#listeners);
-    // Wait for a start in progress to finish. Ignore its error, which is reported through `startNode` or `failed`.
+    // Wait for a start in progress to finish. Ignore its error, which is reported through `openNode` or `failed`.
     await this.#starting.catch(() => {});
     if (this.#phase === 'stopping' && !this.#hasFailed) await this.#lifecycle?.storeCommitIndex();
     await this.#lifecycle?.close();
@@ -485,6 +488,6 @@ export class RunningNode {
     this.#ready.reject(error);
     // Close the node first, so that nothing is served after a failure. Report `error` even if closing fails too.
     const reportFailure = (): void => this.#failed.resolve(error);
-    this.#close().then(reportFailure, reportFailure);
+    this.close().then(reportFailure, reportFailure);
   }
 }

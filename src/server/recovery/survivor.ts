@@ -32,7 +32,7 @@ interface SurvivorCore {
 }
 
 export interface SurvivorNode {
-  readonly settings: NodeSettings;
+  settings(): NodeSettings;
   readonly host: NodeHost;
   readonly log: Logger;
   /** Returns null while the node starts, stops or restarts. */
@@ -79,7 +79,7 @@ export class Survivor {
     request: Exclude<RecoveryRequest, { step: 'survey' }>,
     timeOfDayMs: () => number,
   ): Promise<void> {
-    const { id } = this.#node.settings;
+    const { id } = this.#node.settings();
     const directory = this.#node.directory();
     if (directory === null) throw new QuorateError('UNAVAILABLE', `${id} is restarting`);
     const { genesis, retired, incarnation } = directory.identity;
@@ -106,7 +106,7 @@ export class Survivor {
   ): Promise<void> {
     const state = this.#stateOf(directory.identity, timeOfDayMs);
     if (state.kind !== 'running' || state.leader !== null)
-      throw new QuorateError('CONFLICT', `${this.#node.settings.id} has a leader, or its log is not open`);
+      throw new QuorateError('CONFLICT', `${this.#node.settings().id} has a leader, or its log is not open`);
     const { completeUntilMs, leaderLostAtMs } = state.log;
     const record: SurvivorRecord = {
       kind: 'survivor',
@@ -141,7 +141,8 @@ export class Survivor {
     step: FoundStep,
     timeOfDayMs: () => number,
   ): Promise<void> {
-    const { settings, host, log } = this.#node;
+    const { host, log } = this.#node;
+    const settings = this.#node.settings();
     const interrupt = this.#stopping.signal;
     let refusal: unknown = null;
     await this.#node.restart(async () => {
@@ -159,7 +160,7 @@ export class Survivor {
   }
 
   #report(timeOfDayMs: number): SurvivorReport {
-    const { settings } = this.#node;
+    const settings = this.#node.settings();
     const { members, incarnation, waitingFor } = this.#node.status();
     const identity = this.#node.directory()?.identity ?? null;
     const survivors = identity?.retired?.kind === 'survivor' ? identity.retired.clients : [];

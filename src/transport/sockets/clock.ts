@@ -1,4 +1,5 @@
 import { performance } from 'node:perf_hooks';
+import { clearTimeout, setTimeout } from 'node:timers';
 
 /** Cancels a scheduled task. Has no effect once the task has run. */
 export type Cancel = () => void;
@@ -9,6 +10,7 @@ export interface Clock {
   schedule(this: void, delayMs: number, task: () => void): Cancel;
 }
 
+/** Uses imported timers, because the test of a program that embeds a node may replace the global ones. */
 export const systemClock: Clock = {
   now: () => performance.now(),
   schedule: (delayMs, task) => {

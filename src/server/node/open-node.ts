@@ -7,7 +7,7 @@ import { RunningNode } from './node.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { createTlsHost, machineHost } from './machine-host.ts';
 
-export interface StartOptions {
+export interface OpenOptions {
   readonly log: Logger;
   /** @default this machine */
   readonly host?: NodeHost;
@@ -15,6 +15,7 @@ export interface StartOptions {
 
 /**
  * Starts a node, and resolves once it listens on its ports. The node's `ready` promise resolves once it serves.
+ * `quorate start`, `startNode` and `startTestCluster` all start their nodes here.
  *
  * Rejects with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED or
  * CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's founding members, or if a
@@ -24,7 +25,7 @@ export interface StartOptions {
  * If the disk has too little free space, this function resolves and the node waits for space. Errors in the rest of the
  * start are then reported through the node's `failed` promise.
  */
-export async function startNode(settings: NodeSettings, options: StartOptions): Promise<RunningNode> {
+export async function openNode(settings: NodeSettings, options: OpenOptions): Promise<RunningNode> {
   const { log } = options;
   const audit = await openAuditTrail(settings, options.host ?? machineHost, log);
   const machine = options.host ?? (await openMachineHost(settings, log));

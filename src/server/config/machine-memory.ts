@@ -1,0 +1,32 @@
+/** Fits the settings to the memory of this machine. */
+import { totalmem } from 'node:os';
+import { QuorateError } from '../../wire/errors.ts';
+import { minMemoryFor } from './memory-shares.ts';
+import { resolveSettings } from './resolve.ts';
+import type { NodeSettings } from './settings.ts';
+import type { SettingsInput } from './sources.ts';
+
+const MIB = 1_024 * 1_024;
+
+/** Returns the settings of a node that runs on this machine. Throws CONFIG_INVALID. */
+export function resolveForMachine(input: SettingsInput): NodeSettings {
+  const { settings } = resolveSettings({ ...input, memoryBytes: machineMemoryBytes() });
+  assertEnoughMemory(settings);
+  return settings;
+}
+
+/** Returns the memory of this machine, or of the container if its limit is lower. */
+export function machineMemoryBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+}
+
+/** Refuses to start with too little memory, because the kernel would kill the process under load. */
+function assertEnoughMemory({ memoryBytes, limits: { maxValueBytes } }: NodeSettings): void {
+  const neededBytes = minMemoryFor(maxValueBytes);
+  if (memoryBytes >= neededBytes) return;
+  const [has, needs] = [memoryBytes, neededBytes].map((bytes) => Math.floor(bytes / MIB));
+  const message = `this container or machine has ${has} MiB of memory; with values up to ${maxValueBytes} bytes a node needs ${needs} MiB`;
+  const least = Math.floor(minMemoryFor(0) / MIB);
+  const hint = `add memory, or lower maxValueBytes on all nodes: with 65536, ${least} MiB are enough`;
+  throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+}

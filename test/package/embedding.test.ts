@@ -1,0 +1,103 @@
+/**
+ * `quorate/testing` and `quorate/server` as they are installed, in the usual test runners.
+ * @module-tag long
+ */
+import { symlink } from 'node:fs/promises';
+import path from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+
+import { freePorts } from '../../scripts/support/free-ports.mjs';
+import { installPackage, type InstalledPackage } from '../support/installed-package.ts';
+import { readText, ROOT } from '../tidy/repository.ts';
+
+function examplesOf(page: string): readonly string[] {
+  return [...readText(page).matchAll(/```[jt]s\n([\s\S]*?)```/gu)].map(([, code = '']) => code);
+}
+
+const [IN_VITEST = '', IN_JEST = '', IN_NODE = ''] = examplesOf('docs/testing.md');
+
+let installed: InstalledPackage;
+
+beforeAll(async () => {
+  installed = await installPackage();
+  await installed.run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', 'jest@30.5.2']);
+  await symlink(path.join(ROOT, 'node_modules/vitest'), path.join(installed.folder, 'node_modules/vitest'));
+});
+
+afterAll(async () => {
+  await installed[Symbol.asyncDispose]();
+});
+
+test.each(['threads', 'forks'])('the example for vitest passes in parallel %s', async (pool) => {
+  for (const name of ['a', 'b']) await installed.write(`${name}.vitest.test.ts`, IN_VITEST);
+  const args = [
+    'run',
+    '.vitest.',
+    `--pool=${pool}`,
+    '--maxWorkers=2',
+    '--testTimeout=30000',
+    '--reporter=json',
+  ];
+  const output = await installed.run('node', ['node_modules/vitest/vitest.mjs', ...args]);
+  expect(JSON.parse(output)).toMatchObject({ success: true, numPassedTests: 2 });
+});
+
+test('the example for Jest passes with fake timers, and Jest exits by itself', async () => {
+  for (const name of ['a', 'b']) await installed.write(`${name}.jest.test.cjs`, IN_JEST);
+  const config = {
+    testRegex: 'jest\\.test\\.cjs$',
+    testTimeout: 30_000,
+    fakeTimers: { enableGlobally: true },
+  };
+  const args = ['--runInBand', '--json', `--config=${JSON.stringify(config)}`];
+  const output = await installed.run('node_modules/.bin/jest', args);
+  expect(JSON.parse(output)).toMatchObject({ success: true, numPassedTests: 2 });
+});
+
+test('the example for the test runner of Node.js passes', async () => {
+  await installed.write('faults.mjs', IN_NODE);
+  expect(await installed.run('node', ['--test-reporter=tap', 'faults.mjs'])).toContain('# pass 1');
+});
+
+test('the examples of docs/embedding.md print what their comments say', async () => {
+  const ports = [...(await freePorts(3))];
+  for (const example of examplesOf('docs/embedding.md')) {
+    await installed.write(
+      'embedded.mjs',
+      example.replaceAll(/:74\d1'/gu, () => `:${ports.pop()}'`),
+    );
+    const comments = [...example.matchAll(/; \/\/ (.+)$/gmu)].map(([, text]) => `${text}\n`);
+    expect(await installed.run('node', ['embedded.mjs'])).toBe(comments.join(''));
+  }
+});
+
+test('nodes serve the dashboard, print nothing, change nothing global, and let the process end', async () => {
+  const program = `
+    const assert = require('node:assert/strict');
+    const { get } = require('node:http');
+    const v8 = require('node:v8');
+    const { startNode } = require('quorate/server');
+    const { startTestCluster } = require('quorate/testing');
+    const load = (url) => new Promise((resolve) => get(url, { agent: false, headers: { accept: 'text/html' } }, (response) =>
+      response.resume().on('end', () => resolve(response.statusCode + ' ' + response.headers['content-type']))));
+    // The tag of cached code changes with the flags of V8.
+    const globals = () => [process.eventNames().map((name) => [name, process.listenerCount(name)]), Object.keys(globalThis), v8.cachedDataVersionTag()];
+    process.stderr.write = (line) => process.stdout.write(line);
+    (async () => {
+      const before = globals();
+      const cluster = await startTestCluster({ nodes: 3 });
+      const node = await startNode({ id: 'a', data: 'dashboard-data', port: 0 });
+      await cluster.killLeader();
+      await cluster.heal();
+      for (const { dashboardUrl } of [node, cluster.nodes[0]]) {
+        assert.match(await load(dashboardUrl), /^200 text.html/);
+        assert.match(await load(dashboardUrl + 'dashboard/page.js'), /^200 text.javascript/);
+      }
+      assert.deepEqual(globals(), before);
+      await Promise.all([cluster.close(), node.stop()]);
+      assert.deepEqual(process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout'), []);
+      console.log('done');
+    })();`;
+  await installed.write('quiet.cjs', program);
+  expect(await installed.run('node', ['quiet.cjs'])).toBe('done\n');
+});
