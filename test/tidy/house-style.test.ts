@@ -40,9 +40,7 @@ test('no any, no non-null assertion, no default export, no silenced compiler, no
 });
 
 test('every test runs, and runs once', () => {
-  const files = codeFiles('test');
-  expect(files.flatMap(silencedTests)).toEqual([]);
-  expect(files.flatMap(retriedTests)).toEqual([]);
+  expect(codeFiles('test').flatMap((file) => [...silencedTests(file), ...retriedTests(file)])).toEqual([]);
 });
 
 test('no file names a path or a registry of the machine it was written on', () => {

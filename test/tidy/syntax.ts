@@ -20,19 +20,27 @@ export interface Import {
 /** The node with its parent and the parent's field, which together show whether a name is used or only spelled. */
 type Visit = (node: SyntaxNode, parent: SyntaxNode | null, field: string) => void;
 
+/** Parsing takes most of the time of these tests. Only the last tree is kept, because all of them would fill the heap. */
+let lastParsed: { readonly file: SourceFile; readonly tree: SyntaxNode } | null = null;
+/** The imports of each file by its text. */
+const knownImports = new Map<string, readonly Import[]>();
+
 export function parse(file: SourceFile): SyntaxNode {
+  if (lastParsed?.file === file) return lastParsed.tree;
   const tree: unknown = parseAst(file.text, { lang: file.path.endsWith('.ts') ? 'ts' : 'js' });
   if (!isNode(tree)) throw new Error(`${file.path} did not parse`);
+  lastParsed = { file, tree };
   return tree;
 }
 
 export function walk(root: SyntaxNode, visit: Visit): void {
   const descend = (node: SyntaxNode, parent: SyntaxNode | null, field: string): void => {
     visit(node, parent, field);
-    for (const [name, value] of Object.entries(node)) {
-      for (const child of Array.isArray(value) ? value : [value]) {
-        if (isNode(child)) descend(child, node, name);
-      }
+    for (const name of Object.keys(node)) {
+      const value = node[name];
+      if (typeof value !== 'object') continue;
+      if (isNode(value)) descend(value, node, name);
+      else if (Array.isArray(value)) for (const child of value) if (isNode(child)) descend(child, node, name);
     }
   };
   descend(root, null, '');
@@ -44,12 +52,15 @@ export function lineOf(file: SourceFile, node: SyntaxNode): number {
 
 /** Returns static, dynamic and type imports, and re-exports. */
 export function importsOf(file: SourceFile): readonly Import[] {
+  const known = knownImports.get(file.text);
+  if (known !== undefined) return known;
   const imports: Import[] = [];
   walk(parse(file), (node) => {
     const source = node['source'];
     if (!isNode(source) || typeof source['value'] !== 'string') return;
     imports.push({ specifier: source['value'], typeOnly: isTypeOnly(node), line: lineOf(file, node) });
   });
+  knownImports.set(file.text, imports);
   return imports;
 }
 
