@@ -32,6 +32,7 @@ import { commandLine } from './scenarios/command-line.mjs';
 import { failover } from './scenarios/failover.mjs';
 import { growth } from './scenarios/growth.mjs';
 import { idle, idleAfterStart, idleWithLease } from './scenarios/idle.mjs';
+import { jobs } from './scenarios/jobs.mjs';
 import { overload } from './scenarios/overload.mjs';
 import { requests } from './scenarios/requests.mjs';
 
@@ -120,6 +121,7 @@ export const DEFAULT_WORKLOADS = [
     run: commandLine,
     onlyQuorate: true,
   },
+  { ...onEmptyCluster('Q1', 'jobs of 20 ms from a queue', 'jobsPerSecond', jobs), onlyQuorate: true },
 ];
 
 /** @type {readonly Workload[]} */

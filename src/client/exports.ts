@@ -10,7 +10,11 @@ export type { CampaignOptions, Election, Leadership } from './coordination/elect
 export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { WaitOptions } from './coordination/wait-deadline.ts';
-export type { Job, Queue } from './coordination/queue.ts';
+export type { Queue } from './coordination/queue.ts';
+export type { DeadJob, Job } from './coordination/queue-job.ts';
+export type { PushOptions, RetryOptions } from './coordination/queue-options.ts';
+export type { QueueCounts } from './coordination/queue-store.ts';
+export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';
 export type { Semaphore } from './coordination/semaphore.ts';
 export type { FencedPrefixInfo, Fences, VerifyResult } from './coordination/fences.ts';
 export type { Db, ClientStatus } from './db.ts';

@@ -10,6 +10,7 @@ import type { CoordinationContext, LockHandle, LockOptions } from './coordinatio
 import { lockStatus, type LockStatus } from './coordination/lock-status.ts';
 import { lock, tryLock, withLock } from './coordination/lock.ts';
 import { Queue } from './coordination/queue.ts';
+import type { RetryOptions } from './coordination/queue-options.ts';
 import { Semaphore } from './coordination/semaphore.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
 import type { Lease } from './leases/lease.ts';
@@ -124,9 +125,9 @@ export class Namespace<In, Out> extends Keyspace<In, Out> {
     return parties === undefined ? new Gate(this.#context, full) : new Barrier(this.#context, full, parties);
   }
 
-  /** Returns a work queue that gives each item to one worker at a time. If a worker dies, another gets its item. */
-  queue(name: string): Queue {
-    return new Queue(this.#context, this.#view.fullName('queue', name));
+  /** Returns a work queue, whose payloads pass through this view's codec. Sends no request. */
+  queue(name: string, options: RetryOptions = {}): Queue<In, Out> {
+    return new Queue(this.#context, this.#view.fullName('queue', name), this.#view.codec, options);
   }
 
   /** Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate. */

@@ -1,5 +1,6 @@
 /** The table of all operations, and the types that are derived from it. */
 import { accessChange } from './access.ts';
+import { clusterTime } from './cluster-time.ts';
 import { compact } from './compact.ts';
 import { remove } from './delete.ts';
 import { keyExpire } from './expiry.ts';
@@ -42,6 +43,7 @@ export const OPS = {
   importAbort,
   keyExpire,
   leaseLimitSet,
+  clusterTime,
 };
 
 type Ops = typeof OPS;

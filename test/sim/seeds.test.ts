@@ -24,6 +24,7 @@ const EDGES = [
   ...jobs(4_007, 2, { minutes: 0.5, load: 'light', kinds: ['second-init', 'emptied-directories'] }),
   ...jobs(4_009, 8, { minutes: 0.5, load: 'light', kinds: ['recover'] }),
   ...jobs(4_201, 1, { minutes: 0.5, load: 'light', kinds: ['other-rules'] }),
+  ...jobs(4_401, 4, { minutes: 0.5, load: 'light', kinds: ['queue'] }),
   ...jobs(4_101, 4, { minutes: 1, load: 'light', kinds: ['other-placement', 'zone-down', 'zone-cut'] }),
 ];
 /** With clients of the HTTP and etcd APIs. */

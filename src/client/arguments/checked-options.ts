@@ -47,6 +47,7 @@ export const PUT_OPTIONS = [
   'sequential',
 ] as const;
 export const DELETE_OPTIONS = ['ifPresent', 'ifRevision', 'ifVersion', 'returnPrevious', 'fence'] as const;
+const RETRY_OPTIONS = ['maxAttempts', 'backoffMs', 'maxBackoffMs'] as const;
 
 const OPTION_NAMES = {
   call: new Set<string>(CALL_OPTIONS),
@@ -61,6 +62,9 @@ const OPTION_NAMES = {
   history: new Set<string>([...CALL_OPTIONS, 'limit', 'maxRevision']),
   hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'who']),
   campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
+  queue: new Set<string>(RETRY_OPTIONS),
+  push: new Set<string>([...CALL_OPTIONS, ...RETRY_OPTIONS, 'type', 'delayMs', 'runAt']),
+  work: new Set<string>(['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'who']),
   watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),
   cache: new Set<string>([...CALL_OPTIONS, 'confirmMs']),
   transact: new Set<string>([...CALL_OPTIONS, 'maxAttempts', 'fence']),

@@ -1,4 +1,4 @@
-/** The handle for anything that a program can acquire: a lock, a leadership, a semaphore permit or a queue item. */
+/** The handle for anything that a program can acquire: a lock, a leadership or a semaphore permit. */
 import { QuorateError } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { printAs } from '../arguments/print.ts';
@@ -41,7 +41,7 @@ export interface LockOptions extends WaitOptions {
   readonly who?: string | undefined;
 }
 
-const TTL_MS = 10_000;
+export const TTL_MS = 10_000;
 
 export interface AcquiredLock {
   readonly waitQueue: string;
@@ -173,6 +173,6 @@ async function attemptUntilDone<T>(
   }
 }
 
-function isLeaseGone(error: unknown): boolean {
+export function isLeaseGone(error: unknown): boolean {
   return QuorateError.is(error) && error.code === 'LEASE_NOT_FOUND';
 }

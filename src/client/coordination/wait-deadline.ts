@@ -33,6 +33,8 @@ export interface KeyChangeFilter {
   readonly in: Key | Range;
   readonly from: number;
   readonly filter: WatchFilter;
+  /** The wait also ends after this many milliseconds. */
+  readonly atMostMs?: number;
 }
 
 /** What has not happened when a wait times out. */
@@ -146,7 +148,10 @@ export class WaitDeadline {
    * aborted, if revision `from` was compacted, or after a transient failure of the watch. The caller must therefore read
    * the keys again afterwards. Throws if `lost`, the signal that reports the loss of the caller's lease, aborts.
    */
-  async waitForChange({ in: target, from, filter }: KeyChangeFilter, lost?: AbortSignal): Promise<void> {
+  async waitForChange(
+    { in: target, from, filter, atMostMs = Infinity }: KeyChangeFilter,
+    lost?: AbortSignal,
+  ): Promise<void> {
     lost?.throwIfAborted();
     const { timeoutMs, signal } = this.limits();
     if (signal?.aborted === true) return;
@@ -160,7 +165,7 @@ export class WaitDeadline {
           if (news.type === 'ended' && news.error.code !== 'COMPACTED') reject(news.error);
           else if (news.type !== 'progress') wake();
         });
-        undo.push(() => stream.close(), driver.schedule(timeoutMs, wake));
+        undo.push(() => stream.close(), driver.schedule(Math.min(timeoutMs, atMostMs), wake));
         undo.push(driver.onAbort(signal, wake), driver.onAbort(lost, wake));
       });
     } catch (error) {

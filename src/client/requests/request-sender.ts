@@ -128,7 +128,8 @@ export class RequestSender {
     const deadline = this.driver.now() + timeoutMs;
     return () => {
       const leftMs = deadline - this.driver.now();
-      if (leftMs > 0) return { timeoutMs: leftMs, signal };
+      // Rounding can make `leftMs` larger than the timeout, and so than the largest valid one.
+      if (leftMs > 0) return { timeoutMs: Math.min(leftMs, timeoutMs), signal };
       const message = `the call did not finish within ${timeoutMs} ms`;
       throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
     };

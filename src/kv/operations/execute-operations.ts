@@ -106,6 +106,7 @@ const HANDLERS: OperationHandlers<KvState, OpName> = {
   increment: executeIncrement,
   keyExpire: expireKeys,
   compact: executeCompact,
+  clusterTime: ({ revision, clusterTimeMs }) => ({ type: 'clusterTime', revision, timeMs: clusterTimeMs }),
   txn: (state, txn) => performTxn(state, txn, (step) => checkFenceAndWrite(state, step)),
   accessChange: executeAccessChange,
   logbookWrite: executeLogbookWrite,

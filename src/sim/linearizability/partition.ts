@@ -68,7 +68,8 @@ function joinOverlapping(groups: UnionFind, used: readonly KeyUse[]): void {
 function spansOf(request: Operation | Query): readonly KeySpan[] {
   if (request.type === 'fenceSet') return [spanOfPrefix(request.prefix), spanOfPrefix(request.waitQueue)];
   if (request.type === 'fenceRemove') return [spanOfPrefix(request.prefix)];
-  if (request.type === 'leaseExpire' || request.type in SESSION_ROWS) return throwNotModelled(request.type);
+  if (request.type === 'leaseExpire' || request.type === 'clusterTime' || request.type in SESSION_ROWS)
+    return throwNotModelled(request.type);
   return touchedKeysOf(request).map((touch) =>
     touch.isPrefix === true ? spanOfPrefix(touch.key) : spanOf(rangeOf(touch)),
   );

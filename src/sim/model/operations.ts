@@ -203,6 +203,14 @@ const MODEL: OperationModels<OpName> = {
     workload: [],
   },
 
+  clusterTime: {
+    step: (state) => ({
+      state,
+      response: { type: 'clusterTime', revision: state.revision, timeMs: state.clusterTimeMs },
+    }),
+    workload: [],
+  },
+
   ...LEASE_ROWS,
   ...IMPORT_ROWS,
   ...FENCE_ROWS,

@@ -1,6 +1,7 @@
 /** Runs a plan: first its cluster with all ordinary faults, then each scenario whose fault it has. */
 import { AccessRun } from '../access/access-run.ts';
 import { ImportRun } from '../import/import-run.ts';
+import { QueueRun } from '../queue/queue-run.ts';
 import { RecoveryRun } from '../recovery/recovery-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { NOT_HEAVY } from './plan/heavy-load.ts';
@@ -14,6 +15,7 @@ const SCENARIOS = [
   ['recover', RecoveryRun],
   ['other rules', AccessRun],
   ['import', ImportRun],
+  ['queue', QueueRun],
 ] as const;
 
 /** Rejects with `InvariantViolation` if an invariant is violated, or with any error that a node or the SDK throws. */

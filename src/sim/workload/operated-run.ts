@@ -1,4 +1,4 @@
-/** A run with a cluster of its own and an operator, in which one node at a time fails (sim/access, sim/import). */
+/** A run with a cluster of its own and an operator, in which one node at a time fails (sim/access, import, queue). */
 import { ROOT } from '../../kv/access/rules.ts';
 import { SESSION_LIMITS } from '../../kv/sessions/session-table.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';

@@ -127,6 +127,7 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
     ),
     revision: count,
   }),
+  fc.record({ type: fc.constant('clusterTime' as const), revision: count, timeMs: count }),
   fc.record({ type: fc.constant('importAbort' as const), revision: count, wasRunning: fc.boolean() }),
   fc.record({ type: fc.constant('logbookWrite' as const), revision: count, isStored: fc.boolean() }),
   fc.record({ type: fc.constant('fenceRemove' as const), revision: count, removed: fc.boolean() }),

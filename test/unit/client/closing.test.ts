@@ -58,7 +58,7 @@ test('a scan that is interrupted by the end of its client fails, because it is i
 test('a job that is unfinished when the loop continues is available to the next worker', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
-  const queue = db.queue('mails');
+  const queue = db.queue('mails', { backoffMs: 0 });
   await queue.push('first');
   await queue.push('second');
   const seen: string[] = [];

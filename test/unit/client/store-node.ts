@@ -18,8 +18,8 @@ import { serveWatches } from '../server/watches/watcher.ts';
 import { TimerQueue } from '../../../src/server/scheduling/timer-queue.ts';
 
 /**
- * One node with the real state machine and real watches, but without a cluster. Pages are small, and its time does not
- * advance.
+ * One node with the real state machine and real watches, but without a cluster. Pages are small, and its time advances
+ * only when a test sets it.
  */
 export class StoreNode implements AsyncDisposable {
   readonly node: ScriptedNode;
@@ -39,6 +39,7 @@ export class StoreNode implements AsyncDisposable {
     },
     limits: DEFAULT_LIMITS,
   });
+  clusterTimeMs = 0;
   readonly asked: AnyQuery[] = [];
   /** Called before each operation is applied. */
   beforeWrite: (operation: Operation) => void = () => {};
@@ -113,7 +114,7 @@ export class StoreNode implements AsyncDisposable {
   #applied(request: EncodedRequest, id: number): ServerMessage {
     const index = this.#machine.appliedIndex + 1;
     const { requests } = decodeEnvelope(encodeEnvelope(0, [request]));
-    const [response] = this.#machine.apply(index, 0, requests);
+    const [response] = this.#machine.apply(index, this.clusterTimeMs, requests);
     if (response === undefined) throw new Error('one request, one response');
     this.#turn();
     return { type: 'writeResponse', id, term: 1, response };

@@ -105,6 +105,7 @@ export const OPERATIONS: OneOfEach<Operation> = {
   importAbort: { type: 'importAbort' },
   keyExpire: { type: 'keyExpire', limit: 8_192 },
   leaseLimitSet: { type: 'leaseLimitSet', maxLeases: 400_000 },
+  clusterTime: { type: 'clusterTime' },
   resolve: { type: 'resolve', session: 2n ** 40n, sequence: 2 ** 33 },
 };
 

@@ -40,7 +40,7 @@ export interface RestoreContext extends ClientContext, Pick<LeaseHolderContext, 
   readonly nodes: readonly SimulatedNode[];
   readonly sessionLimits: SessionLimits;
   readonly snapshotChunkBytes: number;
-  readonly recording: HistorySink;
+  readonly recording: Pick<HistorySink, 'kernel' | 'fail' | 'note'>;
   /** Returns the committed log of the first cluster. */
   log(this: void): readonly Entry[];
   /** Called before the directories of `hosts` are replaced. The nodes are down. */

@@ -192,6 +192,7 @@ export class SimulatedFaultInjector {
       case 'recover':
       case 'other rules':
       case 'import':
+      case 'queue':
         return true;
     }
   }

@@ -123,6 +123,7 @@ export function drawFaultSpec(
     case 'recover':
     case 'other rules':
     case 'import':
+    case 'queue':
       return { kind };
     case 'restored backup':
       return { kind, ...drawRestoredNodes(draws, size), times: draws.between(1, 2) };

@@ -19,6 +19,7 @@ const PERCENT_OF = [
   ['recover', 30],
   ['other rules', 10],
   ['import', 10],
+  ['queue', 10],
 ] as const;
 
 export const LIFECYCLE_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
@@ -62,7 +63,7 @@ export function drawLifecycleFaults(
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
     if (kind === 'growth')
       return rounds.flatMap((round) => drawMemberAdditions(round, draws, founders, grown));
-    if (kind === 'recover' || kind === 'other rules' || kind === 'import')
+    if (kind === 'recover' || kind === 'other rules' || kind === 'import' || kind === 'queue')
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
     if (kind === 'second init') return [drawDuringBootstrap(kind, draws, founders)];
     const early =

@@ -19,6 +19,8 @@ export type FaultSpec =
   | { readonly kind: 'other rules' }
   /** An import, in a run of its own (sim/import). */
   | { readonly kind: 'import' }
+  /** A queue and its workers, in a run of their own (sim/queue). */
+  | { readonly kind: 'queue' }
   | { readonly kind: 'crash'; readonly target: FaultTarget; readonly crashKind: CrashKind }
   /**
    * Crashes the node after `steps` more disk steps. A disk step is one stage of a durable operation: before the write,
@@ -275,4 +277,5 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'recover',
   'other rules',
   'import',
+  'queue',
 ];

@@ -98,6 +98,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'recover':
     case 'other rules':
     case 'import':
+    case 'queue':
       return [];
   }
 }

@@ -1,0 +1,39 @@
+import type { Kernel } from '../kernel/kernel.ts';
+import { ClientMachine } from '../workload/recording/simulated-client.ts';
+
+/** A client machine that can die or stall. */
+export class WorkerMachine extends ClientMachine {
+  readonly #kernel: Kernel;
+  #isDead = false;
+  /** The tasks that have become due during a stall; null if the machine is not stalled. */
+  #postponed: (() => void)[] | null = null;
+
+  constructor(host: string, kernel: Kernel) {
+    super(host, kernel);
+    this.#kernel = kernel;
+  }
+
+  override get isAlive(): boolean {
+    return !this.#isDead;
+  }
+
+  override run(task: () => void): void {
+    if (this.#isDead) return;
+    if (this.#postponed === null) super.run(task);
+    else this.#postponed.push(task);
+  }
+
+  kill(): void {
+    this.#isDead = true;
+  }
+
+  stall(forMs: number): void {
+    if (this.#postponed !== null) return;
+    const tasks: (() => void)[] = [];
+    this.#postponed = tasks;
+    this.#kernel.schedule(forMs, () => {
+      this.#postponed = null;
+      for (const task of tasks) this.run(task);
+    });
+  }
+}

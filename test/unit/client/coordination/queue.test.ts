@@ -1,0 +1,268 @@
+import { once } from 'node:events';
+import { expect, expectTypeOf, test } from 'vitest';
+
+import { backoffAfter } from '../../../../src/client/coordination/queue-options.ts';
+import { connect, type Db, type Job, json, type Queue } from '../../../../src/client/index.ts';
+import { standing, traces } from '../../../support/wait-queues.ts';
+import { StoreNode } from '../store-node.ts';
+
+const AT_ONCE = { backoffMs: 0 };
+const EMPTY = { waiting: 0, delayed: 0, running: 0, dead: 0 };
+
+async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url);
+  await use(db, store);
+}
+
+/** Ends the lease of the job, as if its worker had died. */
+async function abandon(db: Db, store: StoreNode, job: Job): Promise<void> {
+  store.apply({ type: 'leaseRevoke', id: (await db.get(job.waitQueue))?.lease ?? 0n });
+}
+
+async function deadJobsOf(queue: Queue): Promise<unknown[]> {
+  const found = [];
+  for await (const { entry, attempts, error } of queue.deadJobs())
+    found.push([entry.text(), attempts, error]);
+  return found;
+}
+
+test('a queue gives each job to one worker at a time until it is done, in order', async () => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails', AT_ONCE);
+    for (const mail of ['a', 'b', 'c', 'd']) await queue.push(mail);
+    const [a, b, c] = [await queue.take(), await queue.take(), await queue.take()];
+    expect([a, b, c].map(({ entry }) => entry.text())).toEqual(['a', 'b', 'c']);
+    expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1, running: 3 });
+    await a.done();
+    await b.release();
+    const again = await queue.take();
+    expect([again.id, again.attempt]).toEqual([b.id, 2]);
+    await expect(b.done()).rejects.toMatchObject({
+      code: 'FENCED',
+      message: expect.stringContaining(`job ${b.id} of queue "mails"`),
+    });
+    for (const job of [again, c, await queue.take()]) await job.done();
+    expect([a, c].map(({ lost }) => lost.aborted)).toEqual([false, false]);
+    expect(await traces(db)).toEqual([]);
+  });
+});
+
+test('workers that have read the same list get different jobs', async () => {
+  await withStore(async (db) => {
+    const ids = [];
+    for (let left = 12; left > 0; left -= 1) ids.push((await db.queue('mails').push('mail')).id);
+    const jobs = await Promise.all(ids.map(() => db.queue('mails').take()));
+    expect(jobs.map(({ id }) => id).toSorted((a, b) => a - b)).toEqual(ids);
+  });
+});
+
+test('a job that throws holds up no other job, waits longer each time, and ends as dead', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails', { maxAttempts: 3, backoffMs: 2 });
+    const { id } = await queue.push('bad');
+    for (const mail of ['a', 'b']) await queue.push(mail);
+    const seen: string[] = [];
+    const stop = new AbortController();
+    const working = queue.work(
+      (job) => {
+        seen.push(job.entry.text());
+        if (job.id === id) throw new Error(`attempt ${job.attempt} after ${job.lastError}`);
+      },
+      { signal: stop.signal },
+    );
+    await standing(db, '~queue/mails#item/', 1);
+    expect(await queue.counts()).toEqual({ ...EMPTY, delayed: 1 });
+    for (const startMs of [3, 8]) {
+      await standing(db, `~queue/mails#scheduled/${String(startMs).padStart(16, '0')}/`, 1);
+      store.clusterTimeMs = startMs;
+    }
+    await standing(db, '~queue/mails#dead/', 1);
+    stop.abort();
+    await working;
+    expect(seen).toEqual(['bad', 'a', 'b', 'bad', 'bad']);
+    expect(await deadJobsOf(queue)).toEqual([
+      ['bad', 3, 'attempt 3 after attempt 2 after attempt 1 after undefined'],
+    ]);
+  });
+});
+
+test('the delay doubles up to its limit', () => {
+  expect([1, 2, 3, 5_000].map((attempt) => backoffAfter(attempt, {}))).toEqual([
+    1_000, 2_000, 4_000, 3_600_000,
+  ]);
+  expect(backoffAfter(5_000, AT_ONCE)).toBe(0);
+  expect(backoffAfter(3, { maxBackoffMs: 1_500 })).toBe(1_500);
+});
+
+test('a dead job can be retried or removed, and other jobs cannot', async () => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails', { maxAttempts: 9 });
+    const ids = [];
+    for (const mail of ['a', 'b', 'c']) {
+      ids.push((await queue.push(mail, { maxAttempts: 1 })).id);
+      await (await queue.take()).fail('x'.repeat(600));
+    }
+    expect(await deadJobsOf(queue)).toEqual(['a', 'b', 'c'].map((mail) => [mail, 1, 'x'.repeat(500)]));
+    const [a = 0, b = 0] = ids;
+    expect([await queue.retry(a), await queue.retry(a), await queue.remove(a)]).toEqual([true, false, false]);
+    expect([await queue.remove(b), await queue.retry(b)]).toEqual([true, false]);
+    expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1, dead: 1 });
+    expect(await queue.take()).toMatchObject({ id: a, attempt: 1, maxAttempts: 1 });
+  });
+});
+
+test('a loop body that throws is a failed attempt', async () => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails');
+    await queue.push('a');
+    const loop = async (): Promise<void> => {
+      for await (const job of queue.jobs()) job.entry.json();
+    };
+    await expect(loop()).rejects.toThrow(SyntaxError);
+    expect(await queue.counts()).toEqual({ ...EMPTY, delayed: 1 });
+  });
+});
+
+test('a delay runs on cluster time, whatever the clocks of the clients say', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails');
+    store.clusterTimeMs = 100;
+    await queue.push('later', { runAt: new Date(Date.now() + 60_000) });
+    await queue.push('soon', { delayMs: 2 });
+    store.clusterTimeMs = 102;
+    await expect(queue.take({ timeoutMs: 30 })).rejects.toMatchObject({
+      code: 'TIMEOUT',
+      message: 'queue "mails" had no job within 30 ms',
+    });
+    const taking = queue.take();
+    store.clusterTimeMs = 103;
+    expect((await taking).entry.text()).toBe('soon');
+    expect(await queue.counts()).toEqual({ ...EMPTY, delayed: 1, running: 1 });
+  });
+});
+
+test('the attempt of a worker that dies is counted', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails', { ...AT_ONCE, maxAttempts: 2 });
+    await queue.push('kills');
+    const first = await queue.take();
+    const taking = queue.take();
+    await abandon(db, store, first);
+    const second = await taking;
+    expect(second.token).toBeGreaterThan(first.token);
+    await queue.push('next');
+    await abandon(db, store, second);
+    expect((await queue.take()).entry.text()).toBe('next');
+    expect(await deadJobsOf(queue)).toEqual([['kills', 2, expect.stringContaining('the worker stopped')]]);
+  });
+});
+
+test('after a worker has died, the last attempts at its jobs run alone', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails', { ...AT_ONCE, maxAttempts: 2 });
+    for (const mail of ['a', 'b', 'c', 'd']) await queue.push(mail);
+    for (const job of [await queue.take(), await queue.take()]) await abandon(db, store, job);
+    const running: number[] = [];
+    const stop = new AbortController();
+    const handle = async (): Promise<void> => {
+      if (running.push((await queue.counts()).running) === 4) stop.abort();
+    };
+    await queue.work(handle, { concurrency: 4, signal: stop.signal });
+    expect(running).toEqual([1, 1, 2, 2]);
+  });
+});
+
+test('a job that its worker has finished with a transaction is not tried again, even if the worker dies', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails', AT_ONCE);
+    for (const mail of ['a', 'b', 'c']) await queue.push(mail);
+    const [a, b] = [await queue.take(), await queue.take()];
+    for (const job of [a, b]) await db.txn({ do: [{ delete: job.entry.key, fence: job }] });
+    await a.release();
+    await abandon(db, store, b);
+    await (await queue.take()).done();
+    expect(await traces(db)).toEqual([]);
+  });
+});
+
+test('a take that is aborted while it claims a job costs the job no attempt', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails');
+    await queue.push('a');
+    const stop = new AbortController();
+    store.beforeWrite = ({ type }) => type === 'txn' && stop.abort();
+    await expect(queue.take({ signal: stop.signal })).rejects.toMatchObject({ code: 'ABORTED' });
+    expect((await queue.take()).attempt).toBe(1);
+  });
+});
+
+test('a handler that hangs fails after jobTimeoutMs, and the worker goes on', async () => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails', { maxAttempts: 1 });
+    for (const mail of ['hangs', 'b']) await queue.push(mail);
+    const stop = new AbortController();
+    const reported: unknown[] = [];
+    await queue.work((job) => (job.entry.text() === 'b' ? stop.abort() : new Promise(() => {})), {
+      jobTimeoutMs: 5,
+      signal: stop.signal,
+      onError: (error, job) => reported.push([error, job?.lost.aborted]),
+    });
+    expect(reported).toMatchObject([[{ code: 'TIMEOUT' }, true]]);
+    expect(await queue.counts()).toEqual({ ...EMPTY, dead: 1 });
+  });
+});
+
+test('work ends when its client is closed, after its handlers', async () => {
+  await withStore(async (db) => {
+    await db.queue('mails').push('a');
+    let hasEnded = false;
+    await db.queue('mails').work(async ({ lost }) => {
+      await Promise.all([once(lost, 'abort'), db.close()]);
+      hasEnded = true;
+    });
+    expect(hasEnded).toBe(true);
+  });
+});
+
+test('a job has a type and a typed payload, and one that cannot be decoded fails alone', async () => {
+  await withStore(async (db) => {
+    const queue = db.namespace('app/').withCodec(json<{ to: string }>()).queue('mails', { maxAttempts: 1 });
+    await db.queue('app/mails').push('no JSON');
+    await queue.push({ to: 'ada' }, { type: 'welcome' });
+    const stop = new AbortController();
+    const seen: unknown[] = [];
+    await queue.work(
+      ({ type, value }) => {
+        expectTypeOf(value).toEqualTypeOf<{ to: string }>();
+        seen.push(type, value);
+        stop.abort();
+      },
+      { signal: stop.signal },
+    );
+    expect(seen).toEqual(['welcome', { to: 'ada' }]);
+    expect(await queue.counts()).toEqual({ ...EMPTY, dead: 1 });
+  });
+});
+
+test('bad options are refused, and change nothing', async () => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails');
+    const misspelt = { delay: 5, delayMs: 5 };
+    const calls = [
+      queue.push('a', misspelt),
+      queue.push('a', { delayMs: -1 }),
+      queue.push('a', { delayMs: Infinity }),
+      queue.push('a', { runAt: new Date(Number.NaN) }),
+      queue.push('a', { runAt: 0, delayMs: 0 }),
+      queue.push('a', { maxAttempts: 0 }),
+      queue.push('a', { type: 'x'.repeat(101) }),
+      queue.work(() => {}, { concurrency: 0 }),
+      queue.work(() => {}, { ttlMs: 1 }),
+      queue.retry(1.5),
+    ];
+    const codes = await Promise.all(calls.map((call) => call.catch((error: { code: string }) => error.code)));
+    expect(codes).toEqual(calls.map(() => 'INVALID_ARGUMENT'));
+    expect(await traces(db)).toEqual([]);
+  });
+});
