@@ -117,9 +117,9 @@ export class QueueWorker<Out> {
   }
 
   /** Does not wait for `onError`, so that a slow one holds up no job. */
-  #report(error: unknown, job?: Job<Out>): void {
+  #report(survived: unknown, job?: Job<Out>): void {
     const { onError } = this.#options;
-    (async () => await onError?.(error, job))().catch((thrown: unknown) => this.#stopWith(thrown));
+    (async () => await onError?.(survived, job))().catch((thrown: unknown) => this.#stopWith(thrown));
   }
 
   #stopWith(error: unknown): void {

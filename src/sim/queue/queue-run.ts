@@ -109,7 +109,9 @@ export class QueueRun extends OperatedRun {
   async #produce(): Promise<void> {
     const draws = this.#jobDraws;
     let [{ db }, isRestored] = [this.#startProgram(), false];
-    for (let number = 1; this.#hasFaults; number += 1) {
+    let number = 0;
+    while (this.#hasFaults) {
+      number += 1;
       if (isRestored !== this.#isRestored) [{ db }, isRestored] = [this.#startProgram(), true];
       const [name, delayMs] = [`job ${number}`, draws.pick([0, 0, 0, 1, 40, 700, 4_000])];
       this.#laws.onPush(name, delayMs);
