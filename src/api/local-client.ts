@@ -11,6 +11,7 @@ import { QuorateError } from '../wire/errors.ts';
 import { errorFromFailedMessage, errorFromFailure } from '../wire/failure-to-error.ts';
 import type { ClientMessage, RequestId, ServerMessage } from '../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../wire/operations/operation-codec.ts';
+import { messageOf } from '../wire/thrown.ts';
 import type {
   ProtocolAdapter,
   ConnectionOpener,
@@ -225,7 +226,7 @@ export function requestIdsOf(response: ApiResponse): readonly RequestId[] {
 
 export function asQuorateError(error: unknown): QuorateError {
   if (QuorateError.is(error)) return error;
-  return new QuorateError('INTERNAL', error instanceof Error ? error.message : String(error));
+  return new QuorateError('INTERNAL', messageOf(error));
 }
 
 function toFailedMessage(

@@ -12,6 +12,7 @@ import { MAX_SERVER_FRAME_BYTES } from '../wire/defaults.ts';
 import type { ErrorCode } from '../wire/errors.ts';
 import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { errorFromTlsFailure } from '../wire/tls-failures.ts';
+import { messageOf } from '../wire/thrown.ts';
 import { checkUrl, connectWithPlatform } from './connect.ts';
 import type { Db } from './db.ts';
 import { connectionFromEnvironment } from './environment.ts';
@@ -92,7 +93,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   // Only record the error here. `ws` always emits `close` afterwards, and the `close` handler reports the error.
   socket.on('error', (error) => {
     const failure = errorFromTlsFailure(error, tls.ca !== undefined);
-    end.record(failure?.message ?? messageOf(error), failure?.code);
+    end.record(failure?.message ?? describeSocketError(error), failure?.code);
   });
   socket.on('close', () => events.closed(end.reason, end.code));
   return new NodeSocket(socket);
@@ -164,11 +165,10 @@ class NodeSocket implements ClientSocket {
  * Returns an error's message. If a host has several addresses, Node.js reports an AggregateError with no message of its
  * own, so the messages of its inner errors are joined.
  */
-function messageOf(error: Error): string {
-  if (error instanceof AggregateError) {
-    return error.errors.map((each) => (each instanceof Error ? each.message : String(each))).join(', ');
-  }
-  return error.message;
+function describeSocketError(error: Error): string {
+  return 'errors' in error && Array.isArray(error.errors)
+    ? error.errors.map(messageOf).join(', ')
+    : error.message;
 }
 
 const calls = tracingChannel<unknown, object>('quorate.call');

@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { TLS_FILES } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
+import { isError, messageOf } from '../wire/thrown.ts';
 import type { TlsOptions } from './arguments/options.ts';
 
 /**
@@ -25,8 +26,8 @@ function readOptionalFile(folder: string, name: string): string | undefined {
   try {
     return readFileSync(path.join(folder, name), 'utf8');
   } catch (cause) {
-    if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
-    const why = cause instanceof Error ? cause.message : String(cause);
+    if (isError(cause) && 'code' in cause && cause.code === 'ENOENT') return undefined;
+    const why = messageOf(cause);
     throw new QuorateError('INVALID_ARGUMENT', `certificates for TLS cannot be read: ${why}`, { cause });
   }
 }

@@ -12,6 +12,7 @@ import { PREFIX_BYTES } from '../etcd/grpc/framing.ts';
 import type { MessageType, PartialMessage } from '../etcd/protobuf/message.ts';
 import { AuthenticateRequest, AuthenticateResponse } from '../etcd/schema/auth.ts';
 import { QuorateError } from '../wire/errors.ts';
+import { isError } from '../wire/thrown.ts';
 
 type Pem = string | Uint8Array | undefined;
 
@@ -176,8 +177,8 @@ function isPassing(error: EtcdError): boolean {
 }
 
 function describe(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? describe(error.cause) : error.message.trim();
+  if (!isError(error)) return String(error);
+  return isError(error.cause) ? describe(error.cause) : error.message.trim();
 }
 
 /** Reads to the end, so that the stream is not reset: servers disconnect a client that resets many. */

@@ -7,6 +7,7 @@ import { EtcdError, GRPC } from '../etcd/contract/etcd-errors.ts';
 import { AuthStatusResponse, RolesResponse, UserListResponse } from '../etcd/schema/auth.ts';
 import { EmptyMessage, SnapshotResponse } from '../etcd/schema/cluster.ts';
 import { QuorateError } from '../wire/errors.ts';
+import { isError } from '../wire/thrown.ts';
 import { BoltFile } from './bolt-file.ts';
 import type { EtcdClient } from './etcd-client.ts';
 import { type EtcdRules, NO_ETCD_RULES, SKIP_USERS_HINT } from './etcd-rules.ts';
@@ -64,7 +65,7 @@ export class RunningRules {
       }
       return new EtcdSnapshot(new BoltFile(file.fd, 'what the source has sent')).rules;
     } catch (cause) {
-      if (cause instanceof EtcdError || !(cause instanceof Error)) throw cause;
+      if (cause instanceof EtcdError || !isError(cause)) throw cause;
       const hint = `a snapshot must fit into the folder TMPDIR; ${SKIP_USERS_HINT}`;
       const message = `the users cannot be read: ${cause.message}`;
       throw new QuorateError('IMPORT_REJECTED', message, { cause, details: { hint } });

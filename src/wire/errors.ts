@@ -192,7 +192,8 @@ export interface QuorateErrorInit {
   readonly cause?: unknown;
 }
 
-const MARK: unique symbol = Symbol.for('quorate.error');
+/** Marks the errors of all copies of this class. It is not part of the type, because each copy would have its own. */
+const MARK = Symbol.for('quorate.error');
 
 /** The only error with which Quorate's public functions reject. Recognise it by `code` or with `QuorateError.is`. */
 export class QuorateError extends Error {
@@ -216,9 +217,8 @@ export class QuorateError extends Error {
     this.details = init.details ?? {};
   }
 
-  /** Marks the error for `QuorateError.is`. It is a getter, so that `console.log` does not print it. */
-  get [MARK](): true {
-    return true;
+  static {
+    Object.defineProperty(QuorateError.prototype, MARK, { value: true });
   }
 
   /** Returns the error as it appears in HTTP responses. Without this method, `JSON.stringify` would omit `message`. */
@@ -227,9 +227,14 @@ export class QuorateError extends Error {
     return { code, message, outcome, retryable, details };
   }
 
-  /** Whether `value` is a `QuorateError`. Unlike `instanceof`, this also works across copies of this package. */
+  /** Whether `value` is a `QuorateError`, of any copy of `quorate` or `quorate-client` and from any realm. */
   static is(value: unknown): value is QuorateError {
-    return value instanceof Error && MARK in value;
+    return typeof value === 'object' && value !== null && MARK in value;
+  }
+
+  /** Makes `instanceof QuorateError` the same as `QuorateError.is`. A subclass keeps the usual meaning. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return this === QuorateError ? QuorateError.is(value) : super[Symbol.hasInstance](value);
   }
 }
 

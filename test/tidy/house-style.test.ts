@@ -8,6 +8,7 @@ import {
   MAX_LINES,
   looseTypes,
   machinePaths,
+  realmBoundChecks,
   retriedTests,
   silencedTests,
   tooLong,
@@ -37,6 +38,17 @@ test('each folder of the two upper levels of src has a README.md', () => {
 test('no any, no non-null assertion, no default export, no silenced compiler, no TODO', () => {
   const files = codeFiles().filter((file) => !VITEST_CONFIGS.includes(file.path));
   expect(files.flatMap(looseTypes)).toEqual([]);
+});
+
+/** The command line and the dashboard have a realm of their own. The other files tell the realms apart. */
+const KNOWS_ITS_REALM =
+  /^src\/(?:cli\/|dashboard\/|wire\/(?:thrown|bytes\/is-bytes|frames\/shape)\.ts|client\/msgpack\/own-realm\.ts)/u;
+
+test("code that runs in a user's program recognises values from every realm", () => {
+  const files = codeFiles('src').filter((file) => !KNOWS_ITS_REALM.test(file.path));
+  expect(files.flatMap(realmBoundChecks)).toEqual([]);
+  const text = 'a instanceof TypeError || a instanceof Uint8Array || a instanceof EtcdError';
+  expect(realmBoundChecks({ path: 'src/a.ts', text })).toHaveLength(2);
 });
 
 test('every test runs, and runs once', () => {

@@ -104,3 +104,20 @@ export function machinePaths(file: SourceFile): readonly string[] {
     return found === undefined ? [] : [`${file.path}:${index + 1}: ${found}`];
   });
 }
+
+/** The classes of which each JavaScript realm has its own. */
+const PER_REALM =
+  /^(?:\w*Error|\w*Array|ArrayBuffer|DataView|Object|Function|Date|Map|Set|RegExp|Promise|AbortSignal|URL)$/u;
+
+/** Finds `instanceof` with a built-in class, which is false for a value from another realm. */
+export function realmBoundChecks(file: SourceFile): readonly string[] {
+  return file.text
+    .split('\n')
+    .flatMap((line, index) =>
+      [...line.matchAll(/(?<!`)\binstanceof (\w+)/gu)]
+        .filter(([, name = '']) => PER_REALM.test(name) && name in globalThis)
+        .map(
+          ([check]) => `${file.path}:${index + 1}: ${check}; use isError, messageOf or isBytes of src/wire`,
+        ),
+    );
+}

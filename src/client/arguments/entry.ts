@@ -5,6 +5,7 @@ import { type Codec, IDENTITY_CODEC, stripByteOrderMark } from './codec.ts';
 import { keyText } from './keys.ts';
 import { printAs } from './print.ts';
 import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 export interface EntryJson {
   readonly key: string;
@@ -115,7 +116,7 @@ export class Entry<Out = Uint8Array> {
     try {
       return this.#codec.decode(this.valueBytes);
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const why = messageOf(cause);
       const message = `the value of ${describeWaitQueue(this.key)} (revision ${this.modRevision}) cannot be decoded: ${why}`;
       throw new QuorateError('VALUE_INVALID', message, { cause });
     }

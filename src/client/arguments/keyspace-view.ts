@@ -2,6 +2,7 @@
 import type { KeyRange, KvRecord } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkWaitQueueName, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { Codec } from './codec.ts';
 import { IDENTITY_CODEC } from './codec.ts';
 import { Entry } from './entry.ts';
@@ -103,7 +104,7 @@ export class KeyspaceView<In, Out> {
     try {
       return this.codec.encode(value);
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const why = messageOf(cause);
       throw new QuorateError('INVALID_ARGUMENT', `the value cannot be encoded: ${why}`, { cause });
     }
   }

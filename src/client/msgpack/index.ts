@@ -3,6 +3,7 @@ import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Codec } from '../arguments/codec.ts';
+import { toOwnRealm } from './own-realm.ts';
 
 const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, copyBuffers: true };
 
@@ -16,7 +17,7 @@ export function msgpack<T>(): Codec<T> {
   const unpackr = new Unpackr(OPTIONS);
   return {
     encode: (value) => {
-      if (value !== undefined && typeof value !== 'function') return packr.pack(value);
+      if (value !== undefined && typeof value !== 'function') return packr.pack(toOwnRealm(value));
       throw new QuorateError('INVALID_ARGUMENT', `MessagePack cannot represent a ${typeof value}`);
     },
     decode: (bytes) => unpackr.unpack(bytes),

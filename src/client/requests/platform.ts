@@ -4,6 +4,7 @@
  */
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { CLIENT_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 
 export interface Platform {
@@ -99,7 +100,7 @@ export function dial(
     const scheme = (credentials?.tls ?? null) !== null ? 'wss' : 'ws';
     return platform.openSocket(`${scheme}://${address}`, CLIENT_SUBPROTOCOL, events, credentials);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     platform.schedule(0, () => events.closed(`cannot open a WebSocket: ${why}`));
     return { send: () => {}, close: () => {} };
   }

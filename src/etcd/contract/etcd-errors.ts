@@ -1,6 +1,7 @@
 /** etcd's errors: their gRPC status codes, and the exact messages by which clients recognize them. */
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { IMPORTING_MESSAGE } from '../../wire/failure-to-error.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { TooManyFields } from '../protobuf/wire.ts';
 
 /** The gRPC status codes (https://grpc.io/docs/guides/status-codes). */
@@ -113,8 +114,7 @@ export function etcdError(name: keyof typeof ETCD_ERRORS): EtcdError {
 export function toEtcdError(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
   if (error instanceof TooManyFields) return etcdError('requestTooLarge');
-  if (!QuorateError.is(error))
-    return new EtcdError(GRPC.INTERNAL, error instanceof Error ? error.message : String(error));
+  if (!QuorateError.is(error)) return new EtcdError(GRPC.INTERNAL, messageOf(error));
   // If the write may have been applied, report a timeout, which to etcd clients means that the outcome is unknown. Any
   // other UNAVAILABLE error could make the client retry the write and apply it twice.
   if (error.outcome === 'unknown' && error.code !== 'INTERNAL')

@@ -2,6 +2,8 @@
 import { etcdError } from '../contract/etcd-errors.ts';
 import { MAX_DEPTH, MAX_FIELDS, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE, COMMA, COLON] = Buffer.from('"\\[]{},:');
 /** An integer with this many digits, such as a lease id, may be rounded by `JSON.parse`. */
@@ -35,7 +37,7 @@ export async function* readJsonMessages(
 ): AsyncGenerator<Json> {
   const collector = new JsonSplitter(maxBytes, maxFields);
   for await (const chunk of body) {
-    if (!(chunk instanceof Uint8Array)) throw new TypeError('the request stream must yield bytes');
+    if (!isBytes(chunk)) throw new TypeError('the request stream must yield bytes');
     setHeldBytes(collector.heldBytes + chunk.length);
     await turn();
     for (const message of collector.add(chunk)) {
@@ -170,6 +172,6 @@ function parseJsonMessage(text: string): Json {
     const json: Json = JSON.parse(text);
     return json;
   } catch (error) {
-    throw new MalformedMessage(error instanceof Error ? error.message : String(error));
+    throw new MalformedMessage(messageOf(error));
   }
 }

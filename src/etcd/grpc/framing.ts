@@ -2,6 +2,7 @@
 import type { Readable } from 'node:stream';
 import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 export const PREFIX_BYTES = 5;
 /**
@@ -203,7 +204,7 @@ async function receiveUntilMessage(
 }
 
 function requireBytes(chunk: unknown): Uint8Array {
-  if (chunk instanceof Uint8Array) return chunk;
+  if (isBytes(chunk)) return chunk;
   throw new TypeError('the request stream must yield bytes');
 }
 

@@ -11,6 +11,7 @@ import {
   StreamedItems,
 } from './streamed.ts';
 import { newWriter } from './wire.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 /** Awaited before each encoding step, so that other work can run first. */
 type YieldToEventLoop = () => Promise<void>;
@@ -28,7 +29,7 @@ export function isSmallMessage<T>(draft: ResponseDraft<T> | PartialMessage<T>): 
 /** Estimates the cost of encoding a value, as a number of fields. Stops counting once it exceeds `STEP_FIELDS`. */
 function encodingCost(value: unknown): number {
   if (typeof value !== 'object' || value === null) return 1;
-  if (value instanceof Uint8Array) return 1 + value.length / BYTES_PER_FIELD;
+  if (isBytes(value)) return 1 + value.length / BYTES_PER_FIELD;
   if (value instanceof StreamedItems) return Infinity;
   let cost = 1;
   for (const each of Array.isArray(value) ? value : Object.values(value)) {

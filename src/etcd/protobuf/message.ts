@@ -16,6 +16,7 @@ import {
   TooManyFields,
   type ProtobufWriter,
 } from './wire.ts';
+import { isError } from '../../wire/thrown.ts';
 
 /** A message of type `T` as input for encoding: every field is optional, at any depth. */
 export type PartialMessage<T> = T extends Uint8Array | string | number | bigint | boolean
@@ -113,7 +114,7 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
     try {
       return this.#readFields(newReader(data), { fields: maxFields, depth: MAX_DEPTH });
     } catch (error) {
-      if (error instanceof TooManyFields || !(error instanceof Error)) throw error;
+      if (error instanceof TooManyFields || !isError(error)) throw error;
       throw new MalformedMessage(error.message);
     }
   }

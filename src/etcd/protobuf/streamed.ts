@@ -3,6 +3,7 @@
  * read while it is sent. Protocol Buffers puts the length before a message, so there the part is read twice.
  */
 import type { PartialMessage } from './message.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 /** The values of a field, read in pages. Each call of `pages` must yield the same values. */
 export class StreamedItems<Item> {
@@ -59,7 +60,7 @@ export class StreamedBytes {
 export type EncodedPart = Uint8Array | StreamedBytes;
 
 export function isInMemory(part: EncodedPart): part is Uint8Array {
-  return part instanceof Uint8Array;
+  return isBytes(part);
 }
 
 export function totalLength(parts: readonly Uint8Array[]): number {

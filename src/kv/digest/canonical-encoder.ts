@@ -68,7 +68,7 @@ export class CanonicalEncoder {
     else if (typeof value === 'number') this.#writeNumber(value);
     else if (typeof value === 'bigint') this.#writeBigint(value);
     else if (typeof value === 'string') this.#writeString(value);
-    else if (value instanceof Uint8Array) this.#writeBytes(value);
+    else if (isByteView(value)) this.#writeBytes(value);
     else if (typeof value === 'object') this.#writeListOrObject(value);
     else throw new InvariantError(`cannot encode a value of type ${typeof value} in a response`);
   }
@@ -157,4 +157,9 @@ export class CanonicalEncoder {
     this.#setBuffer(new Uint8Array(2 * this.#length));
     this.#buffer.set(before);
   }
+}
+
+/** A response has no views other than bytes. `instanceof` would miss bytes from another JavaScript realm. */
+function isByteView(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value);
 }

@@ -4,6 +4,7 @@
  */
 import type { Cancel, Clock } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { Logger } from '../host/logger.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -86,7 +87,7 @@ export class PolledFile<Content, Value> {
       this.#text = text;
       return 'changed';
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       const { what } = this.#format;
       if (reason !== this.#fault) this.#log.warn({ reason }, `${what} were not reloaded: ${reason}`);
       this.#fault = reason;

@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { decodeTextFile } from '../config/decode-text-file.ts';
 
 const OTHERS_WRITE = 0o002;
@@ -38,7 +39,7 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
     return { text: decodeTextFile(await opened.readFile()), isWorldReadable: (rights & OTHERS_READ) !== 0 };
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new QuorateError('RESOURCE_UNAVAILABLE', `${what} cannot be read: ${why}`, {
       cause,
       details: hint === undefined ? {} : { hint },

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { allowsClientAuth, type TlsKeys, nodeIdOfCertificate } from '../../transport/index.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { isError } from '../../wire/thrown.ts';
 import { readProtectedFile } from './protected-file.ts';
 import { buildChain, earliestExpiryOf, isRootCa, TrustStore } from './trust-store.ts';
 
@@ -53,8 +54,8 @@ export async function readTlsFiles(folder: string): Promise<TlsFileContents> {
 }
 
 function ignoreMissingFile(error: unknown): null {
-  const cause = error instanceof Error ? error.cause : null;
-  if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return null;
+  const cause = isError(error) ? error.cause : null;
+  if (isError(cause) && 'code' in cause && cause.code === 'ENOENT') return null;
   throw error;
 }
 

@@ -5,6 +5,7 @@ import { errorCodeOf } from '../../storage/directory/folder-inspection.ts';
 import { syncFolder } from '../../storage/disk/file-engine.ts';
 import { takeLock } from '../../storage/disk/lock.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { fileSource } from '../backups/byte-source.ts';
 import { openBackup } from '../backups/read-backup.ts';
 import type { ArchivedSnapshot, ArchiveFolder } from './archive-folder.ts';
@@ -80,6 +81,6 @@ export class LocalArchiveFolder implements ArchiveFolder {
 }
 
 function throwIoError(cause: unknown): never {
-  const message = cause instanceof Error ? cause.message : String(cause);
+  const message = messageOf(cause);
   throw new QuorateError('IO_FAILED', message, { outcome: 'not-applied', cause });
 }

@@ -15,6 +15,7 @@ import { open } from 'node:fs/promises';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { AuditRecord } from '../host/audit.ts';
 import { Deferred } from '../host/deferred.ts';
 import type { Logger } from '../host/logger.ts';
@@ -80,7 +81,7 @@ export class AuditFile {
       file.#hasPartialLine = await endsWithPartialLine(path);
     } catch (cause) {
       const hint = 'the folder must exist, and this user must be allowed to write there';
-      const message = `the audit trail cannot be written: ${errorMessageOf(cause)}`;
+      const message = `the audit trail cannot be written: ${messageOf(cause)}`;
       throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
     }
     return file;
@@ -152,7 +153,7 @@ export class AuditFile {
         this.#onWriteSucceeded();
       }
     } catch (error) {
-      this.#onWriteFailed(errorMessageOf(error));
+      this.#onWriteFailed(messageOf(error));
     }
     this.#isWriting = false;
   }
@@ -240,8 +241,4 @@ async function endsWithPartialLine(path: string): Promise<boolean> {
   if (size === 0) return false;
   const { buffer } = await file.read(Buffer.alloc(1), 0, 1, size - 1);
   return buffer.toString() !== '\n';
-}
-
-function errorMessageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -12,6 +12,7 @@ import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { ETCD_HEAD_BYTES, rejectEtcdSnapshot } from '../../wire/snapshots/etcd-file.ts';
 import { FEATURE_LEVELS } from '../../wire/versions.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { HASH, HASH_BYTES, HEADER_BYTES, MAGIC, paddingAfter } from './backup-file.ts';
 import { type ByteSource, fileSource } from './byte-source.ts';
 
@@ -33,7 +34,7 @@ export interface BackupDamage {
  */
 export async function openBackup(path: string): Promise<BackupFile> {
   const unreadable = (cause: unknown): never => {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new QuorateError('INVALID_ARGUMENT', `${path} cannot be read: ${why}`, { cause });
   };
   // Only regular files are accepted: opening a pipe would block until it has a writer.

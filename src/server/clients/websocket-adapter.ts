@@ -14,6 +14,7 @@ import type { FrameSocket } from '../../transport/index.ts';
 import { type ErrorCode, type ErrorDetails, QuorateError } from '../../wire/errors.ts';
 import { encodeServerMessages } from '../../wire/messages/client-codec.ts';
 import type { ReceivedMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { bugFailure } from '../requests/client-failure.ts';
 import type { FrameIntake, FrameSource } from './frame-intake.ts';
 
@@ -67,7 +68,7 @@ class WebSocketAdapter implements ProtocolAdapter, FrameSource {
     const socket = this.#socket;
     socket.on('message', (data, isBinary) => {
       if (this.#isRejected || this.#connection.isClosing) return;
-      if (isBinary && data instanceof Uint8Array) this.#intake.receive(this, data);
+      if (isBinary && isBytes(data)) this.#intake.receive(this, data);
       else this.reject('text frames are not supported');
     });
     socket.on('unfinished', (bytes) => {

@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { HostPort, NodeLimits, NodeSettings, PeerAddress } from './settings.ts';
 import { UserSettings } from './sources.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput, SettingSource } from './sources.ts';
@@ -108,7 +109,7 @@ export function listEffectiveSettings(input: SettingsInput): readonly EffectiveS
  */
 export async function readSettingsFile(path: string): Promise<SettingsFile> {
   const text = await readFile(path).then(decodeTextFile, (cause: unknown) => {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new QuorateError('RESOURCE_UNAVAILABLE', `the configuration file cannot be read: ${why}`, {
       cause,
     });
@@ -116,7 +117,7 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
   try {
     return { path, content: JSON.parse(text) };
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     const message = `${path}${errorLineSuffix(text, why)} is not JSON: ${why}`;
     if (isTruncatedJson(text)) {
       const hint = 'the file is empty, or ends before its last "}"';

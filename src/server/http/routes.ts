@@ -8,6 +8,7 @@ import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import type { AccessRight } from '../../kv/access/required-rights.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
+import { isError } from '../../wire/thrown.ts';
 import type { DrillRequest, Drills } from '../drills/drills.ts';
 import { FAULT_MS, FAULTS } from '../host/faults.ts';
 import { readBody } from './bodies.ts';
@@ -318,7 +319,8 @@ function sendProbeResult(response: ServerResponse, rejection: string | null): vo
 }
 
 function toInvalidArgument(error: unknown): QuorateError {
-  const message = error instanceof URIError || error instanceof TypeError ? error.message : String(error);
+  const isMalformed = isError(error) && (error.name === 'URIError' || error.name === 'TypeError');
+  const message = isMalformed ? error.message : String(error);
   return new QuorateError('INVALID_ARGUMENT', message, { cause: error });
 }
 

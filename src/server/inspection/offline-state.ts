@@ -9,6 +9,7 @@ import { ALL_IN_MEMORY, type MemoryOptions } from '../../kv/index.ts';
 import { errorCodeOf } from '../../storage/directory/folder-inspection.ts';
 import { ScratchFile } from '../../storage/index.ts';
 import type { StateOptions } from '../snapshots/chunks.ts';
+import { isError } from '../../wire/thrown.ts';
 
 const VALUES_BYTES = 8 * 1024 * 1024;
 
@@ -52,7 +53,7 @@ export async function withScratchFile<T>(
 
 function isDiskFullError(error: unknown): boolean {
   const code = errorCodeOf(error);
-  return code === 'ENOSPC' || code === 'EDQUOT' || (error instanceof Error && isDiskFullError(error.cause));
+  return code === 'ENOSPC' || code === 'EDQUOT' || (isError(error) && isDiskFullError(error.cause));
 }
 
 /** State machine options that discard values beyond the memory budget, for commands that only check or count. */

@@ -10,6 +10,7 @@ import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis, PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import {
   BackgroundRateLimiter,
@@ -401,7 +402,7 @@ export class NodeCore implements RunningCore {
   #diskFailed(cause: unknown): void {
     this.halt();
     if (QuorateError.is(cause)) return this.#effects.failed(cause);
-    const message = cause instanceof Error ? cause.message : String(cause);
+    const message = messageOf(cause);
     this.#effects.failed(new QuorateError('IO_FAILED', `the disk failed: ${message}`, { cause }));
   }
 }

@@ -1,11 +1,12 @@
 /** Builds the error that a node reports to the program that started it, when the node stops because of a failure. */
 import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { Logger } from '../host/logger.ts';
 
 /** Returns the reason for a failure as a QuorateError. */
 export function asQuorateError(cause: unknown): QuorateError {
   if (QuorateError.is(cause)) return cause;
-  const message = cause instanceof Error ? cause.message : String(cause);
+  const message = messageOf(cause);
   return new QuorateError('INTERNAL', `the node stopped: ${message}`, { cause });
 }
 
@@ -14,7 +15,7 @@ export function toLoopError(error: unknown): QuorateError {
   // A QuorateError from the event loop is an I/O failure, such as a failed read of a value that was moved to disk.
   // Return it unchanged; only other errors are reported as bugs.
   if (QuorateError.is(error)) return error;
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   return new QuorateError('INTERNAL', `a bug in Quorate stopped the node: ${message}`, { cause: error });
 }
 

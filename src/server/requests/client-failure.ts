@@ -2,6 +2,7 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 
 /**
@@ -22,7 +23,7 @@ export type RequestFailure = readonly [
 
 /** Describes the failure of a request whose checking, reading or answering has thrown an exception. */
 export function bugFailure(error: unknown, outcome: Outcome = 'not-applied'): RequestFailure {
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = messageOf(error);
   return ['INTERNAL', `a bug in Quorate failed this request: ${reason}`, outcome];
 }
 

@@ -13,6 +13,7 @@ import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/cli
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
@@ -133,8 +134,7 @@ export class AccessClient {
       send({ type: 'watch', id: WATCH_ID, range: singleKey(watched), from: this.#seenRevision, ...how });
     });
     socket.on('message', (data) => {
-      const frame =
-        data instanceof Uint8Array && decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
+      const frame = isBytes(data) && decodeServerFrame(data, { maxFrameBytes: MAX_SERVER_FRAME_BYTES });
       if (frame === false || !frame.ok || visit.login === null) throw new Error('an unexpected frame');
       for (const message of frame.value) this.#onMessage(visit.login, message, watched, open);
     });

@@ -8,6 +8,7 @@ import {
   type ExploredNodeEvent,
   type NodeState,
 } from './states.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 /**
  * A lazily filled transition table for a single node: (node state, event) → effect. A Raft core cannot be cloned, but
@@ -121,5 +122,5 @@ export class TransitionTable {
 }
 
 function bytesReplacer(_key: string, value: unknown): unknown {
-  return value instanceof Uint8Array ? [...value] : value;
+  return isBytes(value) ? [...value] : value;
 }

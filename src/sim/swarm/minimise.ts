@@ -6,11 +6,12 @@
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 /** Identifies a failure: returns the name of the violated invariant, or the first line of any other error's message. */
 export function failureSignature(error: unknown): string {
   if (error instanceof InvariantViolation) return error.invariant;
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   return message.split('\n', 1)[0] ?? message;
 }
 

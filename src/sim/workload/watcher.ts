@@ -12,6 +12,7 @@ import { parseEndpoint } from '../../wire/names/endpoints.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
 import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
 import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { type WatchNotification, type WatchHistory, formatEvents } from '../invariants/service/watches.ts';
@@ -119,7 +120,7 @@ export class WatchClient implements WatchHistory {
     this.#socket = socket;
     socket.on('open', () => this.#sendHello(socket));
     socket.on('message', (data) => {
-      if (socket === this.#socket && data instanceof Uint8Array) this.#onFrame(data);
+      if (socket === this.#socket && isBytes(data)) this.#onFrame(data);
     });
     socket.on('error', () => {});
     socket.on('close', () => this.#onClose(socket));

@@ -10,6 +10,7 @@
  *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
  */
 import { QuorateError } from '../../wire/errors.ts';
+import { isError } from '../../wire/thrown.ts';
 import { IDENTITY_FILE } from './identity.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
@@ -87,13 +88,13 @@ export function toUnusableFolderError(folder: string, error: unknown): Error {
 /** Wraps a disk error (ENOSPC, EDQUOT or EIO) as IO_FAILED that names `folder`. Returns other errors unchanged. */
 export function wrapIfDiskFailure(folder: string, error: unknown): unknown {
   const code = errorCodeOf(error);
-  if (!(error instanceof Error) || (code !== 'ENOSPC' && code !== 'EDQUOT' && code !== 'EIO')) return error;
+  if (!isError(error) || (code !== 'ENOSPC' && code !== 'EDQUOT' && code !== 'EIO')) return error;
   return ioError(`${folder} could not be read or written`, error);
 }
 
 /** Returns the operating system's name of an error, such as ENOENT. */
 export function errorCodeOf(error: unknown): string | undefined {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+  return isError(error) && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 
 function notDataDirectoryError(folder: string, name: string): QuorateError {

@@ -6,6 +6,7 @@ import { callbackify, promisify } from 'node:util';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import { temporaryName } from '../directory/folder-inspection.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
+import { isError } from '../../wire/thrown.ts';
 
 const PRIVATE_FILE_MODE = 0o600;
 const PRIVATE_FOLDER_MODE = 0o700;
@@ -166,7 +167,7 @@ async function nullIfMissing<T>(attempt: Promise<T>): Promise<T | null> {
 }
 
 function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code;
+  return isError(error) && 'code' in error && error.code === code;
 }
 
 /** Makes a rename or a new file survive a power cut. */

@@ -6,6 +6,7 @@ import { Level } from 'level';
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import { corruptError, ioError, lockedError } from '../contract/errors.ts';
+import { isError } from '../../wire/thrown.ts';
 
 declare module 'level' {
   interface Level<KDefault, VDefault> {
@@ -212,7 +213,7 @@ function readingError(location: string, error: unknown): Error {
 
 /** Unwraps an error of the `level` package, and returns the underlying LevelDB error with its code. */
 function unwrapLevelError(error: unknown): { readonly code: unknown; readonly cause: Error } {
-  const outer = error instanceof Error ? error : new Error(String(error));
-  const cause = outer.cause instanceof Error ? outer.cause : outer;
+  const outer = isError(error) ? error : new Error(String(error));
+  const cause = isError(outer.cause) ? outer.cause : outer;
   return { code: 'code' in cause ? cause.code : undefined, cause };
 }

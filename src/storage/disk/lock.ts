@@ -8,6 +8,7 @@ import { access, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { errorCodeOf, toUnusableFolderError } from '../directory/folder-inspection.ts';
 import { openLevelEngine } from './level-engine.ts';
 import { lockedError, unusableDirectoryError } from '../contract/errors.ts';
@@ -59,7 +60,7 @@ function lockPermissionError(folder: string, error: unknown): QuorateError {
  * suspect the data directory.
  */
 function tempFolderError(folder: string, error: unknown): QuorateError {
-  const why = error instanceof Error ? error.message : String(error);
+  const why = messageOf(error);
   const hint = 'Set TMPDIR to a folder on a disk with room, such as /dev/shm.';
   return unusableDirectoryError(
     folder,

@@ -14,6 +14,7 @@ import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/memory-options.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { isError } from '../../wire/thrown.ts';
 import { errorCodeOf } from '../directory/folder-inspection.ts';
 import { isOutOfDescriptors } from './descriptor-retry.ts';
 import { ioError } from '../contract/errors.ts';
@@ -157,7 +158,7 @@ export class ScratchFile implements ColdBlockStore {
   }
 
   #ioError(error: unknown): QuorateError {
-    const cause = error instanceof Error ? error : new Error(String(error));
+    const cause = isError(error) ? error : new Error(String(error));
     return ioError(`the scratch file ${this.#path} could not be read or written`, cause);
   }
 

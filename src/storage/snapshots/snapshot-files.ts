@@ -9,6 +9,7 @@ import assert from 'node:assert/strict';
 import { crc32 } from 'node:zlib';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { isError } from '../../wire/thrown.ts';
 import { corruptError, ioError, nonessentialWriteError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { ChunkFile } from './chunk-file.ts';
@@ -220,9 +221,7 @@ export class SnapshotFiles implements SnapshotStore {
       try {
         await this.#files.remove(name);
       } catch (error) {
-        throw error instanceof Error
-          ? ioError(`the snapshot file ${name} could not be deleted`, error)
-          : error;
+        throw isError(error) ? ioError(`the snapshot file ${name} could not be deleted`, error) : error;
       }
     }
   }

@@ -27,7 +27,7 @@ export function stopParserAfterLastRequest(socket: Duplex, isLast: () => boolean
 
 /** Returns the HTTP/1.1 parser that Node.js has given to the connection, if any. */
 export function parserOf(socket: Duplex): object | null {
-  return 'parser' in socket && socket.parser instanceof Object ? socket.parser : null;
+  return 'parser' in socket && typeof socket.parser === 'object' ? socket.parser : null;
 }
 
 export function isChunked({ headers }: IncomingMessage): boolean {

@@ -10,6 +10,7 @@ import type { ErrorCode } from '../../wire/errors.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { Genesis, LogHistoryMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { systemClock } from '../sockets/clock.ts';
 import type { Clock } from '../sockets/clock.ts';
 import { Dialler } from './dialler.ts';
@@ -101,7 +102,7 @@ export class JoinRequester {
 
   #onResponse(peer: string, socket: FrameSocket, address: Endpoint | null, data: unknown): void {
     if (this.#isDone) return;
-    const decoded = data instanceof Uint8Array ? decodePeerFrame(data, this.#options) : null;
+    const decoded = isBytes(data) ? decodePeerFrame(data, this.#options) : null;
     const [message] = decoded?.ok === true ? decoded.value : [];
     socket.close(CLOSE_GOING_AWAY);
     if (message?.type === 'admitted')

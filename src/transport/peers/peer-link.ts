@@ -11,6 +11,7 @@
  */
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { splitFrame, FrameAssembler, MAX_WHOLE_FRAME_BYTES } from './frame-pieces.ts';
 import type { FramePiece } from './frame-pieces.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
@@ -192,7 +193,7 @@ export class PeerLink {
 
   #onFrame(data: unknown, isBinary: boolean): void {
     if (this.#phase.name === 'ended') return;
-    if (!isBinary || !(data instanceof Uint8Array)) return this.#closeAsInvalid('a text frame');
+    if (!isBinary || !isBytes(data)) return this.#closeAsInvalid('a text frame');
     if (this.#phase.name === 'greeting') {
       this.#maxResponseHeartbeats = handshakeTimeoutHeartbeats(this.#owner.tuning, this.#silentHeartbeats);
     }

@@ -51,6 +51,7 @@ import {
   freeText,
 } from './shared-shapes.ts';
 import { MAX_TXN_ITEMS } from '../operations/txn-decode-budget.ts';
+import { isError } from '../thrown.ts';
 
 /** The id of a request, from 1. In a `failed` message, a node also uses 0 to refer to the whole connection. */
 const requestId = integer(1, 2 ** 32 - 1);
@@ -210,7 +211,7 @@ function readClientMessage(from: WireReader): ReceivedMessage {
 }
 
 function invalidRequest(id: number, error: unknown): InvalidRequest {
-  const { message, cause } = error instanceof Error ? error : new Error(String(error));
+  const { message, cause } = isError(error) ? error : new Error(String(error));
   return { type: 'invalid', id, code: QuorateError.is(cause) ? cause.code : 'INVALID_ARGUMENT', message };
 }
 

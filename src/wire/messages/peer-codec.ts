@@ -51,7 +51,7 @@ const position: Shape<LogPosition> = record<LogPosition>({ index: count, term: c
 
 /** Log entries, sent as one field of bytes in the format of entry-codec.ts. They are encoded once for all followers. */
 const entries: Shape<readonly Entry[]> = {
-  toWire: (value) => (value.length === 0 ? null : encodeEntriesCached(value)),
+  toWire: (value) => (value.length === 0 ? null : bytes.toWire(encodeEntriesCached(value))),
   read: (from) => {
     if (from.skipNil()) return [];
     const decoded = decodeEntries(bytes.read(from));

@@ -24,6 +24,7 @@ import { writeFields } from './field-writers.ts';
 import { FLAGS_OFFSET, FORMAT, HEADER_BYTES, operationTypeOfTag } from './header.ts';
 import { decodeTxn } from './txn-codec.ts';
 import { TxnDecodeBudget } from './txn-decode-budget.ts';
+import { isBytes } from '../bytes/is-bytes.ts';
 
 export type { Decoded, OperationLimits } from './decode-result.ts';
 
@@ -47,8 +48,7 @@ export function encodeOperation(operation: Operation): Uint8Array {
     return writer.bytes;
   }
   let expectedBytes = INITIAL_BUFFER_BYTES;
-  for (const field of Object.values(operation))
-    if (field instanceof Uint8Array) expectedBytes += field.length;
+  for (const field of Object.values(operation)) if (isBytes(field)) expectedBytes += field.length;
   const writer = new ByteWriter(expectedBytes);
   writeOperation(writer, operation);
   return writer.bytes;

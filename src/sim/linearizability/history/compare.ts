@@ -13,6 +13,7 @@ import { UNKNOWN } from '../../model/operation-model.ts';
 import { bytesText, recordsInRange } from '../../model/state.ts';
 import type { RecordMap } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 
 type PlainObject = Readonly<Record<string, unknown>>;
 
@@ -29,7 +30,7 @@ export function sameOperation(a: Operation, b: Operation): boolean {
 /** Compares plain data. A field that is undefined equals a missing one. */
 function equal(a: unknown, b: unknown): boolean {
   if (a === b) return true;
-  if (a instanceof Uint8Array) return b instanceof Uint8Array && sameBytes(a, b);
+  if (isBytes(a)) return isBytes(b) && sameBytes(a, b);
   if (!isObject(a) || !isObject(b)) return false;
   if (Array.isArray(a)) return a.length === b['length'] && a.every((item, at) => equal(item, b[at]));
   for (const name in a) if (!equal(a[name], b[name])) return false;
@@ -43,7 +44,7 @@ export function operationKey(operation: Operation): string {
 }
 
 function canonicalText(value: unknown): string {
-  if (value instanceof Uint8Array) return `${value.length}:${bytesText(value)}`;
+  if (isBytes(value)) return `${value.length}:${bytesText(value)}`;
   if (Array.isArray(value)) return `[${value.map(canonicalText).join(',')}]`;
   if (!isObject(value)) return String(value);
   // The history and the log may have the fields of equal operations in different orders.
@@ -70,7 +71,7 @@ function fieldsMatch(
 ): boolean {
   if (expected === received) return true;
   if (expected === UNKNOWN) return typeof received === 'number' && received > 0;
-  if (expected instanceof Uint8Array) return received instanceof Uint8Array && sameBytes(expected, received);
+  if (isBytes(expected)) return isBytes(received) && sameBytes(expected, received);
   if (!isObject(expected) || !isObject(received)) return false;
   if (Array.isArray(expected)) {
     return (
@@ -85,7 +86,7 @@ function fieldsMatch(
     if (other === UNSTATED && OPTIONAL.has(name) && !('code' in expected)) continue;
     // `resume` is the key after which the next page starts. The keys may differ, because a node may choose a key that
     // does not exist at the revision that was read.
-    if (name === 'resume' && own !== null && other instanceof Uint8Array) continue;
+    if (name === 'resume' && own !== null && isBytes(other)) continue;
     if (!fieldsMatch(own, other, learn)) return false;
     if (own === UNKNOWN && typeof other === 'number') learn?.(expected, name, other);
   }

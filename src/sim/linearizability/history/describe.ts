@@ -19,6 +19,7 @@ import { isRead } from '../../../ops/index.ts';
 import { bytesText, NO_LEASE } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
 import type { RecordedReadResponse, ClientOperation } from './history.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 
 const MAX_TEXT = 40;
 
@@ -73,7 +74,7 @@ function fieldsText(fields: object): string {
 }
 
 function valueText(value: unknown): string {
-  if (value instanceof Uint8Array) return formatBytes(value);
+  if (isBytes(value)) return formatBytes(value);
   if (Array.isArray(value)) return `[${value.map(valueText).join(', ')}]`;
   return typeof value === 'object' && value !== null ? `(${fieldsText(value)})` : String(value);
 }

@@ -3,6 +3,7 @@
  * history.ts; a field that has a default in operation-codecs.ts may be omitted. See docs/linearizability-checkers.md.
  */
 import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
+import { isError } from '../../../wire/thrown.ts';
 import { MalformedHistory } from './validate.ts';
 import type { RecordedReadResponse, ClientOperation, History, RecordedOutcome } from './history.ts';
 import { endMs, number, oneOf, record, text, union, JsonShapeError, withDefault } from './json-shape.ts';
@@ -46,7 +47,7 @@ function readLine(line: string, lineNumber: number): ClientOperation {
   try {
     return operations.decode(JSON.parse(line), '');
   } catch (error) {
-    if (!(error instanceof JsonShapeError || error instanceof SyntaxError)) throw error;
+    if (!(error instanceof JsonShapeError || (isError(error) && error.name === 'SyntaxError'))) throw error;
     throw new MalformedHistory(`line ${lineNumber}: ${error.message}`, { cause: error });
   }
 }

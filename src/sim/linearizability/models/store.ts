@@ -35,6 +35,7 @@ import type { OnUnknownFieldLearned } from '../history/compare.ts';
 import { UNSTATED } from '../history/history.ts';
 import type { ClientOperation } from '../history/history.ts';
 import type { Model, TimedCall } from './model.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 
 export interface StoreInput {
   readonly call: ClientOperation;
@@ -204,7 +205,7 @@ class GuessingOracle implements Oracle {
   }
 
   readonly learn: OnUnknownFieldLearned = ({ key, version }, field, revision) => {
-    if (!(key instanceof Uint8Array) || typeof version !== 'number') return;
+    if (!isBytes(key) || typeof version !== 'number') return;
     if (field !== 'createRevision' && field !== 'modRevision') return;
     this.#facts.push({ record: { key, version }, field, revision });
   };

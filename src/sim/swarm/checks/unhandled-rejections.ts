@@ -4,10 +4,11 @@
  */
 import type { Kernel } from '../../kernel/kernel.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import { isError } from '../../../wire/thrown.ts';
 
 export async function failOnUnhandledRejection<T>(kernel: Kernel, run: () => Promise<T>): Promise<T> {
   const stray = (reason: unknown): void => {
-    const detail = `unhandled rejection: ${reason instanceof Error ? (reason.stack ?? reason.message) : String(reason)}`;
+    const detail = `unhandled rejection: ${isError(reason) ? (reason.stack ?? reason.message) : String(reason)}`;
     kernel.fail(new InvariantViolation('no promise rejection is unhandled', null, kernel.now(), detail));
   };
   process.on('unhandledRejection', stray);

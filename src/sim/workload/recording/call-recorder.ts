@@ -17,6 +17,7 @@ import { QuorateError } from '../../../wire/errors.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { readLevelName } from '../../../wire/messages/read-level.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { ClientOperation } from '../../linearizability/index.ts';
@@ -272,7 +273,7 @@ const UNEXPECTED: ReadonlySet<string> = new Set([
 function formatForTrace(value: object): string {
   return JSON.stringify(value, (_key, each: unknown) => {
     if (typeof each === 'bigint') return `${each}`;
-    if (each instanceof Uint8Array) return Buffer.from(each).toString();
+    if (isBytes(each)) return Buffer.from(each).toString();
     return isBufferJson(each) ? Buffer.from(each.data).toString() : each;
   });
 }

@@ -6,6 +6,7 @@ import { EngineDriver } from '../../../client/requests/driver.ts';
 import type { Platform, ClientSocket, SocketEvents } from '../../../client/requests/platform.ts';
 import { addressPrincipal } from '../../../wire/names/principals.ts';
 import { parseEndpoint } from '../../../wire/names/endpoints.ts';
+import { isBytes } from '../../../wire/bytes/is-bytes.ts';
 import type { ClientPrincipal } from '../../../kv/contract/principal.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { RandomStream } from '../../kernel/random.ts';
@@ -107,7 +108,7 @@ function clientSocket(socket: SimulatedSocket, events: SocketEvents): ClientSock
   let reason = 'the connection was closed';
   socket.on('open', () => events.opened());
   socket.on('message', (data) => {
-    if (data instanceof Uint8Array) events.frame(data);
+    if (isBytes(data)) events.frame(data);
   });
   socket.on('error', (error) => {
     reason = error.message;

@@ -1,0 +1,80 @@
+/**
+ * Converts values to the classes of this JavaScript realm. msgpackr recognises classes with `instanceof`, so without
+ * this it would silently store a Set from another realm as `{}`, and a Date as a string.
+ */
+import { isError } from '../../wire/thrown.ts';
+
+/** Read when the module loads, as msgpackr does. Fake timers replace the global class later. */
+const OwnDate = Date;
+const TypedArray: new () => object = Object.getPrototypeOf(Uint8Array);
+
+/** Returns `value` with all its parts in this realm. It does not change `value`. */
+export function toOwnRealm(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return convertAll(value);
+  if (ArrayBuffer.isView(value)) return convertView(value);
+  return value.constructor === Object ? convertFields(value) : convertInstance(value);
+}
+
+function convertInstance(value: object): unknown {
+  if (isA(value, 'Date')) return value instanceof OwnDate ? value : new OwnDate(value.getTime());
+  // As in msgpackr, `toJSON` comes before the class.
+  const replacement: unknown =
+    'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON() : value;
+  if (replacement !== value) return toOwnRealm(replacement);
+  if (isA(value, 'Set')) return new Set(convertAll([...value]));
+  if (isA(value, 'Map')) return new Map([...value].map(([key, item]) => [toOwnRealm(key), toOwnRealm(item)]));
+  if (isA(value, 'RegExp')) return new RegExp(value.source, value.flags);
+  if (isA(value, 'ArrayBuffer')) return new Uint8Array(value).slice().buffer;
+  return isError(value) ? convertError(value) : convertFields(value);
+}
+
+function convertFields(value: object): object {
+  const items = Object.values(value);
+  const converted = convertAll(items);
+  if (converted === items) return value;
+  return Object.fromEntries(Object.keys(value).map((name, at) => [name, converted[at]]));
+}
+
+/** Returns the list itself if no item has changed. */
+function convertAll(items: readonly unknown[]): readonly unknown[] {
+  const converted = items.map(toOwnRealm);
+  return converted.every((item, at) => Object.is(item, items[at])) ? items : converted;
+}
+
+function convertView(view: ArrayBufferView): unknown {
+  if ([TypedArray, DataView].some((own) => view instanceof own)) return view;
+  const { buffer } = new Uint8Array(view.buffer, view.byteOffset, view.byteLength).slice();
+  const copy: object = Reflect.construct(Reflect.get(globalThis, tagOf(view)), [buffer]);
+  // msgpackr writes plain MessagePack bytes, which every library reads, only if `constructor` is Buffer.
+  const { constructor } = view;
+  return constructor.name === 'Buffer' ? Object.assign(copy, { constructor }) : copy;
+}
+
+/** Keeps the fields that msgpackr stores. */
+function convertError(error: Error): Error {
+  const cause = toOwnRealm(error.cause);
+  if (error instanceof Error && cause === error.cause) return error;
+  const own =
+    'errors' in error && Array.isArray(error.errors)
+      ? new AggregateError(convertAll(error.errors), error.message)
+      : new Error(error.message);
+  return Object.assign(own, { name: error.name, cause });
+}
+
+interface Classes {
+  readonly ArrayBuffer: ArrayBuffer;
+  readonly Date: Date;
+  readonly Map: ReadonlyMap<unknown, unknown>;
+  readonly RegExp: RegExp;
+  readonly Set: ReadonlySet<unknown>;
+}
+
+function isA<Name extends keyof Classes>(value: object, name: Name): value is Classes[Name] {
+  return tagOf(value) === name;
+}
+
+/** Returns the name of the built-in class, such as `Date`. It is the same in all realms. */
+function tagOf(value: object): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+}
