@@ -5,21 +5,17 @@
  */
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-import { build } from 'esbuild';
-
+import { bundle, licenseComment, licensesOf, ROOT } from './support/licensed-bundle.mjs';
 import { loadWithRequire } from './support/load-with-require.mjs';
 import { writeRequirable } from './support/requirable.mjs';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
 /** @type {{ dependencies: Record<string, string> }} */
-const { dependencies } = JSON.parse(await readFile(path.join(root, 'package.json'), 'utf8'));
+const { dependencies } = JSON.parse(await readFile(path.join(ROOT, 'package.json'), 'utf8'));
 const OUT = 'dist/bin';
 
 // `quorate/server` is not bundled, so the modules that import protobufjs and bcryptjs get copies of them.
-const libraries = await build({
-  absWorkingDir: root,
+const libraries = await bundle({
   entryPoints: ['src/etcd/protobuf/wire.ts', 'src/server/logins/bcrypt-worker.ts'],
   outbase: 'src',
   outdir: 'dist',
@@ -27,27 +23,18 @@ const libraries = await build({
   format: 'esm',
   platform: 'node',
   target: 'node20',
-  sourcemap: true,
-  sourcesContent: false,
-  metafile: true,
-  logLevel: 'warning',
 });
 
-/** @type {import('esbuild').BuildOptions & { metafile: true }} */
+/** @type {import('esbuild').BuildOptions} */
 const COMMAND_LINE = {
-  absWorkingDir: root,
   outdir: OUT,
   bundle: true,
   platform: 'node',
   target: 'node20',
-  sourcemap: true,
-  sourcesContent: false,
-  metafile: true,
-  logLevel: 'warning',
 };
 
 // `start` and the other commands are ES modules in chunks, of which a command loads only those that it needs.
-const programs = await build({
+const programs = await bundle({
   ...COMMAND_LINE,
   entryPoints: ['dist/cli/main-start.js', 'dist/cli/main-all.js'],
   format: 'esm',
@@ -62,7 +49,7 @@ const programs = await build({
 
 // The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would take a
 // third of their time. It contains msgpackr, whose CommonJS entry would load a native addon that the SDK does not use.
-const entry = await build({
+const entry = await bundle({
   ...COMMAND_LINE,
   entryPoints: { quorate: 'dist/cli/main.js' },
   format: 'cjs',
@@ -83,18 +70,16 @@ const entry = await build({
 
 // Removes the chunks of earlier builds, whose names depend on their contents. They were kept until now for running
 // processes.
-const written = { ...programs.metafile.outputs, ...entry.metafile.outputs };
-for (const name of await readdir(path.join(root, OUT))) {
-  if (name !== 'package.json' && written[`${OUT}/${name}`] === undefined)
-    await rm(path.join(root, OUT, name));
+const written = new Set([...programs.files, ...entry.files].map((file) => path.basename(file)));
+for (const name of await readdir(path.join(ROOT, OUT))) {
+  if (name !== 'package.json' && !written.has(name)) await rm(path.join(ROOT, OUT, name));
 }
-await writeFile(path.join(root, OUT, 'package.json'), '{ "type": "commonjs" }\n');
+await writeFile(path.join(ROOT, OUT, 'package.json'), '{ "type": "commonjs" }\n');
 
 const PAGE = 'src/dashboard';
 const PAGE_OUT = 'dist/dashboard';
 
-const page = await build({
-  absWorkingDir: root,
+const page = await bundle({
   entryPoints: { page: `${PAGE}/main.ts` },
   outdir: PAGE_OUT,
   bundle: true,
@@ -102,34 +87,31 @@ const page = await build({
   platform: 'browser',
   target: 'es2022',
   minify: true,
-  metafile: true,
-  logLevel: 'warning',
 });
-await mkdir(path.join(root, PAGE_OUT), { recursive: true });
+await mkdir(path.join(ROOT, PAGE_OUT), { recursive: true });
 for (const name of ['index.html', 'icon.svg'])
-  await copyFile(path.join(root, PAGE, name), path.join(root, PAGE_OUT, name));
+  await copyFile(path.join(ROOT, PAGE, name), path.join(ROOT, PAGE_OUT, name));
 const styles = ['node_modules/uplot/dist/uPlot.min.css', `${PAGE}/style.css`];
-const texts = await Promise.all(styles.map(async (name) => await readFile(path.join(root, name), 'utf8')));
-await writeFile(path.join(root, PAGE_OUT, 'style.css'), texts.join('\n'));
+const texts = await Promise.all(styles.map(async (name) => await readFile(path.join(ROOT, name), 'utf8')));
+await writeFile(path.join(ROOT, PAGE_OUT, 'style.css'), [...texts, await licenseComment(styles)].join('\n'));
 
 // Node can require ES modules since 20.19, but Jest cannot, as it loads modules itself. So the SDK is also built as CommonJS.
 /** @type {import('esbuild').BuildOptions} */
 const COMMONJS = {
-  absWorkingDir: root,
   outdir: 'dist/client',
   outExtension: { '.js': '.cjs' },
   bundle: true,
   format: 'cjs',
-  logLevel: 'warning',
 };
-await build({
+const required = await bundle({
   ...COMMONJS,
   entryPoints: { index: 'dist/client/index.js', 'msgpack/index': 'dist/client/msgpack/index.js' },
   platform: 'node',
   target: 'node20',
-  packages: 'external',
+  // msgpackr is bundled here too, for the same reason as in the command line.
+  external: ['ws'],
 });
-await build({
+const requiredInBrowsers = await bundle({
   ...COMMONJS,
   entryPoints: { 'index.browser': 'dist/client/index.browser.js' },
   platform: 'browser',
@@ -137,20 +119,18 @@ await build({
 });
 
 for (const folder of ['client', 'client/msgpack', 'server', 'testing', 'sim'])
-  await writeRequirable(path.join(root, 'dist', folder));
+  await writeRequirable(path.join(ROOT, 'dist', folder));
 
-/**
- * Their licenses require that the text comes with the code. The name and version of each is a line of its own, by which
- * list-of-packages.mjs finds them.
- */
-const bundled = [programs.metafile, entry.metafile, page.metafile, libraries.metafile]
-  .flatMap(({ inputs }) => Object.keys(inputs))
-  .flatMap((name) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(name) ?? []);
-const licenses = [...new Set(bundled)].toSorted().map(async (folder) => {
-  const file = (await readdir(path.join(root, folder))).find((name) => /^licen[cs]e/iu.test(name));
-  if (file === undefined) throw new Error(`${folder} has no license, and may not be part of the bundle`);
-  const text = await readFile(path.join(root, folder, file), 'utf8');
-  const { name, version } = JSON.parse(await readFile(path.join(root, folder, 'package.json'), 'utf8'));
-  return `${name} ${version}\n\n${text.trim()}\n`;
-});
-await writeFile(path.join(root, 'dist/licenses.txt'), (await Promise.all(licenses)).join('\n\n'));
+// TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of `quorate` can
+// be passed to code that imports its types from `quorate-client`, and the other way round.
+for (const name of await readdir(path.join(ROOT, 'dist/client'), { recursive: true })) {
+  const file = path.join(ROOT, 'dist/client', name);
+  if (name.endsWith('.d.ts'))
+    await writeFile(file, (await readFile(file, 'utf8')).replaceAll(/^ *#private;\n/gmu, ''));
+}
+
+const bundles = [libraries, programs, entry, page, required, requiredInBrowsers];
+await writeFile(
+  path.join(ROOT, 'dist/licenses.txt'),
+  await licensesOf(bundles.flatMap(({ inputs }) => inputs)),
+);

@@ -3,9 +3,9 @@
  *
  *   1  sets the version in package.json and the lockfile, and the date in the changelog
  *   2  builds, and records the data of this version for the tests of later ones (record-version.mjs)
- *   3  packs it, and keeps the package of a minor version for the same tests (test/compatibility)
+ *   3  packs `quorate` and `quorate-client` (pack-client.mjs), and keeps the first of a minor version for the same tests (test/compatibility)
  *   4  runs the full tests, which also install the package in an empty project. They need root on Debian
- *   5  leaves in `release/`: the package, its list of packages (CycloneDX), and the SHA-256 of both
+ *   5  leaves in `release/`: the two packages, the list of packages in each (CycloneDX), and the SHA-256 of all
  *
  * Stops at the first problem, and prints how to undo the changes. Publishes nothing and creates no commit; it prints the commands
  * for that. To try it without changing this tree, run it in a clone.
@@ -19,7 +19,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-import { listOfPackages } from './support/list-of-packages.mjs';
+import { CLIENT, listOfPackages } from './support/list-of-packages.mjs';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const RELEASE = path.join(ROOT, 'release');
@@ -45,20 +45,20 @@ if (values.owner !== undefined) {
   await writeFile(MANIFEST, manifest.replaceAll('github.com/OWNER/', `github.com/${values.owner}/`));
 }
 run('npm', 'version', version, '--no-git-tag-version', '--allow-same-version');
-// Otherwise files that are no longer in src/ would stay in the package.
-await rm(path.join(ROOT, 'dist'), { recursive: true, force: true });
-show('npm', 'run', '--silent', 'build');
+show('npm', 'run', '--silent', 'prepack');
 show(process.execPath, 'scripts/record-version.mjs');
 const today = new Date().toISOString().slice(0, 10);
 await writeFile(CHANGELOG, changelog.replace(UNRELEASED, `## ${version} – ${today}`));
 
 await rm(RELEASE, { recursive: true, force: true });
 await mkdir(RELEASE);
-const packed = run('npm', 'pack', '--silent', '--pack-destination', RELEASE);
+const packed = run('npm', 'pack', '--silent', '--ignore-scripts', '--pack-destination', RELEASE);
+const client = run(process.execPath, 'scripts/pack-client.mjs', RELEASE);
 if (version.endsWith('.0')) await cp(path.join(RELEASE, packed), path.join(KEPT_PACKAGES, packed));
 show('npm', 'run', 'test:full', '--', '--strict');
 
 await writeFile(path.join(RELEASE, `quorate-${version}.cdx.json`), await listOfPackages(ROOT));
+await writeFile(path.join(RELEASE, `quorate-client-${version}.cdx.json`), await listOfPackages(ROOT, CLIENT));
 const names = (await readdir(RELEASE)).toSorted();
 const sums = await Promise.all(
   names.map(async (name) => `${await sha256(path.join(RELEASE, name))}  ${name}\n`),
@@ -73,7 +73,7 @@ ${sums.join('')}
 Version ${version} is in release/. ${addresses}To publish it:
 
   git add --all && git commit -m 'release: ${version}' && git tag v${version} && git push --follow-tags
-  npm publish release/quorate-${version}.tgz
+  npm publish ./release/${packed} && npm publish ./release/${client}
 
 To undo it: git restore . && git clean --force -d
 `);

@@ -34,7 +34,7 @@ jobs:
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
-      - run: npm ci
+      - run: npm ci --ignore-scripts
       - name: Choose a seed
         env:
           WANTED: ${{ inputs.seed }}

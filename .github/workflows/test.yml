@@ -28,7 +28,7 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: npm ci
+      - run: npm ci --ignore-scripts
       # As root, the command installs what is missing, so nothing may be skipped.
       - if: runner.os == 'Linux'
         run: sudo --preserve-env env "PATH=$PATH" npm test -- --strict

@@ -56,8 +56,8 @@ function panelOf(run, workload, name) {
 function page(run, images) {
   return `# Benchmarks
 
-Measured and written by \`npm run bench -- --publish\`; [its README](../scripts/bench/README.md) describes the method.
-[performance.md](performance.md) explains the results and the weak points.
+Measured and written by \`npm run bench -- --publish\`; its README (\`scripts/bench/README.md\`) describes the method.
+\`docs/performance.md\` explains the results and the weak points.
 
 Three nodes and the load generator share one machine and talk over loopback, so read ratios, not absolute numbers. All systems run
 with their default settings. Gets are linearizable, and values have 256 bytes. A new cluster is first left idle. Its first five seconds
@@ -70,6 +70,6 @@ ${report(run)}
 
 ${images.join('\n\n')}
 
-Raw figures: [results.json](benchmarks/results.json).
+Raw figures: \`docs/benchmarks/results.json\`.
 `;
 }

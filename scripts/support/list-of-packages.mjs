@@ -11,12 +11,16 @@ import { promisify } from 'node:util';
 
 const DEVELOPMENT = 'cdx:npm:package:development';
 
+/** The package with the SDK alone (pack-client.mjs), and the packages whose code it installs or bundles. */
+export const CLIENT = { name: 'quorate-client', contains: ['msgpackr', 'ws'] };
+
 /**
  * Returns the packages whose code an installation contains, as CycloneDX in JSON: the dependencies, and the development
  * dependencies that the build has copied into `dist/` (bundle.mjs).
  * @param {string} root of the repository, after a build
+ * @param {typeof CLIENT} [part] the package to describe, if not `quorate`
  */
-export async function listOfPackages(root) {
+export async function listOfPackages(root, part) {
   const args = ['sbom', '--package-lock-only', '--sbom-format', 'cyclonedx'];
   const { stdout } = await promisify(execFile)('npm', args, { cwd: root, maxBuffer: 64 * 1024 * 1024 });
   const list = JSON.parse(stdout);
@@ -29,6 +33,7 @@ export async function listOfPackages(root) {
   const all = list.components;
   const components = all
     .filter(({ 'bom-ref': ref, name, version }) => installed.has(ref) || lines.has(`${name} ${version}`))
+    .filter(({ name }) => part?.contains.includes(name) ?? true)
     .map((component) => {
       const properties = component.properties.filter(({ name }) => name !== DEVELOPMENT);
       const isBundled = properties.length < component.properties.length;
@@ -41,7 +46,9 @@ export async function listOfPackages(root) {
     .filter(({ ref }) => refs.has(ref))
     .map(({ ref, dependsOn }) => ({ ref, dependsOn: dependsOn.filter((each) => refs.has(each)) }));
   // npm uses the folder name as the package name.
-  const metadata = { ...list.metadata, component: { ...own, name: 'quorate' } };
+  const ownName = part?.name ?? 'quorate';
+  const purl = `pkg:npm/${ownName}@${own.version}`;
+  const metadata = { ...list.metadata, component: { ...own, name: ownName, purl } };
   return `${JSON.stringify({ ...list, metadata, components, dependencies }, null, 2)}\n`;
 }
 

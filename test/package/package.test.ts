@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { mkdir, readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -10,13 +11,14 @@ import { startDemo } from '../support/demo.ts';
 import { examplesIn, installPackage, type InstalledPackage } from '../support/installed-package.ts';
 import { record } from '../tidy/manifest.ts';
 import { readText, ROOT } from '../tidy/repository.ts';
+import { deadLinksIn } from './dead-links.ts';
 
 const SHIPPED = [
-  /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md)$/u,
-  /^dist\/[\w./-]+\.(?:m?js|m?js\.map|d\.ts|cjs|d\.cts|html|css|svg)$/u,
+  /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md|SECURITY\.md)$/u,
+  /^dist\/[\w./-]+\.(?:m?js|d\.ts|cjs|d\.cts|html|css|svg)$/u,
   /^dist\/(?:licenses\.txt|bin\/package\.json)$/u,
   /^docs\/[\w./-]+\.(?:md|svg)$/u,
-  /^cluster\/[\w./-]+$/u,
+  /^(?:cluster|examples)\/[\w./-]+$/u,
 ];
 
 let installed: InstalledPackage;
@@ -56,6 +58,39 @@ test('the package contains no tests, planted bugs or failpoints', async () => {
     run.map(async (name) => [name, await readFile(path.join(folder, name), 'utf8')]),
   );
   expect(texts.filter(([, text = '']) => telling.test(text)).map(([name]) => name)).toEqual([]);
+});
+
+test('the package has no internal documents, and its pages link only to what it has', async () => {
+  expect(installed.files.filter((name) => /decisions|architecture|CONTRIBUTING/u.test(name))).toEqual([]);
+  expect(await deadLinksIn(path.join(installed.folder, 'node_modules/quorate'), installed.files)).toEqual([]);
+});
+
+test('each bundle ends with the licenses of the packages in it, and names no source map', () => {
+  const folder = path.join(installed.folder, 'node_modules/quorate');
+  const licensed = new Set<string>();
+  for (const name of installed.files.filter((each) => /\.(?:[cm]?js|css)$/u.test(each))) {
+    const [code = '', licenses = ''] = readFileSync(path.join(folder, name), 'utf8').split(
+      '/*! This file contains:',
+    );
+    // esbuild begins the code of each input with its path, unless it minifies.
+    const inputs = [...code.matchAll(/^\/\/ .*node_modules\/((?:@[^/]+\/)?[^/]+)/gmu)].map(
+      ([, each]) => each,
+    );
+    expect(
+      inputs.filter((each) => !licenses.includes(`\n${each} `)),
+      name,
+    ).toEqual([]);
+    expect(code.includes('sourceMappingURL'), name).toBe(false);
+    if (/Permission is hereby granted|Redistribution/u.test(licenses)) licensed.add(name);
+  }
+  const bundles = [
+    'bin/quorate.js',
+    'dashboard/page.js',
+    'dashboard/style.css',
+    'client/index.cjs',
+    'client/index.browser.cjs',
+  ];
+  expect(bundles.filter((name) => !licensed.has(`dist/${name}`))).toEqual([]);
 });
 
 test('the list of packages of a release contains dependencies and bundled packages, and no tools', async () => {

@@ -1,59 +1,82 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
-import { record } from '../tidy/manifest.ts';
-
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const run = promisify(execFile);
 
-/** This repository's package, installed in an empty project. */
+/** This repository's packages, installed in an empty project. */
 export interface InstalledPackage extends AsyncDisposable {
   readonly folder: string;
-  /** The paths in the package. */
+  /** The paths in the first package. */
   readonly files: readonly string[];
   /** Runs a program in the project's folder. Rejects with its output unless it exits with 0. */
-  run(command: string, args: readonly string[]): Promise<string>;
+  run(command: string, args: readonly string[], env?: Readonly<Record<string, string>>): Promise<string>;
   write(name: string, text: string): Promise<void>;
 }
 
 /** `released` is the path of a package to install instead of this tree. */
 export async function installPackage(released?: string): Promise<InstalledPackage> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-package-'));
-  const { stdout } = await run('npm', ['pack', released ?? '.', '--json', '--pack-destination', folder], {
-    cwd: ROOT,
-  });
-  const { filename, files } = packed(stdout);
+  return await install(tmpdir(), [(folder) => pack(released ?? '.', folder)]);
+}
+
+export async function installClient(): Promise<InstalledPackage> {
+  return await install(tmpdir(), [packClient]);
+}
+
+/** Installs `quorate` and `quorate-client` in a new project below `parent`. */
+export async function installBothPackages(parent = tmpdir()): Promise<InstalledPackage> {
+  return await install(parent, [(folder) => pack('.', folder), packClient]);
+}
+
+/** Writes the file of a package to `folder`, and returns its name. */
+type Pack = (folder: string) => Promise<string>;
+
+/** Without `--ignore-scripts`, npm would build again while other tests use `dist/`. */
+async function pack(source: string, folder: string): Promise<string> {
+  const args = ['pack', source, '--silent', '--ignore-scripts', '--pack-destination', folder];
+  return (await run('npm', args, { cwd: ROOT })).stdout.trim();
+}
+
+async function packClient(folder: string): Promise<string> {
+  return (await run(process.execPath, ['scripts/pack-client.mjs', folder], { cwd: ROOT })).stdout.trim();
+}
+
+async function install(parent: string, packs: readonly [Pack, ...Pack[]]): Promise<InstalledPackage> {
+  const folder = await mkdtemp(path.join(parent, 'quorate-package-'));
+  const archives = await Promise.all(packs.map(async (each) => path.join(folder, await each(folder))));
+  const { stdout: listing } = await run('tar', ['-tf', archives[0] ?? '']);
+  const files = listing.trim().split('\n').map((name) => name.replace('package/', ''));
   await writeFile(
     path.join(folder, 'package.json'),
     JSON.stringify({ name: 'empty', private: true, type: 'module' }),
   );
   // This project has just installed all dependencies, so they are in the cache.
-  await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', path.join(folder, filename)], {
+  await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...archives], {
     cwd: folder,
   });
   return {
     folder,
     files,
-    async run(command, args) {
-      return (await run(command, args, { cwd: folder })).stdout;
+    async run(command, args, env = {}) {
+      try {
+        return (await run(command, args, { cwd: folder, env: { ...process.env, ...env } })).stdout;
+      } catch (error) {
+        // The message has only stderr, and tsc reports on stdout.
+        if (error instanceof Error && 'stdout' in error) error.message += String(error.stdout);
+        throw error;
+      }
     },
     async write(name, text) {
+      await mkdir(path.dirname(path.join(folder, name)), { recursive: true });
       await writeFile(path.join(folder, name), text);
     },
     async [Symbol.asyncDispose]() {
       await rm(folder, { recursive: true, force: true });
     },
   };
-}
-
-function packed(json: string): { readonly filename: string; readonly files: readonly string[] } {
-  const report: unknown = JSON.parse(json);
-  const { filename, files } = record(Array.isArray(report) ? report[0] : report);
-  if (typeof filename !== 'string' || !Array.isArray(files)) throw new Error(`npm pack said ${json}`);
-  return { filename, files: files.map((file) => String(record(file)['path'])) };
 }
 
 /** Returns all `js` blocks of a page, with their endpoints replaced. */

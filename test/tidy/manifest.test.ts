@@ -31,25 +31,36 @@ test('the public surface is exactly the entry points that were decided', () => {
   expect(Object.keys(record(manifest['exports']))).toEqual(ENTRY_POINTS);
 });
 
-test('the package says what it needs and ships only what runs or is read', () => {
+test('the package says what it needs', () => {
   expect(manifest['type']).toBe('module');
   expect(manifest['license']).toBe('Apache-2.0');
   expect(record(manifest['engines'])['node']).toBe('>=20.19');
-  expect(manifest['files']).toEqual([
-    'dist',
-    '!dist/cli',
-    '!dist/health',
-    'cluster',
-    'docs',
-    '!docs/benchmarks/results.json',
-    'CHANGELOG.md',
-  ]);
   expect(record(manifest['bin'])).toEqual({ quorate: 'dist/bin/quorate.js' });
 });
 
 test('nothing runs at install time', () => {
   const scripts = Object.keys(record(manifest['scripts']));
   expect(scripts.filter((name) => /^(?:pre|post)?install$|^prepare$/u.test(name))).toEqual([]);
+});
+
+test('the install script of every dependency is denied', () => {
+  const allowed = record(manifest['allowScripts']);
+  const withScripts = Object.entries(record(lock['packages']))
+    .filter(([, entry]) => record(entry)['hasInstallScript'] === true)
+    .map(([folder]) => folder.split('node_modules/').at(-1) ?? '');
+  expect(withScripts.filter((name) => allowed[name] !== false)).toEqual([]);
+  expect(readText('.npmrc')).toContain('strict-allow-scripts=true');
+});
+
+/** The packages are not published, so these names could belong to anybody there. */
+test('no page installs or runs quorate or quorate-client from a registry', () => {
+  const byName =
+    /\b(?:(?:npm|pnpm|yarn|bun|deno) (?:i|install|add|dlx)(?: -\S+)*|npx(?: -y| --yes)?|bunx) (?:npm:)?quorate(?:-client)?(?![\w/-])/u;
+  const pages = textFiles().filter(({ path: name }) => !name.startsWith('test/'));
+  expect(pages.filter(({ text }) => byName.test(text)).map(({ path: name }) => name)).toEqual([]);
+  expect(['npm install --global quorate@0.3', 'npx quorate get a'].every((line) => byName.test(line))).toBe(
+    true,
+  );
 });
 
 test('the changelog has a section for this version', () => {

@@ -1,0 +1,61 @@
+/** Builds bundles that carry the licenses of the packages in them. Those licenses require that the text comes with the code. */
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+
+import { build } from 'esbuild';
+
+export const ROOT = path.resolve(import.meta.dirname, '../..');
+
+/**
+ * Runs esbuild, and ends each file with the licenses of what it contains. The comment begins with `/*!`, so that the
+ * bundlers of users keep it.
+ * @param {import('esbuild').BuildOptions} options
+ * @returns {Promise<{ files: string[], inputs: string[] }>} the absolute paths that it wrote, and the files in them
+ */
+export async function bundle(options) {
+  const { metafile, outputFiles } = await build({
+    absWorkingDir: ROOT,
+    logLevel: 'warning',
+    ...options,
+    metafile: true,
+    write: false,
+  });
+  const inputsByFile = new Map(
+    Object.entries(metafile.outputs).map(([file, { inputs }]) => [
+      path.resolve(ROOT, file),
+      Object.keys(inputs).filter((name) => inputs[name]?.bytesInOutput !== 0),
+    ]),
+  );
+  for (const { path: file, text } of outputFiles) {
+    await mkdir(path.dirname(file), { recursive: true });
+    const mode = text.startsWith('#!') ? 0o755 : 0o644;
+    await writeFile(file, text + (await licenseComment(inputsByFile.get(file) ?? [])), { mode });
+  }
+  return { files: [...inputsByFile.keys()], inputs: [...inputsByFile.values()].flat() };
+}
+
+/** Returns a comment for JavaScript or CSS; empty if no input is from a package. @param {readonly string[]} inputs */
+export async function licenseComment(inputs) {
+  const text = await licensesOf(inputs);
+  return text === '' ? '' : `/*! This file contains:\n\n${text.replaceAll('*/', '* /')}*/\n`;
+}
+
+/**
+ * Returns the licenses of the packages to which these files belong. The name and version of each is a line of its own,
+ * by which list-of-packages.mjs finds them.
+ * @param {readonly string[]} inputs
+ */
+export async function licensesOf(inputs) {
+  const folders = inputs.flatMap((name) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(name) ?? []);
+  const licenses = [...new Set(folders)].toSorted().map(async (folder) => {
+    /** @param {string} file */
+    const read = async (file) => (await readFile(path.resolve(ROOT, folder, file), 'utf8')).trim();
+    const names = (await readdir(path.resolve(ROOT, folder))).toSorted();
+    if (!names.some((name) => /^licen[cs]e/iu.test(name)))
+      throw new Error(`${folder} has no license, and may not be part of a bundle`);
+    const texts = await Promise.all(names.filter((name) => /^licen[cs]e|notice/iu.test(name)).map(read));
+    const { name, version } = JSON.parse(await read('package.json'));
+    return `${name} ${version}\n\n${texts.join('\n\n')}\n`;
+  });
+  return (await Promise.all(licenses)).join('\n\n');
+}
