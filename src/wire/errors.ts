@@ -1,3 +1,5 @@
+import { isError } from './thrown.ts';
+
 /**
  * Defines the error codes and `QuorateError`. Each code has two properties. `retryable` means that the same call may
  * succeed later or on another node. `outcome` says whether a write that failed with this code took effect; an
@@ -229,7 +231,7 @@ export class QuorateError extends Error {
 
   /** Whether `value` is a `QuorateError`, of any copy of `quorate` or `quorate-client` and from any realm. */
   static is(value: unknown): value is QuorateError {
-    return typeof value === 'object' && value !== null && MARK in value;
+    return isError(value) && MARK in value;
   }
 
   /** Makes `instanceof QuorateError` the same as `QuorateError.is`. A subclass keeps the usual meaning. */

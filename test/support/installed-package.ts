@@ -48,7 +48,10 @@ async function install(parent: string, packs: readonly [Pack, ...Pack[]]): Promi
   const folder = await mkdtemp(path.join(parent, 'quorate-package-'));
   const archives = await Promise.all(packs.map(async (each) => path.join(folder, await each(folder))));
   const { stdout: listing } = await run('tar', ['-tf', archives[0] ?? '']);
-  const files = listing.trim().split('\n').map((name) => name.replace('package/', ''));
+  const files = listing
+    .trim()
+    .split('\n')
+    .map((name) => name.replace('package/', ''));
   await writeFile(
     path.join(folder, 'package.json'),
     JSON.stringify({ name: 'empty', private: true, type: 'module' }),

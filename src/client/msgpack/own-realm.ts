@@ -17,7 +17,7 @@ export function toOwnRealm(value: unknown): unknown {
 }
 
 function convertInstance(value: object): unknown {
-  if (isA(value, 'Date')) return value instanceof OwnDate ? value : new OwnDate(value.getTime());
+  if (isA(value, 'Date')) return new OwnDate(value.getTime());
   // As in msgpackr, `toJSON` comes before the class.
   const replacement: unknown =
     'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON() : value;
