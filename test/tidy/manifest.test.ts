@@ -43,13 +43,11 @@ test('nothing runs at install time', () => {
   expect(scripts.filter((name) => /^(?:pre|post)?install$|^prepare$/u.test(name))).toEqual([]);
 });
 
-test('the install script of every dependency is denied', () => {
-  const allowed = record(manifest['allowScripts']);
-  const withScripts = Object.entries(record(lock['packages']))
-    .filter(([, entry]) => record(entry)['hasInstallScript'] === true)
-    .map(([folder]) => folder.split('node_modules/').at(-1) ?? '');
-  expect(withScripts.filter((name) => allowed[name] !== false)).toEqual([]);
-  expect(readText('.npmrc')).toContain('strict-allow-scripts=true');
+test('no page or workflow runs the install scripts of the dependencies', () => {
+  const withScripts = /^(?: *- run: |RUN )?npm ci\b(?!.*--ignore-scripts)/mu;
+  const files = textFiles().filter(({ text }) => withScripts.test(text));
+  expect(files.map(({ path: name }) => name)).toEqual([]);
+  expect(withScripts.test('npm ci && npm test')).toBe(true);
 });
 
 /** The packages are not published, so these names could belong to anybody there. */
