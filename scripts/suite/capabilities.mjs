@@ -31,6 +31,7 @@ import {
 import { MachineRoom } from '../powercuts/disks.mjs';
 import { CLIENTS_OF_ETCD, KUBERNETES, provideFromConda } from '../support/conda-programs.mjs';
 import { GO } from '../support/go-programs.mjs';
+import { provideRuntimes } from '../support/javascript-runtimes.mjs';
 import { etcdToCompareAccess, newestEtcdctl } from '../support/newest-etcd.mjs';
 
 /** @satisfies {Record<string, Capability>} */
@@ -82,6 +83,11 @@ const TABLE = {
   'clients-of-etcd': {
     offers: 'Vault, CoreDNS and Traefik, from conda-forge into a cache folder',
     download: async () => await provideFromConda(CLIENTS_OF_ETCD),
+    onlyFull: true,
+  },
+  runtimes: {
+    offers: 'Bun, Deno, workerd, Next.js, Jest and bundlers, from npm into a cache folder',
+    download: provideRuntimes,
     onlyFull: true,
   },
   go: { offers: "etcd's Go client", programs: GO, onlyFull: true },

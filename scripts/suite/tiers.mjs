@@ -35,6 +35,7 @@ export const TIERS = [
   { name: 'etcd', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['linux', 'etcd', 'newest-etcd'] },
   { name: 'compatibility', timeoutMs: 90 * SECOND, group: 2, parallel: true },
   { name: 'dashboard', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['chromium'] },
+  { name: 'runtimes', timeoutMs: 300 * SECOND, group: 2, parallel: true, needs: ['runtimes'] },
   {
     name: 'programs',
     timeoutMs: 600 * SECOND,
