@@ -88,7 +88,9 @@ export function text(maxLength: number): Shape<string> {
 /** A byte string, read as a view of the frame. It needs no size limit of its own, because the frame has one. */
 export const bytes: Shape<Uint8Array> = {
   // Copy a Uint8Array that comes from another JavaScript realm, because msgpackr would not encode it as bytes.
-  toWire: (value) => (value instanceof Uint8Array ? value : new Uint8Array(value)),
+  // `instanceof` cannot tell: the edge runtime of Next.js makes it true for the arrays of both realms.
+  toWire: (value) =>
+    Object.prototype.isPrototypeOf.call(Uint8Array.prototype, value) ? value : new Uint8Array(value),
   read: (from) => {
     const wire = from.read();
     return isBytes(wire) ? wire : throwMismatch('bytes', wire);
