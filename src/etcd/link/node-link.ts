@@ -112,11 +112,6 @@ export class NodeLink extends LocalClient {
     await flushed;
   }
 
-  /** The bytes that the calls of this client keep; see `createBufferMeter`. */
-  get heldBytes(): number {
-    return this.#requestBytes;
-  }
-
   /**
    * Counts data that a call has to keep against the client's memory limit, until the returned function is called: a
    * part of a response, or a request of a stream that waits for its response.

@@ -34,7 +34,7 @@ export class ResponseMemory {
     const bytes = memoryOf(records);
     const maxBytes = Math.min(MAX_KEPT_BYTES, KEPT_SHARE * node.limits.clientMemoryBytes);
     const isSmall = bytes === 0 || this.#bytes + bytes <= UNCOUNTED_BYTES;
-    if (!isSmall && link.heldBytes + bytes > maxBytes) return false;
+    if (!isSmall && link.requestBytes + bytes > maxBytes) return false;
     this.add(bytes);
     return true;
   }
