@@ -1,0 +1,121 @@
+import { once } from 'node:events';
+import { promisify } from 'node:util';
+
+import { connect } from 'quorate';
+import { startTestCluster } from 'quorate/testing';
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+
+import { createApp } from './app.mjs';
+import { RateLimitStore } from './rate-limit-store.mjs';
+import { SessionStore } from './session-store.mjs';
+
+vi.setConfig({ testTimeout: 30_000 });
+const cluster = await startTestCluster({ nodes: 3 });
+const db = await connect(cluster.url);
+
+beforeEach(async () => {
+  await cluster.heal();
+  await db.delete({ prefix: '' });
+});
+
+afterAll(async () => {
+  await db.close();
+  await cluster.close();
+});
+
+/**
+ * Starts a copy of the service with a client of its own, and returns its address.
+ * @param {Omit<Parameters<typeof createApp>[1], 'secret'>} [options]
+ */
+async function startCopy(options) {
+  const own = await connect(cluster.url);
+  const server = createApp(own, { secret: 'test', ...options }).listen(0, '127.0.0.1');
+  onTestFinished(async () => {
+    server.close();
+    await own.close();
+  });
+  await once(server, 'listening');
+  const address = server.address();
+  return `http://127.0.0.1:${typeof address === 'object' ? address?.port : address}`;
+}
+
+/** Makes a first visit, and returns the options of `fetch` for further requests of its session. @param {string} url */
+async function firstVisit(url) {
+  const response = await fetch(`${url}/visits`);
+  expect(await response.json()).toBe(1);
+  return { headers: { cookie: response.headers.get('set-cookie')?.split(';')[0] ?? '' } };
+}
+
+/** @param {string} url @param {RequestInit} [options] */
+async function get(url, options) {
+  return await (await fetch(url, options)).json();
+}
+
+/** Resolves when a key under the prefix was deleted after the revision. @param {string} prefix @param {number} revision */
+async function deletion(prefix, revision) {
+  for await (const _ of db.watch({ prefix }, { filter: 'deletes', from: revision + 1 })) return;
+}
+
+test('a session continues on another copy and after the loss of the leader, until the logout', async () => {
+  const [one, other] = [await startCopy(), await startCopy()];
+  const visitor = await firstVisit(one);
+  await cluster.killLeader();
+  expect(await get(`${other}/visits`, visitor)).toBe(2);
+  await (await fetch(`${one}/logout`, { method: 'POST', ...visitor })).text();
+  expect(await get(`${other}/visits`, visitor)).toBe(1);
+});
+
+test('a session expires with its cookie', async () => {
+  const url = await startCopy({ sessionMs: 200 });
+  const { revision } = await db.read('any');
+  const visitor = await firstVisit(url);
+  await deletion('sessions/', revision);
+  expect(await get(`${url}/visits`, visitor)).toBe(1);
+});
+
+test('a request that does not change its session extends it', async () => {
+  const url = await startCopy();
+  const visitor = await firstVisit(url);
+  const [key = ''] = /(?<=s%3A)[^.]+/u.exec(visitor.headers.cookie) ?? [];
+  await db.touch(`sessions/${key}`, { ttlMs: 30_000 });
+  await get(`${url}/cached`, visitor);
+  expect((await db.get(`sessions/${key}`))?.remainingMs).toBeGreaterThan(30_000);
+  expect(await get(`${url}/visits`, visitor)).toBe(2);
+});
+
+test('the store counts and clears sessions, and no other keys', async () => {
+  const url = await startCopy();
+  await Promise.all([firstVisit(url), firstVisit(url), db.put('other', 'x')]);
+  const store = new SessionStore(db);
+  expect(await promisify(store.length.bind(store))()).toBe(2);
+  await promisify(store.clear.bind(store))();
+  expect(await db.count({ prefix: '' })).toBe(1);
+});
+
+test('all copies together let as many requests pass as the limit says', async () => {
+  const copies = [await startCopy({ windowMs: 60_000 }), await startCopy({ windowMs: 60_000 })];
+  const requests = copies.flatMap((url) => Array.from({ length: 10 }, () => fetch(`${url}/limited`)));
+  const responses = await Promise.all(requests);
+  expect(responses.filter(({ status }) => status === 200)).toHaveLength(5);
+  const refused = responses.filter(({ status }) => status === 429);
+  expect(refused).toHaveLength(15);
+  expect(Number(refused[0]?.headers.get('retry-after'))).toBeGreaterThan(30);
+});
+
+test('the next window lets requests pass again', async () => {
+  const url = await startCopy({ limit: 1, windowMs: 200 });
+  const { revision } = await db.read('any');
+  expect(await get(`${url}/limited`)).toBe('passed');
+  await deletion('limits/', revision);
+  expect(await get(`${url}/limited`)).toBe('passed');
+});
+
+test('a request that is taken back never makes a counter negative', async () => {
+  const store = new RateLimitStore(db);
+  await store.decrement('ada');
+  expect(await store.get('ada')).toBeUndefined();
+  await store.increment('ada');
+  await store.decrement('ada');
+  await store.decrement('ada');
+  expect((await store.get('ada'))?.totalHits).toBe(0);
+});
