@@ -17,13 +17,14 @@ const LIGHT = jobs(1_001, 24, { minutes: MINUTES, load: 'light' });
 const EVERY_LEVEL = jobs(2_001, 8, { minutes: MINUTES, load: 'light', reads: 'every' });
 /** A load with requests of about 100 keys, clients that do not read, and full disks. */
 const HEAVY = jobs(3_005, 2, { minutes: MINUTES, load: 'heavy' });
-/** Forks, restores, recoveries, lost majorities and zones, which only some ordinary seeds reach. */
+/** Forks, restores, recoveries, lost majorities, imports and zones, which only some ordinary seeds reach. */
 const EDGES = [
   ...jobs(4_001, 4, { minutes: 0.5, load: 'light', size: 1, kinds: ['growth', 'older-copies'] }),
   ...jobs(4_005, 2, { minutes: 0.5, load: 'light', kinds: ['rolling-replacement', 'restored-backup'] }),
   ...jobs(4_007, 2, { minutes: 0.5, load: 'light', kinds: ['second-init', 'emptied-directories'] }),
   ...jobs(4_009, 8, { minutes: 0.5, load: 'light', kinds: ['recover'] }),
   ...jobs(4_201, 1, { minutes: 0.5, load: 'light', kinds: ['other-rules'] }),
+  ...jobs(4_301, 1, { minutes: 0.5, load: 'light', kinds: ['import'] }),
   ...jobs(4_401, 4, { minutes: 0.5, load: 'light', kinds: ['queue'] }),
   ...jobs(4_101, 4, { minutes: 1, load: 'light', kinds: ['other-placement', 'zone-down', 'zone-cut'] }),
 ];
