@@ -76,7 +76,7 @@ export const RECOVERY = [
     file: 'src/storage/directory/data-loss.ts',
     find: "if (former?.retired?.kind === 'succeeded') return replacedBySuccessor(former.incarnation, former.retired);",
     replace: '',
-    finder: SIMULATED,
+    finder: { test: 'test/unit/storage/replacement.test.ts' },
   },
   {
     name: 'recovery-old-nodes-never-told',

@@ -72,6 +72,16 @@ test('when the first zone is cut off, the second leads and offers it nothing, un
   expect(cluster.leaderZone).toBe('a');
 });
 
+test('a new leader offers nothing to a preferred voter that is connected but cannot write', async () => {
+  const cluster = await PlacedCluster.start('aabbc', 'a=2,b=2,c=1', 'a,b');
+  const [leader] = cluster.leaders;
+  cluster.stickDisk(leader === cluster.node('n1') ? 'n2' : 'n1');
+  await cluster.put([{ key: 'missed', value: Buffer.from('x') }]);
+  leader?.crash('kill');
+  await cluster.run(3_000);
+  expect([cluster.leaderZone, ...cluster.transfers.values()]).toEqual(['b']);
+});
+
 test('a stopping leader chooses a successor in the most preferred zone', async () => {
   const cluster = await PlacedCluster.start('acb', 'a=1,b=1,c=1', 'a,b');
   await cluster.run(10_000);

@@ -2,6 +2,8 @@ import { expect, test } from 'vitest';
 import { newIdentity, type IdentityRecord } from '../../../src/storage/directory/identity.ts';
 import { hasOtherVoters } from '../../../src/storage/directory/data-loss.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
+import { survivor } from '../server/inspection/survivor.ts';
+import { openFolder } from './fixtures.ts';
 
 const LONE = '1'.repeat(32);
 const OTHER = '2'.repeat(32);
@@ -21,4 +23,16 @@ function memberOfTwo(nodeId: string, incarnation: string): IdentityRecord {
 test('a learner can get lost data back from other nodes, but the only voter cannot', () => {
   expect(hasOtherVoters(memberOfTwo('n2', OTHER), true)).toBe(true);
   expect(hasOtherVoters(memberOfTwo('n1', LONE), true)).toBe(false);
+});
+
+test('a directory that yields to a successor asks for a place in the successor, not in its old cluster', async () => {
+  const successor = {
+    clusterId: 'd'.repeat(32),
+    clusterName: 'test',
+    voters: [{ id: 'n2', incarnation: OTHER }],
+  };
+  const directory = await openFolder(await survivor());
+  await directory.yieldToSuccessor(successor, []);
+  await directory.close();
+  expect(directory.identity.replaces).toMatchObject({ clusterId: successor.clusterId, successor });
 });
