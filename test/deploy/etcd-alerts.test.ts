@@ -12,6 +12,7 @@ import { keys, put } from '../etcd/support/requests.ts';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
+import { link } from '../support/faults/vocabulary.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { testOverTrials } from '../support/trials.ts';
 import { firingAlerts, readMetrics } from './support/repeated-minute.ts';
@@ -116,10 +117,12 @@ test('alerts fire while the leader keeps changing, a member is down, and the maj
   ]);
 });
 
-test('alerts fire while the disks are slow', { tags: ['cc'] }, async () => {
+test('alerts fire while the disks and the network are slow', { tags: ['cc'] }, async () => {
   await using cluster = await startCluster(withFaults({ args: NO_SPONTANEOUS_ELECTION }));
-  using client = new EtcdConnection((await cluster.leader()).client);
+  const leader = await cluster.leader();
+  using client = new EtcdConnection(leader.client);
   for (const node of cluster.nodes) await cluster.stallSync(node, 600);
+  for (const follower of await cluster.followers()) await cluster.delay(link(leader, follower), 200);
   expect(await firingAlerts(cluster, RULES, async () => await client.call(PUT, put('a', '1')))).toEqual(
     SLOWNESS,
   );

@@ -10,7 +10,7 @@ export interface PeerTraffic {
   readonly receivedBytes: number;
   /** The messages that were dropped, because there was no connection or its backlog was too large. */
   readonly unsentMessages: number;
-  /** The times from an append to its response. They include the peer's log write. Only a leader measures them. */
+  /** The times from an append to its response. A response names the newest append that it answers, so a slow disk shows only in part. Only a leader measures them. */
   readonly roundTrips: Histogram;
 }
 
