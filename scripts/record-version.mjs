@@ -73,6 +73,10 @@ async function fill(db) {
   await db.increment('counter');
   await db.leases.grant({ ttlMs: DAY_MS, id: 4_711n });
   await db.put('leased', 'x', { lease: 4_711n });
+  await db.leases.setLimit(60_000);
+  await db.put('expiring', 'x', { ttlMs: DAY_MS });
+  await db.increment('expiring counter', 1, { ttlMs: DAY_MS });
+  await db.queue('jobs').push('later', { type: 'mail', delayMs: DAY_MS });
   const lock = await db.lock('nightly', { ttlMs: DAY_MS });
   await db.fences.set('nightly/', { lock: 'nightly' });
   await db.put('nightly/state', 'done', { fence: lock });
@@ -87,6 +91,7 @@ async function fill(db) {
     cluster.endpoints,
   );
   await db.put('text', 'third');
+  await db.touch('counter', { ttlMs: DAY_MS });
   await db.txn({ do: [{ put: 'both', value: '1' }, { delete: 'bytes' }] });
 }
 

@@ -3,9 +3,11 @@
  */
 export async function contentsOf(db) {
   const entries = [];
-  for await (const { key, value, createRevision, modRevision, version, lease } of db.scan({ prefix: '' })) {
+  for await (const entry of db.scan({ prefix: '' })) {
+    const { key, value, createRevision, modRevision, version, lease } = entry;
+    const expires = entry.remainingMs !== undefined;
     const bytes = Buffer.from(value).toString('base64');
-    entries.push({ key, value: bytes, createRevision, modRevision, version, lease: String(lease) });
+    entries.push({ key, value: bytes, createRevision, modRevision, version, lease: String(lease), expires });
   }
   const leases = [];
   for await (const { id, ttlMs } of db.leases.list()) leases.push({ id: String(id), ttlMs });
