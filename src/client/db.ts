@@ -14,7 +14,6 @@ import type { CallOptions } from './arguments/options.ts';
 import { type CompactResult, writeResponseOf } from './requests/responses.ts';
 import { type ResolvedWrite, resolveWrite, parseWriteId } from './requests/resolve-write.ts';
 import { Sessions } from './leases/sessions.ts';
-import type { Value } from './arguments/values.ts';
 import { KeyspaceView } from './arguments/keyspace-view.ts';
 
 /** The cluster as the nodes last described it, and this client's connections to it. */
@@ -29,7 +28,7 @@ const NO_OPTIONS = {};
  * A client of a cluster, created by `connect`. Calls may run concurrently, and calls made in the same event-loop turn
  * are batched into one frame. Every failure is reported by rejecting a promise with a QuorateError.
  */
-export class Db extends Namespace<Value, Uint8Array> implements AsyncDisposable {
+export class Db extends Namespace implements AsyncDisposable {
   readonly #calls: RequestSender;
   /** Lists and closes the sessions of all clients. */
   readonly sessions: Sessions;

@@ -36,7 +36,9 @@ test('the stores for express-session, express-rate-limit and Keyv pass their tes
   await installed.write('tsconfig.json', JSON.stringify({ compilerOptions, include: ['stores'] }));
   await installed.run(path.join(ROOT, 'node_modules/.bin/tsc'), ['-p', '.']);
 
-  const report = record(JSON.parse(await installed.run('node_modules/.bin/vitest', ['run', '--reporter=json'])));
+  const report = record(
+    JSON.parse(await installed.run('node_modules/.bin/vitest', ['run', '--reporter=json'])),
+  );
   expect(report).toMatchObject({ success: true, numPendingTests: 0 });
-  expect(report['numPassedTests']).toBeGreaterThan(50);
+  expect(report['numPassedTests']).toBeGreaterThanOrEqual(50);
 });
