@@ -13,6 +13,6 @@ test('docs/sdk.md has one heading for each method of the SDK', () => {
     Object.getOwnPropertyNames(each),
   );
   const expected = ['connect', ...FIELDS, ...new Set(methods.filter((name) => name !== 'constructor'))];
-  const headings = [...readText('docs/sdk.md').matchAll(/^## (.+)$/gmu)].map(([, name = '']) => name);
+  const headings = [...readText('docs/sdk.md').matchAll(/^## (\w+)$/gmu)].map(([, name = '']) => name);
   expect(headings.toSorted()).toEqual(expected.toSorted());
 });
