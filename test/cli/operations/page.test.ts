@@ -103,6 +103,8 @@ test(
     await makeRoom(operator);
     await changeCertificates(operator);
     await investigate(operator);
+    await practise(operator);
+    await addAndRemoveNode(operator);
     await loseMajority(operator);
     await replaceNode(operator);
     expect([...operator.unused], 'commands of the page that this test does not run').toEqual([]);
@@ -143,7 +145,8 @@ test('the text of the page names only commands that are in its blocks', () => {
 async function install(operator: Operator): Promise<void> {
   for (const address of ADDRESSES) await operator.site.newMachine(address);
   await operator.follow('Install', { step: 0 });
-  for (const [at, address] of ADDRESSES.entries()) await operator.installService(`n${at + 1}`, address);
+  for (const [at, address] of ADDRESSES.entries())
+    await operator.installService(`n${at + 1}`, address, { drills: true });
   await operator.follow('Find out what is wrong', { step: 0 });
   expect(await operator.follow('Install', { step: 1 })).toContain('founded cluster');
   await operator.follow('Install', { step: 2 });
@@ -233,6 +236,32 @@ async function investigate(operator: Operator): Promise<void> {
   expect(await operator.follow('The log of a node')).toMatch(/n\d leads/u);
   // The leader refuses a transfer while the other nodes are behind, which they can be on a busy machine.
   await waitFor('a transfer', async () => await operator.follow('A disk is slow'));
+}
+
+function echoScripts(code: string): string {
+  return code.replaceAll(/\.\/(\w+)\.sh/gu, 'echo $1 ran');
+}
+
+async function practise(operator: Operator): Promise<void> {
+  const output = await operator.follow('Run a command on one machine at a time', { adapt: echoScripts });
+  expect(output).toMatch(/^backup ran$.*^serve ran$/msu);
+  // A drill is refused while a node is behind, which it can be on a busy machine.
+  const report = await waitFor('a drill', async () => await operator.follow('Practise a failure'));
+  expect(report).toContain('leader-pause');
+}
+
+async function addAndRemoveNode(operator: Operator): Promise<void> {
+  const heading = 'Add and remove nodes';
+  const address = '10.0.0.5';
+  await operator.site.newMachine(address);
+  await operator.follow(heading, { step: 0 });
+  await operator.installService('n4', address);
+  await waitFor('the vote of n4', async () =>
+    /^n4\s.*voter/mu.test(await operator.follow(heading, { step: 1 })) ? true : undefined,
+  );
+  await operator.follow(heading, { step: 2 });
+  expect(await operator.site.type('quorate member list')).not.toContain('n4');
+  await operator.kill(address);
 }
 
 async function loseMajority(operator: Operator): Promise<void> {
