@@ -27,7 +27,7 @@ import { TrustedProxies } from './proxies.ts';
 import { extractToken, parsePasswordToken } from './tokens.ts';
 
 /** These need no login. Load balancers have no credentials, and the dashboard's page shows nothing by itself. */
-const OPEN_PATHS: ReadonlySet<string> = new Set([
+export const OPEN_PATHS: ReadonlySet<string> = new Set([
   ...PROBES.keys(),
   '/startupz',
   '/leader',

@@ -12,7 +12,8 @@ import type { HttpTarget } from './request-target.ts';
 
 const READ = ['timeoutMs', 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;
 
-const NAMES = {
+/** The parameters that each kind of request takes. */
+export const PARAM_NAMES = {
   get: READ,
   scan: [...READ, ...REVISION_BOUNDS, 'prefix', 'after', 'limit', 'reverse', 'keysOnly', 'countOnly'],
   put: [
@@ -45,10 +46,12 @@ const NAMES = {
   events: ['sinceMs'],
 } as const;
 
-const MAX_TIMEOUT_MS = 60_000;
+export type ParamName = (typeof PARAM_NAMES)[keyof typeof PARAM_NAMES][number];
 
-export function checkParamNames(kind: keyof typeof NAMES, { searchParams }: HttpTarget): void {
-  const known: readonly string[] = NAMES[kind];
+export const MAX_TIMEOUT_MS = 60_000;
+
+export function checkParamNames(kind: keyof typeof PARAM_NAMES, { searchParams }: HttpTarget): void {
+  const known: readonly string[] = PARAM_NAMES[kind];
   for (const name of searchParams.keys()) {
     if (!known.includes(name))
       throw invalidArgumentError(`unknown parameter "${name}"; allowed: ${known.join(', ')}`);

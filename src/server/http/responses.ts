@@ -75,7 +75,7 @@ function headersOf(type: string): OutgoingHttpHeaders {
 }
 
 /** The HTTP status for each error code. Codes that are not listed have the status 500. */
-const HTTP_STATUS: Partial<Record<ErrorCode, number>> = {
+export const HTTP_STATUS: Partial<Record<ErrorCode, number>> = {
   INVALID_ARGUMENT: 400,
   UNAUTHENTICATED: 401,
   PERMISSION_DENIED: 403,

@@ -26,54 +26,10 @@ import { checkParamNames, booleanParam, integerParam, invalidArgumentError } fro
 import { HttpTarget } from './request-target.ts';
 import { CONTENT_TYPE } from '../metrics/exposition.ts';
 import { PROBES } from './probes.ts';
+import { routeIndex } from './route-list.ts';
 import { parseRecoveryRequest } from '../recovery/steps.ts';
 import type { HttpNode } from './http-node.ts';
 import { listMembers, serveMemberChange } from './serve-members.ts';
-
-const INDEX = `Quorate node. A browser shows the dashboard here.
-
-GET    /livez                      200 while the process answers
-GET    /startupz                   200 once the node has joined its cluster and opened its log
-GET    /readyz?maxLagMs=N          200 while the node has a leader, is caught up, and has a committed vote or is a replica
-                                   ?verbose lists its checks, ?exclude=CHECK leaves one out, /readyz/CHECK makes only one
-GET    /leader                     200 on the leader only
-GET    /health, /version           the same for clients of etcd, whose JSON API is at /v3/ (docs/etcd.md)
-GET    /metrics                    for Prometheus; docs/metrics.md says what each means
-GET    /v1/status                  what this node knows, as JSON
-GET    /v1/events?sinceMs=N        recent events and load of this node; N: the uptimeMs of the previous answer
-GET    /v1/logbook                 the records of failovers, drills and the last backup, for quorate report
-GET    /v1/kv/KEY                  the value; ?level=local reads this node's own state, ?atRevision=N the past,
-                                   ?level=bounded&maxStalenessMs=N a state of at most this age
-GET    /v1/kv/?prefix=P&limit=N    records as JSON; for the next page add ?after=RESUME (and ?atRevision=REVISION)
-PUT    /v1/kv/KEY                  the body becomes the value; ?ifAbsent, ?ifPresent, ?ifRevision=N, ?ifVersion=N, ?lease=ID
-                                   ?ttlMs=N makes it expire (see quorate-remaining-ms in GET); ?keepTtl keeps its time
-POST   /v1/kv/KEY?increment=N      atomic counter; &ttlMs=N makes a new one expire
-DELETE /v1/kv/KEY
-POST   /v1/init?timeoutMs=N        founds a new cluster, as quorate init does; never for a node that has lost its data.
-                                   The body may hold the first access rules
-POST   /v1/recover?step=S&request=JSON   one step of quorate recover; only for that command
-GET    /v1/members                 the members, including every change that was answered before
-POST   /v1/members?add=ID          lets a node join, and answers when that is committed; with ?replica it gets no vote
-POST   /v1/members?peer=HOST:PORT  the same for the first node that has this peer address, whatever its name
-POST   /v1/members?remove=ID       removes a member; ?promote=ID gives a replica a vote; ?update=ID&peer=HOST:PORT moves one
-POST   /v1/placement?voters=a=2,b=1   sets the placement, and answers when that is committed.
-                                   ?leader=a,b, ?replaceAfterMs=N; ?dryRun only checks it; ?clear alone removes it
-GET    /v1/access                  users, roles, tokens and revocations, for quorate access export
-POST   /v1/access?ifRevision=N     applies the list of changes in the body, all or none (docs/access.md)
-POST   /v1/import                  one step of quorate import; only for that command
-POST   /v1/compact?revision=N      removes the history before revision N
-POST   /v1/transfer?to=ID          makes another node the leader; only on the leader. Without ?to, the leader chooses
-POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allowed: leader-pause or leader-isolate;
-                                   ?dryRun only checks whether a drill is possible
-POST   /v1/logbook?drill=ATMS      adds the measurements in the body to the record of that drill
-GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore;
-                                   ?local takes this node's own state, which needs no majority
-GET    /v1/log?after=INDEX         the committed log entries after INDEX, for quorate snapshot save --log
-
-init, recover, access, import, changes of members or placement, compact, transfer, drill, snapshot and log need this
-header, which web pages cannot add:
-curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
-`;
 
 export async function serveHttp(
   request: IncomingMessage,
@@ -291,7 +247,7 @@ function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode):
   const status = node.status();
   switch (url.path) {
     case '/':
-      return sendText(response, 200, INDEX);
+      return sendText(response, 200, routeIndex());
     case '/startupz':
       return sendProbeResult(response, status.phase === 'starting' ? status.waitingFor : null);
     case '/version':

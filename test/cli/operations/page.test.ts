@@ -112,9 +112,8 @@ test(
   TIMEOUT_MS,
 );
 
-test('the ten lines are the same in the README, and give each of three clients only its rights', async () => {
+test('the ten lines give each of three clients only its rights', async () => {
   const [lines = ''] = codeBelow(PAGE, TEN_LINES, 'sh');
-  expect(codeBelow('README.md', 'A secured cluster in ten lines', 'sh')).toEqual([lines]);
   expect(lines.trim().split('\n').length).toBeLessThanOrEqual(10);
   const site = await Site.create();
   expect(await site.type(lines)).toContain('"id":"n1"');

@@ -28,7 +28,8 @@ const ABOUT_ETCD = `## With etcd's names
 
 The same page has the series that etcd's usual alerts and dashboard use: those of \`contrib/mixin\` in etcd's repository, which
 kube-prometheus-stack installs. They select the jobs whose name contains \`etcd\`, and Quorate's alerts those whose name begins with
-\`quorate\`, so the job \`quorate-etcd\` gets both.
+\`quorate\`, so the job \`quorate-etcd\` gets both. A copy of the conditions of those alerts is tested with \`promtool\`. The mixin itself was
+never installed, and its dashboard has never run in Grafana.
 
 The labels \`To\` and \`From\` have the name of a node, where etcd has a number. The series \`grpc_server_*\` count only clients of etcd,
 not the SDK. etcd's other series, and those of Go, do not exist.

@@ -1,0 +1,86 @@
+/**
+ * The measured figures that README.md quotes. Each stands in one page of docs, with its date and its method. This file
+ * reads it there, and has the words around it in the README.
+ */
+import { readText } from '../../tidy/repository.ts';
+
+/** A passage of the README: its words, and the figures between them. */
+interface Quote {
+  readonly words: readonly string[];
+  readonly figures: readonly string[];
+}
+
+const FIGURE = String.raw`\d(?:[\d.,-]*\d)?`;
+
+function quotes(): readonly Quote[] {
+  const [killedMs, etcdKilledMs] = benchmark('the leader is killed, and the next one stopped');
+  const [cutFromS, cutToS] = find('docs/sites.md', /([\d.]+) to ([\d.]+) s if it is cut off/u);
+  const [busyS] = find('docs/sites.md', /a cut took up to ([\d.]+) s/u);
+  const [sitesDate, tripMs] = find('docs/sites.md', /figures are from ([\d-]+),.* round trip of (\d+) ms/u);
+  const [date, etcd] = [
+    ...find('docs/benchmarks.md', /^([\d-]+), commit /mu),
+    ...find('docs/benchmarks.md', /\*\*etcd\*\*: etcd ([\d.]+)/u),
+  ];
+  const [millions, gib] = find('docs/limits.md', /\*\*(\d+) million keys\*\* and \*\*(\d+) GiB of values/u);
+  const [single, etcdSingle] = benchmark('one put at a time');
+  const [many, etcdMany] = benchmark('64 puts in flight');
+  const [manyFromGo] = benchmark('64 puts in flight, from etcd’s Go client');
+  const [memory, etcdMemory] = benchmark('idle after the load, with 100,000 keys', 'RSS');
+  const [catchUp, etcdCatchUp] = benchmark('a follower catches up with 100,000 puts');
+  return [
+    quote`**${killedMs} ms** after the leader's process dies (etcd: ${etcdKilledMs} ms)`,
+    quote`**${cutFromS} to ${cutToS} s** after it falls silent`,
+    quote`| ${killedMs} ms | ${etcdKilledMs} ms |`,
+    quote`| ${many} with the SDK, ${manyFromGo} with etcd's client | ${etcdMany} |`,
+    quote`one at a time | ${single} | ${etcdSingle} |`,
+    quote`with 100,000 keys | ${memory} MiB | ${etcdMemory} MiB |`,
+    quote`with 100,000 writes | ${catchUp} ms | ${etcdCatchUp} ms |`,
+    quote`medians of ${date} against etcd ${etcd}`,
+    quote`on ${sitesDate}, with the leader's whole site cut off and ${tripMs} ms between the sites`,
+    quote`it took up to ${busyS} s`,
+    quote`[${millions} million keys or ${gib} GiB of values]`,
+  ];
+}
+
+/** Returns the README with the present figures. Throws if it lacks the words around one. */
+export function withPresentFigures(readme: string): string {
+  return quotes().reduce((text, each) => {
+    const present = each.words.map((words, at) => `${words}${each.figures[at] ?? ''}`).join('');
+    if (!patternOf(each).test(text)) throw new Error(`README.md does not say: ${present}`);
+    return text.replace(patternOf(each), () => present);
+  }, readme);
+}
+
+/** Finds times and sizes that come from no page. */
+export function untiedFigures(readme: string): readonly string[] {
+  const rest = quotes().reduce((text, each) => text.replace(patternOf(each), ''), readme);
+  return rest.match(new RegExp(`${FIGURE} (?:ms|s|[KMG]iB|million|%)(?!\\w)`, 'gu')) ?? [];
+}
+
+function quote(words: readonly string[], ...figures: readonly (string | undefined)[]): Quote {
+  return { words, figures: figures.map(String) };
+}
+
+function patternOf({ words }: Quote): RegExp {
+  return new RegExp(words.map((each) => each.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&')).join(FIGURE), 'u');
+}
+
+function find(page: string, pattern: RegExp): readonly string[] {
+  const found = pattern.exec(readText(page));
+  if (found === null) throw new Error(`${page} has no ${pattern.source}`);
+  return found.slice(1);
+}
+
+/** Returns the medians of Quorate and etcd in a row of the first table of docs/benchmarks.md. */
+function benchmark(workload: string, unit = ''): readonly string[] {
+  const rows = readText('docs/benchmarks.md')
+    .split('\n')
+    .filter((line) => line.startsWith('|'))
+    .map((line) => line.split('|').map((cell) => cell.trim()));
+  const row = rows.find(([, name, figure = '']) => name === workload && figure.startsWith(unit));
+  return ['quorate', 'etcd'].map((system) => {
+    const [median] = row?.[rows[0]?.indexOf(system) ?? -1]?.split(' ') ?? [];
+    if (median === undefined) throw new Error(`docs/benchmarks.md lacks "${workload}" for ${system}`);
+    return median;
+  });
+}
