@@ -33,6 +33,8 @@ const POLL_INTERVAL_MS = 200;
  * join every second.
  */
 const JOIN_WAIT_MS = 5_000;
+export type NoticePrinter = (line: string, kind: 'warning' | 'progress') => void;
+
 const JOINING_NOTICE =
   'the node is being added, and is ready once it has fetched the data; quorate member remove ID undoes it';
 
@@ -122,7 +124,7 @@ export async function changeMembers(
   connection: ConnectionSettings,
   timeoutMs: number,
   change: MemberChange,
-  printNotice: (line: string) => void,
+  printNotice: NoticePrinter,
 ): Promise<void> {
   let known = connection;
   let acceptedAt: number | null = null;
@@ -139,14 +141,14 @@ export async function changeMembers(
       votersBefore ??= voters;
       if (acceptedAt !== null && isChangeComplete(report, change)) {
         if (!canFillPlacement(report) && toleratedFailures(voters) < toleratedFailures(votersBefore))
-          printNotice(faultToleranceWarning(voters));
+          printNotice(faultToleranceWarning(voters), 'warning');
         return await printChangeResult(out, members, change);
       }
       if (acceptedAt !== null && change.type === 'add' && !isHere && Date.now() - acceptedAt > JOIN_WAIT_MS)
         return await printJoinInstructions(out, members, change.id);
       await requestMemberChange(known, report, change, timeoutMs);
       if (acceptedAt === null && change.type === 'add' && !isChangeComplete(report, change))
-        printNotice(JOINING_NOTICE.replaceAll('ID', change.id));
+        printNotice(JOINING_NOTICE.replaceAll('ID', change.id), 'progress');
       acceptedAt ??= Date.now();
       const unreached = members.find(({ id, linked }) => id === change.id && !linked);
       if (change.type === 'remove' || unreached === undefined) timeout = AbortSignal.timeout(timeoutMs);
@@ -154,7 +156,7 @@ export async function changeMembers(
     } catch (error) {
       if (timeout.aborted || !isTransientError(error)) throw error;
       const reason = error instanceof Error ? error.message : String(error);
-      if (reason !== lastReason) printNotice(`waiting: ${reason}`);
+      if (reason !== lastReason) printNotice(`waiting: ${reason}`, 'progress');
       lastReason = reason;
     }
     await wait(POLL_INTERVAL_MS);

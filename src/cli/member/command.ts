@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import type { Io } from '../terminal/io.ts';
+import type { NoticePrinter } from './actions.ts';
 
 const ABOUT = `
 A member is identified by its name (--id). A node whose data is lost, damaged or an older copy, or that has moved to
@@ -66,7 +67,7 @@ export function addMemberCommands(parent: Command, io: Io): Command {
             connection,
             timeoutMs,
             { type: 'add', id, isReplica },
-            createProgressPrinter(io),
+            createNoticePrinter(io),
           );
         else if (id === undefined && peer !== undefined)
           await commitChange(out, connection, timeoutMs, { type: 'register', peer, isReplica });
@@ -110,12 +111,17 @@ export function addMemberCommands(parent: Command, io: Io): Command {
     .action(async (id: string, _flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io);
       const { changeMembers } = await import('./actions.ts');
-      await changeMembers(out, connection, timeoutMs, { type: 'remove', id }, createProgressPrinter(io));
+      await changeMembers(out, connection, timeoutMs, { type: 'remove', id }, createNoticePrinter(io));
     });
   return member;
 }
 
-/** Returns a function that prints progress messages, but only if standard error is a terminal. */
-function createProgressPrinter({ stderr }: Io): (line: string) => void {
-  return (line) => void (stderr.isTTY === true && stderr.write(`${line}\n`));
+/** Returns a function that prints to standard error. A script gets the warnings, and a terminal the progress too. */
+function createNoticePrinter({ stderr }: Io): NoticePrinter {
+  return (line, kind) =>
+    void (
+      (kind === 'warning' || stderr.isTTY === true) &&
+      stderr.write(`${line}
+`)
+    );
 }
