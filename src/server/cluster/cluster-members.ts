@@ -90,6 +90,8 @@ export class ClusterMembers {
   readonly #greeters = new Map<string, string>();
   /** The zone that each connected node has reported in its hello. */
   readonly #reportedZones = new Map<MemberId, string | null>();
+  /** The voters under whose name a node without their data has asked to join, since they were last connected. */
+  readonly #withoutData = new Set<MemberId>();
 
   constructor(settings: NodeSettings, directory: MembershipStore, effects: MembersEffects) {
     this.#settings = settings;
@@ -161,6 +163,7 @@ export class ClusterMembers {
   }
 
   onLinkUp(peer: MemberId, zone: string | null): void {
+    this.#withoutData.delete(peer);
     this.#reportedZones.set(peer, isName(zone) ? zone : null);
   }
 
@@ -335,12 +338,23 @@ export class ClusterMembers {
     return this.#moved.confirmed(reachedAt, (id) => this.#addressOf(id));
   }
 
+  /** Whether the log has this address for the member. */
+  isAddressOf(id: MemberId, address: string): boolean {
+    return this.#addressOf(id) === address;
+  }
+
   #decideJoin(request: JoinRequest, core: MembershipCore | null): PeerMessage {
     const { clusterName, clusterId, nodeId: name, incarnation, address, zone, memberSince } = request;
     const { clusterName: own, id: self } = this.#settings;
-    if (clusterName !== own)
-      return reject('WRONG_CLUSTER', `${self} belongs to cluster "${own}"; use that name`);
     const [genesis, committed] = [this.#genesis, this.#committedMembership];
+    // An empty node cannot know which of the two names is the mistyped one.
+    if (clusterName !== own)
+      return reject(
+        'WRONG_CLUSTER',
+        genesis === null
+          ? `${self} is empty and has another cluster name, "${own}": quorate doctor shows which node must change`
+          : `${self} belongs to cluster "${own}"; use that name`,
+      );
     if (genesis === null || committed === null)
       return reject(
         'NOT_FOUNDED',
@@ -366,6 +380,7 @@ export class ClusterMembers {
       );
     if (memberSince !== null && committed.index > memberSince)
       return reject('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);
+    if (memberSince === null) for (const former of present) this.#withoutData.add(former);
     // Only the leader can add nodes, so a follower refers members and invited nodes to the leader. Any other node may
     // lack the leader's address, so the follower itself replies with instructions for adding that node.
     const isKnown =
@@ -379,12 +394,21 @@ export class ClusterMembers {
     return reject('WRONG_NODE', `${name} is being added`);
   }
 
+  /** Mentions `quorate recover` only if too many voters have come back without their data for any election to succeed. */
   #referToLeader(core: MembershipCore | null): PeerMessage {
     const leader = core?.raft.status().leader ?? null;
     if (leader !== null) return reject('NO_QUORUM', `only the leader ${nodeNameOf(leader)} can add nodes`);
+    const { voters } = this;
+    const names = voters.map(nodeNameOf).join(', ');
+    if (2 * voters.filter((id) => !this.#withoutData.has(id)).length > voters.length)
+      return reject(
+        'UNAVAILABLE',
+        `${this.#settings.id} has no leader at the moment. This node joins by itself as soon as a majority of ${names} ` +
+          'has elected one. If that takes longer than a few seconds, quorate doctor shows the cause',
+      );
     return reject(
       'UNAVAILABLE',
-      `${this.#settings.id} has data but no leader: a majority of ${this.voters.map(nodeNameOf).join(', ')} has to run with its former data. ` +
+      `${this.#settings.id} has data but no leader: a majority of ${names} has to run with its former data. ` +
         'If that data is lost, quorate recover --dry-run shows how the cluster can go on with what is left',
     );
   }

@@ -18,6 +18,7 @@ import type {
   PeerEndpoint,
   PeerLinksOptions,
   JoinRequesterHandlers,
+  RejectedPeer,
 } from '../../transport/index.ts';
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -63,6 +64,9 @@ const DUPLICATE_RESET_MS: Millis = 3_000;
 /** How often the nodes to ask are chosen. A member is asked if it was missing twice in a row: after 0.5 to 1 s. */
 const CHOOSE_EVERY_MS: Millis = 500;
 
+/** How long a refused certificate is reported. A peer that keeps it is refused again every second. */
+const REFUSAL_REPORT_MS: Millis = 3_000;
+
 export class JoinScheduler {
   readonly #links: PeerLinksOptions;
   readonly #options: JoinSchedulerOptions;
@@ -74,6 +78,8 @@ export class JoinScheduler {
   readonly #rejections = new Map<string, string>();
   /** The latest answer of each peer that is empty, too. */
   readonly #empty = new Map<string, string>();
+  /** When and why this node has last refused the certificate of each peer. */
+  readonly #refusals = new Map<string, { readonly at: Millis; readonly message: string }>();
   /** The running requests, and the addresses to which they go, as text. */
   #active: { readonly requester: JoinRequester; readonly targets: string } | null = null;
   #cancelPoll: Cancel = () => {};
@@ -102,6 +108,14 @@ export class JoinScheduler {
   /** Returns the latest reason that `peer` gave for refusing this node's join request; null if there is none. */
   lastRejectionBy(peer: string): string | null {
     return this.#rejections.get(peer) ?? this.#empty.get(peer) ?? null;
+  }
+
+  /** The peers whose certificate this node has just refused. Every node asks a missing member, so every node knows. */
+  get refusedCertificates(): readonly RejectedPeer[] {
+    const since = this.#options.clock.now() - REFUSAL_REPORT_MS;
+    return [...this.#refusals].flatMap(([peer, { at, message }]) =>
+      at < since ? [] : [{ peer, code: 'UNAUTHENTICATED', message }],
+    );
   }
 
   start(): void {
@@ -168,7 +182,10 @@ export class JoinScheduler {
       onRejected: (peer, reason, code) => this.#onRejected(peer, reason, code),
       onHistoryReport: (peer, report) => this.#effects.reported(peer, report),
       onSuccessor: (address, genesis) => this.#effects.succeeded(formatEndpoint(address), genesis),
-      onWrongServer: (peer, reason) => this.#recordRejection(peer, reason),
+      onWrongServer: (peer, message, code) => {
+        if (code === 'UNAUTHENTICATED') this.#refusals.set(peer, { at: this.#options.clock.now(), message });
+        this.#recordRejection(peer, `cannot connect to ${peer}: ${message}`);
+      },
     };
     const requester = new JoinRequester({ ...this.#links, peers }, buildRequest, handlers);
     this.#active = { requester, targets };

@@ -18,7 +18,8 @@ import { createDecisionLogger } from '../host/logger.ts';
 import type { LoopEvent } from '../loop/loop-types.ts';
 import { PeerMetrics, type PeerTraffic } from '../metrics/peer-metrics.ts';
 import { ClusterMembers } from './cluster-members.ts';
-import { notAMemberMessage } from './membership-plans.ts';
+import { CopyDetector, type NodeCopy } from './copy-detector.ts';
+import { isAddress, notAMemberMessage } from './membership-plans.ts';
 import { JoinScheduler } from './join-scheduler.ts';
 import { SupportedLevels } from './supported-levels.ts';
 import type { RunningCore } from '../loop/running-core.ts';
@@ -91,6 +92,7 @@ export class Peers {
   readonly #effects: PeersEffects;
   readonly #links: PeerLinks;
   readonly #joinScheduler: JoinScheduler;
+  readonly #copies = new CopyDetector();
   readonly #metrics = new PeerMetrics();
 
   constructor({ settings, directory, host, recentEvents, effects }: PeersParts) {
@@ -200,7 +202,11 @@ export class Peers {
   }
 
   get rejectedPeers(): readonly RejectedPeer[] {
-    return this.#links.rejectedPeers;
+    return [...this.#joinScheduler.refusedCertificates, ...this.#links.rejectedPeers];
+  }
+
+  get copies(): readonly NodeCopy[] {
+    return this.#copies.copies(this.#clock.now());
   }
 
   get traffic(): readonly PeerTraffic[] {
@@ -382,7 +388,25 @@ export class Peers {
       this.#onExistingClusterFound(request.nodeId);
       this.#joinScheduler.requestNow();
     }
-    return response;
+    return (response.type === 'admitted' ? this.#rejectCopy(request) : null) ?? response;
+  }
+
+  /**
+   * Returns a rejection if a copy of a member has sent the request. Only the leader judges a follower, and a follower
+   * its leader, because a member without a leader asks all nodes.
+   */
+  #rejectCopy({ nodeId: name, incarnation, address }: JoinRequest): PeerMessage | null {
+    const member = memberId(name, incarnation);
+    const view = this.#effects.core()?.loop.view;
+    const linkId = view?.isLeader === true || view?.leader === member ? view.linkIdOf(member) : null;
+    const dialled = this.#links.dialledAddress(name);
+    const isOwn =
+      this.members.isAddressOf(member, address) || (dialled !== null && formatEndpoint(dialled) === address);
+    if (linkId === null || isOwn || !isAddress(address)) return null;
+    if (!this.#copies.record({ member, address, linkId }, this.#clock.now())) return null;
+    const message = `the process at ${address} runs on a copy of the data of ${name}, and ${name} itself still runs: stop the copy`;
+    this.#links.warn({ kind: 'copy', peer: name, code: 'WRONG_NODE', message });
+    return { type: 'reject', code: 'WRONG_NODE', message };
   }
 
   /** A removed node must give up its data, so a stranger that has this cluster's id and history is told so. */

@@ -45,6 +45,7 @@ export interface StatusSources {
     | 'founding'
     | 'settingMismatches'
     | 'rejectedPeers'
+    | 'copies'
   > | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
@@ -80,6 +81,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
   const { syncs, wakes } = core?.meters ?? EMPTY_METERS;
   const now = started.machine.clock.now();
   const wall = wallClock(started, now);
+  const copies = sources.peers?.copies ?? [];
   const { members, invited, registrations, placement } =
     sources.peers?.members.list(core?.raft ?? null) ?? configuredMembers(settings);
   return {
@@ -119,7 +121,10 @@ export function describeNode(sources: StatusSources): NodeStatus {
     settings: { ...sharedSettings(settings), ...trustSettings(sources) },
     settingMismatches: sources.peers?.settingMismatches ?? [],
     rejectedPeers: sources.peers?.rejectedPeers ?? [],
-    duplicateIds: sources.recentEvents.links.duplicateIds(now),
+    duplicateIds: [
+      ...new Set([...sources.recentEvents.links.duplicateIds(now), ...copies.map(({ id }) => id)]),
+    ],
+    copies,
     forks: sources.peers?.forks.list ?? [],
     insecure: settings.insecure,
     access: accessStatus(sources.access),
@@ -183,6 +188,7 @@ type ConsensusStatus = Pick<
   | 'membersIndex'
   | 'isBehind'
   | 'hasVote'
+  | 'isVoter'
   | 'isReplica'
   | 'revision'
   | 'clusterTimeMs'
@@ -198,6 +204,7 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
     ...replicationProgressOf(core),
     role: raft?.role ?? 'follower',
     term: raft?.term ?? 0,
+    isVoter: raft !== undefined && countsForMajority(raft),
     ledForMs: core?.loop.view.ledForMs(now) ?? -1,
     leaderContactMsAgo: raft === undefined || raft.leader === null ? -1 : msSinceLeaderContact(raft, now),
     stateAgeMs: core?.loop.stateAgeMs(now) ?? null,
@@ -241,6 +248,10 @@ function replicationProgressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null)
     commitIndex: leaderCommitted ?? committed,
     appliedIndex: applied,
   };
+}
+
+function countsForMajority({ id, membership: { voters, outgoing } }: RaftStatus): boolean {
+  return voters.includes(id) && (outgoing.length === 0 || outgoing.includes(id));
 }
 
 function msSinceLeaderContact(raft: RaftStatus, now: Millis): Millis {

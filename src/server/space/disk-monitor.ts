@@ -73,7 +73,7 @@ export class DiskMonitor {
    * Describes the free disk space that the node needs before it can start; null if the node is not waiting for space.
    */
   get waitingFor(): string | null {
-    return this.#onEnoughSpace === null ? null : this.#spaceNeededMessage;
+    return this.#onEnoughSpace === null ? null : `it needs ${this.#spaceNeededMessage}`;
   }
 
   get #spaceNeededMessage(): string {

@@ -7,6 +7,7 @@ import { type ScrubStatus } from '../integrity/scrubber.ts';
 import type { ComparisonStatus } from '../integrity/state-guard.ts';
 import type { LeaderChange } from '../events/leader-change-log.ts';
 import { type MemberInfo } from '../cluster/member-list.ts';
+import type { NodeCopy } from '../cluster/copy-detector.ts';
 import type { Fork } from '../cluster/fork-detector.ts';
 import type { DurationSummary } from '../metrics/recent-durations.ts';
 import type { HeapStatus } from '../space/heap-monitor.ts';
@@ -77,6 +78,11 @@ export interface NodeStatus {
    */
   readonly hasVote: boolean;
   /**
+   * True if this node counts for every majority of the last membership in its log. Unlike `hasVote`, it is also right
+   * after a restart without a leader, when the node does not know what is committed.
+   */
+  readonly isVoter: boolean;
+  /**
    * True if this node is a committed member that lacks a vote by a placement, or until it is promoted. False while it joins, while
    * it replaces a voter with its name, and once its removal has begun.
    */
@@ -140,10 +146,13 @@ export interface NodeStatus {
   readonly settingMismatches: readonly string[];
   /**
    * The members whose handshake was rejected in the last seconds, for example because they belong to another cluster.
+   * The code is UNAUTHENTICATED if this node refuses the member's certificate.
    */
   readonly rejectedPeers: readonly RejectedPeer[];
   /** The node ids that two processes use at once. This happens when a process runs on a copy of a data directory. */
   readonly duplicateIds: readonly string[];
+  /** Those of the copies whose peer address is known. */
+  readonly copies: readonly NodeCopy[];
   /** The nodes that are known to have another history than this one. Anything in this list needs an operator. */
   readonly forks: readonly Fork[];
   readonly insecure: boolean;

@@ -8,6 +8,7 @@
  *   a long round trip   the first attempt keeps running and succeeds, and the later attempts are aborted
  */
 import type { Endpoint } from '../../wire/names/endpoints.ts';
+import type { ErrorCode } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import type { Cancel, Clock } from '../sockets/clock.ts';
 import type { DialledSocket, DialPeer } from '../sockets/frame-socket.ts';
@@ -29,7 +30,13 @@ export interface DiallerHandlers {
    */
   onOpen(socket: DialledSocket, roundTripMs: number): void;
   /** Called when the server at `address` responds, but is not the expected node's peer port. */
-  onWrongServer(address: Endpoint, reason: string): void;
+  onWrongServer(address: Endpoint, reason: string, code: ErrorCode): void;
+}
+
+interface WrongServer {
+  /** UNAUTHENTICATED if this node refuses the certificate of the server. */
+  readonly code: ErrorCode;
+  readonly message: string;
 }
 
 type DiallerState =
@@ -110,7 +117,9 @@ export class Dialler {
       this.#onAttemptFailed(
         socket,
         address,
-        statusCode < 500 ? `HTTP status ${statusCode}, ${statusMessage}` : null,
+        statusCode < 500
+          ? { code: 'WRONG_NODE', message: `HTTP status ${statusCode}, ${statusMessage}` }
+          : null,
       ),
     );
     socket.on('error', (error) => this.#onAttemptFailed(socket, address, describeWrongServer(error)));
@@ -123,11 +132,11 @@ export class Dialler {
     });
   }
 
-  #onAttemptFailed(socket: DialledSocket, address: Endpoint, wrongServerReason: string | null): void {
+  #onAttemptFailed(socket: DialledSocket, address: Endpoint, wrongServer: WrongServer | null): void {
     const isNewest = [...this.#pending].at(-1) === socket;
     if (!this.#pending.delete(socket)) return;
     socket.terminate();
-    if (wrongServerReason !== null) this.#handlers.onWrongServer(address, wrongServerReason);
+    if (wrongServer !== null) this.#handlers.onWrongServer(address, wrongServer.message, wrongServer.code);
     if (isNewest) this.#backOff();
   }
 
@@ -163,12 +172,14 @@ export class Dialler {
 }
 
 /**
- * Returns the error's message if the error suggests that the wrong kind of server answered. That is true of TLS
+ * Describes the error if it suggests that the wrong kind of server answered. That is true of TLS
  * failures, errors of the `ws` library (which have no code) and HTTP parser errors (HPE_…). Returns null for system
  * errors such as ECONNREFUSED, which only mean that the network or the node is down.
  */
-function describeWrongServer(error: Error): string | null {
+function describeWrongServer(error: Error): WrongServer | null {
   const failure = errorFromTlsFailure(error);
-  if (failure !== null) return failure.message;
-  return 'code' in error && !String(error.code).startsWith('HPE_') ? null : error.message;
+  if (failure !== null) return failure;
+  return 'code' in error && !String(error.code).startsWith('HPE_')
+    ? null
+    : { code: 'WRONG_NODE', message: error.message };
 }

@@ -35,7 +35,7 @@ export interface JoinRequesterHandlers {
   /** Called when the node at `address` answers that a successor has replaced this node's cluster. */
   onSuccessor(address: Endpoint, genesis: Genesis): void;
   /** Called when the server at a peer's address responds, but is not that node's peer port. */
-  onWrongServer(peer: string, reason: string): void;
+  onWrongServer(peer: string, reason: string, code: ErrorCode): void;
 }
 
 export class JoinRequester {
@@ -69,7 +69,7 @@ export class JoinRequester {
         addresses,
         {
           onOpen: (socket) => this.#sendRequest(id, socket, dialler),
-          onWrongServer: (_address, reason) => this.#handlers.onWrongServer(id, reason),
+          onWrongServer: (_address, reason, code) => this.#handlers.onWrongServer(id, reason, code),
         },
       );
       return dialler;

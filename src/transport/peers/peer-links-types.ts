@@ -82,7 +82,9 @@ export interface LinkWarning {
     /** The server at a peer's address responds, but is not that node's peer port. */
     | 'wrongServer'
     /** Two processes are connecting as the same node. */
-    | 'duplicate';
+    | 'duplicate'
+    /** A process with a copy of a connected peer's data directory asks to join. */
+    | 'copy';
   /** The node id of the peer; null if the other side has not identified itself. */
   readonly peer: string | null;
   readonly code: ErrorCode;

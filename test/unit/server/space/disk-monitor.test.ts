@@ -143,7 +143,7 @@ describe('a node whose disk is nearly full', () => {
   test('waits to start until a quarter of the disk reserve is free, and then starts by itself', async () => {
     const one = new Watched(RESERVE / 4 - 1);
     expect(await one.begin()).toBe(false);
-    expect(one.watch.waitingFor).toBe('16 MiB of free disk space');
+    expect(one.watch.waitingFor).toBe('it needs 16 MiB of free disk space');
     one.lookAt(0, null, RESERVE / 4 - 1);
     expect([one.started, one.posted]).toEqual([0, []]);
     one.lookAt(RESERVE / 4);
