@@ -70,7 +70,10 @@ export function toClusterFacts(report: ClusterReport): ClusterFacts {
 /** Returns the voters that can take part in an election, as far as the statuses show. */
 export function availableVoters({ present, absent }: ClusterFacts): readonly NodeReport[] {
   const inService = present.filter(
-    ({ status }) => (status.phase === 'serving' || status.phase === 'stopping') && !isRejoining(status),
+    ({ status }) =>
+      (status.phase === 'serving' || status.phase === 'stopping') &&
+      !isRejoining(status) &&
+      !isStranded(status),
   );
   return [...inService, ...absent.filter(({ linkedBy }) => linkedBy.length > 0)];
 }
@@ -90,4 +93,22 @@ export function replicatingVoters(facts: ClusterFacts): readonly NodeReport[] {
  */
 export function isRejoining({ hasVote, leader }: ParsedStatus): boolean {
   return hasVote === false && leader !== null;
+}
+
+/** Whether the node had begun to replace a voter with its name, and has lost the leader that would give it the vote. */
+export function isStranded({ phase, isVoter, hasVote, leader }: ParsedStatus): boolean {
+  return phase === 'serving' && leader === null && isVoter === false && hasVote === false;
+}
+
+/** Returns a reason for which either of the two nodes has just rejected the other; undefined if there is none. */
+export function rejectionBetween(
+  { responding }: ClusterFacts,
+  one: string,
+  other: string,
+): string | undefined {
+  const of = (id: string, peer: string): ParsedStatus['rejectedPeers'] =>
+    responding.find((node) => node.id === id)?.status.rejectedPeers.filter((each) => each.peer === peer) ??
+    [];
+  // A node that gets INCARNATION_FENCED asks to join by itself.
+  return [...of(one, other), ...of(other, one)].find(({ code }) => code !== 'INCARNATION_FENCED')?.message;
 }

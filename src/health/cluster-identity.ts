@@ -7,8 +7,6 @@ export const TWO_CLUSTERS_HINT =
   'stop the nodes of the cluster that is not wanted, or leave them out of --endpoints. ' +
   'After a restore, the restored cluster has the higher revision: start the others on their restored directories';
 
-export const STOP_OTHER_CLUSTER = `systemctl stop quorate   # ${TWO_CLUSTERS_HINT}`;
-
 /**
  * Returns a sentence that names each cluster with its nodes, as after a restore beside an old node that still runs;
  * null if the nodes that answer belong to at most one cluster.
@@ -72,21 +70,50 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
   const what =
     `empty and without a cluster: ${ids.join(', ')}${down.length === 0 ? '' : `; not reachable: ${down.join(', ')}`}. ` +
     'For a new cluster, run quorate init once. If they have lost their data, do not run it: start the other members, or restore a backup';
-  const waiting: Finding = {
-    cause: 'not-founded',
-    nodes: ids,
-    what,
-    command: 'quorate init   # only for a new cluster',
-  };
+  const waiting: Finding = { cause: 'not-founded', nodes: ids, what, command: null };
   // Nodes with different lists do not connect, so the observer may know only one side. That side reports the handshake.
-  const difference = describePeerMismatch(statuses) ?? rejections[0]?.message;
+  const difference =
+    describeNameMismatch(statuses) ?? describePeerMismatch(statuses) ?? rejections[0]?.message;
   if (difference === undefined) return [waiting];
-  const command =
-    'quorate config print   # on each machine; then start all nodes with the same --peers and --cluster';
+  const odd = oddNodesAmong(statuses);
+  const model = statuses.find(({ id }) => !odd.includes(id));
+  const settings =
+    model === undefined
+      ? '--cluster and --peers of the others'
+      : `--cluster ${model.cluster} and the --peers of ${model.id}`;
+  const remedy =
+    odd.length === 0
+      ? 'Restart the nodes with the same --cluster and --peers'
+      : `Only ${odd.join(', ')} must change: restart it with ${model === undefined ? 'the ' : ''}${settings}`;
   return [
-    { cause: 'peers-differ', nodes: [], what: `no cluster can be founded: ${difference}`, command },
+    {
+      cause: 'peers-differ',
+      nodes: odd,
+      what: `no cluster can be founded: ${difference}. ${remedy}`,
+      command: null,
+    },
     waiting,
   ];
+}
+
+/** Returns the empty nodes whose cluster name or list of peers differs from that of most nodes; none if all differ. */
+function oddNodesAmong(statuses: readonly ParsedStatus[]): readonly string[] {
+  const differs = (from: string, to: string): boolean => {
+    const [one, other] = [from, to].map((id) => statuses.find((status) => status.id === id));
+    if (one !== undefined && other !== undefined)
+      return one.cluster !== other.cluster || formatMemberIds(one) !== formatMemberIds(other);
+    return one?.rejectedPeers.some(({ peer, code }) => peer === to && code === 'WRONG_CLUSTER') === true;
+  };
+  const all = [...new Set(statuses.flatMap(({ members }) => members.map(({ id }) => id)))];
+  const odd = all.filter(
+    (id) => 2 * all.filter((other) => differs(id, other) || differs(other, id)).length > all.length,
+  );
+  return odd.length < all.length ? odd : [];
+}
+
+function describeNameMismatch(statuses: readonly ParsedStatus[]): string | null {
+  if (new Set(statuses.map(({ cluster }) => cluster)).size < 2) return null;
+  return `the cluster names differ: ${statuses.map(({ id, cluster }) => `${id} has "${cluster}"`).join(', ')}`;
 }
 
 /** Describes two empty nodes that were started with different lists of peers; null if all lists name the same nodes. */

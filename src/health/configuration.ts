@@ -1,7 +1,7 @@
 /** Finds problems in how the cluster is operated: versions, settings, machines, certificates, access and backups. */
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
-import { DEMO_CLUSTER_NAME, withMachineComment, RENEW_CERTIFICATES_COMMAND } from './suggested-commands.ts';
+import { DEMO_CLUSTER_NAME, withMachineComment, renewalAdvice } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
 import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
@@ -22,21 +22,14 @@ export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): r
     const by = groupNodesBy(responding, ({ status }) => status.settings[name]);
     if (by.size < 2) return [];
     const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
-    const show = name.endsWith('.crt')
-      ? `openssl storeutl -noout -text TLS_DIR/${name}`
-      : 'quorate config print';
-    const command = withMachineComment(fewest.join(', '), show);
-    return [
-      { cause: 'settings-differ', nodes: fewest, what: `${name} differs: ${formatGroups(by)}`, command },
-    ];
+    const what = `${name} differs: ${formatGroups(by)}. Give it the same ${name.endsWith('.crt') ? 'content' : 'value'} on all nodes`;
+    return [{ cause: 'settings-differ', nodes: fewest, what, command: null }];
   });
   if (compared.length > 0 || unreachable.length === 0) return compared;
   // The nodes also compare their settings in the handshake, which covers a node that the observer cannot reach.
   const [what] = responding.flatMap(({ status }) => status.settingMismatches);
   if (what === undefined) return [];
-  return [
-    { cause: 'settings-differ', nodes: [], what, command: 'quorate config print   # on both machines' },
-  ];
+  return [{ cause: 'settings-differ', nodes: [], what, command: null }];
 }
 
 /**
@@ -137,8 +130,8 @@ function certificateFinding(
     {
       cause,
       nodes,
-      what: `the certificate of ${nodes.join(', ')} ${how}`,
-      command: RENEW_CERTIFICATES_COMMAND,
+      what: `the certificate of ${nodes.join(', ')} ${how}. ${renewalAdvice(nodes)}`,
+      command: null,
     },
   ];
 }

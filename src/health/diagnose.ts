@@ -3,7 +3,7 @@
  */
 import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './finding-causes.ts';
 import { availableVoters, type ClusterFacts, toClusterFacts, replicatingVoters } from './cluster-facts.ts';
-import { STOP_OTHER_CLUSTER, describeTwoClusters, checkInitialized } from './cluster-identity.ts';
+import { TWO_CLUSTERS_HINT, describeTwoClusters, checkInitialized } from './cluster-identity.ts';
 import {
   checkBackups,
   checkCertificates,
@@ -24,6 +24,7 @@ import {
   checkRespondingNodes,
   checkStateIntegrity,
 } from './members.ts';
+import { checkCopies, checkRefusedNodes, withoutEffectsOf } from './refusals.ts';
 import { type ClusterReport, statusesOf } from './report.ts';
 import { checkTableQuotas, checkFencedWrites } from './table-quotas.ts';
 import { checkZones, describeZones, withoutEffectsOfCutZones, type ZoneHealth } from './zones.ts';
@@ -48,6 +49,7 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkRespondingNodes,
   checkImport,
   checkStateIntegrity,
+  checkCopies,
   checkMembershipChanges,
   checkLinks,
   checkZones,
@@ -86,12 +88,15 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
   const conflict = describeTwoClusters(report.nodes);
   if (conflict !== null) {
     const nodes = [...new Set(statusesOf(report.nodes).map(({ id }) => id))];
-    return [{ cause: 'two-clusters', nodes, what: conflict, command: STOP_OTHER_CLUSTER }];
+    return [
+      { cause: 'two-clusters', nodes, what: `${conflict}. To mend it, ${TWO_CLUSTERS_HINT}`, command: null },
+    ];
   }
   const waiting = checkInitialized(report);
-  return waiting.length > 0
-    ? [...waiting, ...checkCertificates(facts)]
-    : withoutEffectsOfCutZones(CHECKS.flatMap((check) => check(facts)));
+  const refused = checkRefusedNodes(facts);
+  if (waiting.length > 0) return [...waiting, ...refused, ...checkCertificates(facts)];
+  const found = CHECKS.flatMap((check) => check(facts));
+  return [...refused, ...withoutEffectsOfCutZones(withoutEffectsOf(refused, found))];
 }
 
 function failsStatusCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {

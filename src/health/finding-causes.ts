@@ -84,6 +84,11 @@ const TABLE = {
     check: 'fails',
     meaning: 'The nodes of a zone run, but are connected to no node of another zone.',
   },
+  'certificate-refused': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'The certificate of a node is revoked, or is not signed by the CA of the cluster.',
+  },
   'node-gone': {
     level: 'warning',
     check: 'fails',
@@ -203,10 +208,13 @@ export interface Finding {
   readonly cause: FindingCause;
   /** The affected nodes. */
   readonly nodes: readonly string[];
-  /** One sentence that describes the problem, with the measured values. */
+  /** Describes the problem, with the measured values, and any remedy that `command` cannot give. */
   readonly what: string;
-  /** A command to copy. If it must run on a certain machine, a comment after `#` says which. */
-  readonly command: string;
+  /**
+   * A command that is safe to paste: it has no placeholder, destroys nothing, and works however the node is run. If it
+   * must run on a certain machine, a comment after `#` says which. It is null if `what` says in words what to do.
+   */
+  readonly command: string | null;
 }
 
 const ORDER = Object.keys(CAUSES);

@@ -1,13 +1,13 @@
 /** Finds members that are missing or not working, and reports what that means for the quorum. */
 import type { Finding } from './finding-causes.ts';
 import type { UnreachableNode, ClusterFacts, RespondingNode } from './cluster-facts.ts';
-import { availableVoters, isRejoining, replicatingVoters } from './cluster-facts.ts';
-import { STOP_OTHER_CLUSTER } from './cluster-identity.ts';
+import { availableVoters, isRejoining, rejectionBetween, replicatingVoters } from './cluster-facts.ts';
+import { TWO_CLUSTERS_HINT } from './cluster-identity.ts';
+import { adviceOnAbsentVoters, describeLostMajority, votersWithoutData } from './lost-majority.ts';
 import {
-  DATA_DIR_PLACEHOLDER,
   withMachineComment,
+  probeCommand,
   probePeerCommand,
-  RENEW_CERTIFICATES_COMMAND,
   startNodeCommand,
 } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
@@ -29,8 +29,9 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
   const available = availableVoters(facts);
   const all = `${size} ${votersNoun(facts.report)}`;
   if (available.length < needed) {
-    const what = `no majority, so there are no writes: ${available.length} of ${all} are available, and ${needed} are needed${recoveryAdvice(facts)}`;
-    return [{ cause: 'no-quorum', what, ...missingVotersAndCommand(facts, available) }];
+    const what = `no majority, so there are no writes: ${available.length} of ${all} are available, and ${needed} are needed${adviceOnAbsentVoters(facts)}`;
+    const nodes = missingVoters(facts, available);
+    return [{ cause: 'no-quorum', nodes, ...(describeLostMajority(facts) ?? { what, command: null }) }];
   }
   if (leader === null) {
     const what = `there is no leader, although ${available.length} of ${all} are available: their logs show which nodes are connected`;
@@ -61,32 +62,12 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
     replicating.length === needed
       ? `if one more node fails, the cluster stops: ${needed} of ${all} are available, and ${needed} are needed`
       : `writes wait until ${needed} of ${all} keep up with the leader ${leader}; now it is ${replicating.length}`;
-  return [{ cause: 'quorum-at-risk', what, ...missingVotersAndCommand(facts, replicating) }];
+  return [{ cause: 'quorum-at-risk', nodes: missingVoters(facts, replicating), what, command: null }];
 }
 
-/** Returns a sentence about `quorate recover`, unless the voters that run have enough data for a majority. */
-function recoveryAdvice({ present, absent, size, needed }: ClusterFacts): string {
-  const empty = present.filter(({ status }) => status.clusterId === null).map(({ id }) => id);
-  if (size - empty.length < needed)
-    return `. ${empty.join(', ')} have no data: start them with their former directories, or run quorate recover --dry-run`;
-  const gone = absent.filter(({ linkedBy }) => linkedBy.length === 0);
-  return size - empty.length - gone.length < needed
-    ? '. If the others are lost for good, run quorate recover --dry-run'
-    : '';
-}
-
-/** Returns the voters that are not in `counted`, and the command that is recommended for the first of them. */
-function missingVotersAndCommand(
-  facts: ClusterFacts,
-  counted: readonly NodeReport[],
-): Pick<Finding, 'nodes' | 'command'> {
-  const nodes = [...facts.present, ...facts.absent].flatMap((node) =>
-    counted.includes(node) ? [] : node.id,
-  );
-  const own = [...checkUnreachableNodes(facts), ...checkRespondingNodes(facts)].find(
-    (finding) => finding.nodes[0] === nodes[0],
-  );
-  return { nodes, command: own?.command ?? 'quorate status' };
+/** Returns the voters that are not in `counted`. Each has a finding of its own, with the remedy. */
+function missingVoters({ present, absent }: ClusterFacts, counted: readonly NodeReport[]): readonly string[] {
+  return [...present, ...absent].flatMap((node) => (counted.includes(node) ? [] : node.id));
 }
 
 export function checkUnreachableNodes(facts: ClusterFacts): readonly Finding[] {
@@ -99,61 +80,42 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
   const { id, client, error, linkedBy } = node;
   const nodes = [id];
   const at = client === '' ? '' : ` at ${client}`;
-  if (error?.includes('CERT_HAS_EXPIRED') === true) {
-    const what = `the certificate of ${id} has expired: clients and nodes refuse it`;
-    return { cause: 'certificate-ended', nodes, what, command: RENEW_CERTIFICATES_COMMAND };
-  }
   if (node.otherClusterId !== undefined) {
-    const what = `${id}${at} belongs to another cluster, ${node.otherClusterId}`;
-    return { cause: 'two-clusters', nodes, what, command: STOP_OTHER_CLUSTER };
+    const what = `${id}${at} belongs to another cluster, ${node.otherClusterId}: ${TWO_CLUSTERS_HINT}`;
+    return { cause: 'two-clusters', nodes, what, command: null };
   }
   if (linkedBy.length > 0) {
-    const what = `${id} is not reachable from here${at} (${error}), but it runs: it is connected to ${linkedBy.join(', ')}`;
-    const hasTls = facts.responding.some(({ status }) => status.certificateValidMs !== null);
-    const command = client === '' ? 'quorate status' : `curl -v http${hasTls ? 's' : ''}://${client}/livez`;
-    return { cause: 'node-out-of-reach', nodes, what, command };
+    const what = `${id} is not reachable from here${at} (${error}), but it ${id === facts.leader ? 'leads' : 'runs'}: it is connected to ${linkedBy.join(', ')}`;
+    return { cause: 'node-out-of-reach', nodes, what, command: probeCommand(client) };
   }
   // Only connected nodes know a member's client address, so the observer may be unable to ask a node that runs.
-  const rejection = facts.responding
-    .flatMap(({ status }) => status.rejectedPeers)
-    .find(({ peer }) => peer === id);
+  const rejecting = facts.responding.find(({ status }) =>
+    status.rejectedPeers.some(({ peer }) => peer === id),
+  );
+  const rejection = rejecting?.status.rejectedPeers.find(({ peer }) => peer === id);
   if (rejection?.code === 'WRONG_CLUSTER') {
-    const what = `${id} runs, but belongs to another cluster: ${rejection.message}`;
-    return { cause: 'two-clusters', nodes, what, command: STOP_OTHER_CLUSTER };
+    const what = `${id} runs, but belongs to another cluster: ${rejection.message}. To make it a member here, restart ${id} with --cluster ${rejecting?.status.cluster} and a data directory of this cluster, or an empty one`;
+    return { cause: 'two-clusters', nodes, what, command: null };
   }
   if (rejection !== undefined) {
     const what = `the handshake with ${id} is rejected: ${rejection.message}`;
-    return { cause: 'node-cut-off', nodes, what, command: withMachineComment(id, 'quorate config print') };
+    return { cause: 'node-cut-off', nodes, what, command: null };
   }
   if (node.isRunning === true) {
-    const what = `${id} runs${at}, but no node is connected to it, and it rejects the status request (${error})`;
-    return {
-      cause: 'node-cut-off',
-      nodes,
-      what,
-      command: probePeerCommand(facts, facts.responding[0]?.id ?? id, id),
-    };
+    const what = `${id} runs${at}, but no node is connected to it, and it rejects the status request (${error}): compare its settings with those of the others`;
+    const command = probePeerCommand(facts, facts.responding[0]?.id ?? id, id);
+    return { cause: 'node-cut-off', nodes, what, command };
   }
   if (error === NO_RESPONSE) {
-    const what = `${id} does not answer${at}: its process is paused or hangs, or its machine is down`;
-    // The suggested SIGCONT is safe: it resumes a paused process and has no effect on a running one.
-    return {
-      cause: 'node-silent',
-      nodes,
-      what,
-      command: withMachineComment(id, `pkill -CONT -f -- '--id ${id} '`),
-    };
+    const what = `${id} does not answer${at}: its process is paused or hangs, or its machine is down or cut off. Resume it (SIGCONT, or unpause its container), or restart it`;
+    return { cause: 'node-silent', nodes, what, command: null };
   }
   const why =
     client === '' || error === null
       ? 'no node is connected to it'
       : `no process answers at ${client} (${error})`;
-  return {
-    cause: 'node-gone',
-    nodes,
-    what: `${id} is not reachable: ${why}`,
-    command: startNodeCommand(facts, id),
-  };
+  const what = `${id} is not reachable: ${why}. If it has stopped, start it as before, with the same settings and data. If it stops again, its log says why`;
+  return { cause: 'node-gone', nodes, what, command: startNodeCommand(facts, id) };
 }
 
 /**
@@ -163,8 +125,8 @@ export function checkMembershipChanges({ report }: ClusterFacts): readonly Findi
   const members = currentMembers(report);
   const awaited = awaitedMembers(report).map(({ id, peerUrls }): Finding => {
     const node = peerUrls.length === 0 ? 'its node' : `a node at ${peerUrls.join(' or ')}`;
-    const what = `${id} was added and has not joined: start ${node}. To remove it:`;
-    return { cause: 'node-joining', nodes: [id], what, command: `quorate member remove ${id}` };
+    const what = `${id} was added and has not joined: start ${node}, or undo that with quorate member remove ${id}`;
+    return { cause: 'node-joining', nodes: [id], what, command: 'quorate member list' };
   });
   const changing = report.nodes.flatMap(({ id, error }): readonly Finding[] => {
     const role = members.find((member) => member.id === id)?.role;
@@ -173,12 +135,12 @@ export function checkMembershipChanges({ report }: ClusterFacts): readonly Findi
       const what = `${id} is being removed from the cluster`;
       return [{ cause: 'node-leaving', nodes: [id], what, command: 'quorate member list' }];
     }
-    const [why, command] =
+    const why =
       error === null
-        ? ['it is fetching the data', 'quorate member list']
-        : [`it does not answer (${error}). To remove it:`, `quorate member remove ${id}`];
+        ? 'it is fetching the data'
+        : `it does not answer (${error}). Start it, or remove it with quorate member remove ${id}`;
     const what = `${id} is a new member and not a voter yet: ${why}`;
-    return [{ cause: 'node-joining', nodes: [id], what, command }];
+    return [{ cause: 'node-joining', nodes: [id], what, command: 'quorate member list' }];
   });
   return [...changing, ...awaited];
 }
@@ -211,12 +173,23 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
   }
   if (phase === 'retired')
     return [{ cause: 'node-recovering', nodes: [id], what: state, command: 'quorate recover --dry-run' }];
+  if (phase !== 'recovering' && votersWithoutData(facts).includes(id)) {
+    const what = `${id} runs without its former data, and can get its vote back only from a leader`;
+    return [{ cause: 'node-recovering', nodes: [id], what, command: null }];
+  }
   if (phase === 'recovering' || isRejoiningVoter(facts, id, status)) {
     const what =
       phase === 'recovering'
         ? state
         : `${id} is fetching its data from the others: it has no vote yet, so keep the other nodes running`;
-    return [{ cause: 'node-recovering', nodes: [id], what, command: 'quorate status' }];
+    return [
+      {
+        cause: 'node-recovering',
+        nodes: [id],
+        what,
+        command: facts.leader === null ? null : 'quorate status',
+      },
+    ];
   }
   // A node that has stopped because of a fork is reported as `history-forked`.
   if (phase === 'serving' || (phase === 'forked' && status.forks.length > 0)) return [];
@@ -225,9 +198,7 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
   const what = `${id} has been starting for ${formatDuration(uptimeMs)}: ${waitingFor}`;
   const unlinked = status.members.find(({ linked }) => !linked);
   const command =
-    unlinked === undefined
-      ? withMachineComment(id, `df -h ${DATA_DIR_PLACEHOLDER}`)
-      : probePeerCommand(facts, id, unlinked.id);
+    unlinked === undefined ? withMachineComment(id, 'df -h') : probePeerCommand(facts, id, unlinked.id);
   return [{ cause: 'node-starting', nodes: [id], what, command }];
 }
 
@@ -245,6 +216,9 @@ function checkFollowsLeader(facts: ClusterFacts, { id, status }: RespondingNode)
   if (status.leader === leader && !isUnlinked) return [];
   const view = status.leader === null ? 'has no leader' : `follows ${status.leader}`;
   const what = `${leader} leads, but ${id} ${status.leader === leader ? `is not connected to it${facts.replicas.includes(id) ? '' : ' as a voter'}` : view}`;
+  const rejection = rejectionBetween(facts, id, leader);
+  if (rejection !== undefined)
+    return [{ cause: 'node-cut-off', nodes: [id], what: `${what}: ${rejection}`, command: null }];
   return [{ cause: 'node-cut-off', nodes: [id], what, command: probePeerCommand(facts, id, leader) }];
 }
 
@@ -289,32 +263,18 @@ export function checkForkedHistories({ report }: ClusterFacts): readonly Finding
   return (byNode.size > 0 ? [...byNode.values()] : all.slice(0, 1)).map(({ stopped, message }) => ({
     cause: 'history-forked',
     nodes: stopped === null ? [] : [stopped],
-    what: message,
-    command:
+    what:
       stopped === null
-        ? 'quorate status'
-        : `${withMachineComment(stopped, `quorate snapshot save ${stopped}.snapshot --data ${DATA_DIR_PLACEHOLDER}`)}, after stopping it`,
+        ? message
+        : `${message}. To keep what only ${stopped} has, stop it and run quorate snapshot save with --data set to its directory`,
+    command: stopped === null ? 'quorate status' : null,
   }));
 }
 
 export function checkStateIntegrity({ responding }: ClusterFacts): readonly Finding[] {
-  const undecided = responding.flatMap(({ status: { integrity } }): readonly Finding[] => {
-    if (integrity.undecided === null) return [];
-    // The nodes' states differ, and it is unknown which is correct. A running node refuses to back up a state that may
-    // be wrong, so the recommended command reads the data directory of a stopped node.
-    const command = `quorate snapshot save NODE.snapshot --data ${DATA_DIR_PLACEHOLDER}   # for each node, after stopping it; then decide which to restore`;
-    return [{ cause: 'state-undecided', nodes: [], what: integrity.undecided, command }];
-  });
-  const duplicates = [...new Set(responding.flatMap(({ status }) => status.duplicateIds))].map(
-    (id): Finding => {
-      const what = `two processes run as ${id}, one of them with a copy of its data: stop one of them`;
-      return {
-        cause: 'node-duplicate',
-        nodes: [id],
-        what,
-        command: `pgrep -af -- '--id ${id} '   # on each machine that may run it`,
-      };
-    },
-  );
-  return [...undecided.slice(0, 1), ...duplicates];
+  const [undecided] = responding.flatMap(({ status }) => status.integrity.undecided ?? []);
+  if (undecided === undefined) return [];
+  // A running node refuses to back up a state that may be wrong.
+  const what = `${undecided}. Stop each node, run quorate snapshot save with --data set to its directory, and decide which file to restore`;
+  return [{ cause: 'state-undecided', nodes: [], what, command: null }];
 }

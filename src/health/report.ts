@@ -15,6 +15,10 @@ export interface NodeReport {
   readonly isRunning?: boolean;
   /** Set if a node of another cluster answers at the address: the id of that cluster. */
   readonly otherClusterId?: string | undefined;
+  /** True if a process at the address has presented a certificate that the observer refuses. */
+  readonly isUntrusted?: boolean;
+  /** The client address of a second process that has answered as this node. */
+  readonly copyAt?: string;
 }
 
 /** The `error` of a node that does not answer before the timeout. */
@@ -44,11 +48,15 @@ export function statusesOf(nodes: readonly NodeReport[]): readonly ParsedStatus[
 
 /**
  * Returns the leader's status. If there is no leader, returns that of the node with the highest applied index, because
- * a node that is behind may still list a removed member.
+ * a node that is behind may still list a removed member, and an empty node lists only its setting `peers`.
  */
 function newestStatus({ nodes, leader }: ClusterReport): ParsedStatus | undefined {
   const up = statusesOf(nodes);
-  const [furthest] = up.toSorted((one, other) => other.appliedIndex - one.appliedIndex);
+  const [furthest] = up.toSorted(
+    (one, other) =>
+      other.appliedIndex - one.appliedIndex ||
+      Number(one.clusterId === null) - Number(other.clusterId === null),
+  );
   return up.find(({ id }) => id === leader) ?? furthest;
 }
 

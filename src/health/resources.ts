@@ -1,6 +1,6 @@
 /** Finds problems with the disks, processors, memory and clocks of the nodes. */
 import type { Finding } from './finding-causes.ts';
-import { COMPACT_COMMAND, DATA_DIR_PLACEHOLDER, withMachineComment } from './suggested-commands.ts';
+import { withMachineComment } from './suggested-commands.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
 import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { isLowOnDisk, type ParsedStatus } from './status.ts';
@@ -53,20 +53,32 @@ function eventLoopDelayMsOf({ status: { recent } }: RespondingNode): number {
 
 export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
   const { responding } = facts;
-  const short = responding.filter(({ status }) => isLowOnDisk(status));
+  // A node that waits for space to open its data has not listed itself as short yet.
+  const short = responding.filter(
+    ({ status }) =>
+      isLowOnDisk(status) ||
+      (status.phase === 'starting' && (status.freeBytes ?? Infinity) < status.reserveBytes),
+  );
   const nodes = votersBlockingGrowth(facts, 'shortOfSpace');
   if (nodes.length > 0) {
-    const listed = formatNodesWithDetail(facts, nodes, (status) => `${formatFreeSpace(status)} left`);
-    const what = `writes that grow the store are refused: disks are full, ${listed}. Free space there, or delete keys and then their history:`;
-    return [{ cause: 'disk-full', nodes, what, command: COMPACT_COMMAND }, ...checkDamagedFiles(facts)];
+    const listed = formatNodesWithDetail(
+      facts,
+      nodes,
+      (status) => `${formatFreeSpace(status)} left, reserve ${formatSize(status.reserveBytes)}`,
+    );
+    const what = `writes that grow the store are refused: disks are full, ${listed}. Free space there, lower --disk-reserve-bytes if it is too high, or delete keys and discard all history with quorate compact`;
+    return [
+      { cause: 'disk-full', nodes, what, command: withMachineComment(nodes.join(', '), 'df -h') },
+      ...checkDamagedFiles(facts),
+    ];
   }
   const shortage = short.map(({ id, status }): Finding => {
-    const what = `the disk of ${id} has ${formatFreeSpace(status)} left, less than its reserve of ${formatSize(status.reserveBytes)}`;
+    const what = `the disk of ${id} has ${formatFreeSpace(status)} left, less than its reserve of ${formatSize(status.reserveBytes)}: free space there, or lower --disk-reserve-bytes if it is too high`;
     return {
       cause: 'disk-short',
       nodes: [id],
       what,
-      command: withMachineComment(id, `df -h ${DATA_DIR_PLACEHOLDER}`),
+      command: withMachineComment(id, 'df -h'),
     };
   });
   return [
@@ -106,8 +118,8 @@ export function checkMemory(facts: ClusterFacts): readonly Finding[] {
   const nodes = votersBlockingGrowth(facts, 'shortOfMemory');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
-    const what = `writes that grow the store are refused: memory is full of keys, ${listed}. Add memory, or delete keys and then their history:`;
-    return [{ cause: 'memory-full', nodes, what, command: COMPACT_COMMAND }];
+    const what = `writes that grow the store are refused: memory is full of keys, ${listed}. Add memory, or delete keys and discard all history with quorate compact`;
+    return [{ cause: 'memory-full', nodes, what, command: withMachineComment(nodes.join(', '), 'free -m') }];
   }
   return short.map(({ id, status }): Finding => {
     const what = `${id} has little memory left for more keys: ${formatHeapUsage(status)}`;
@@ -131,7 +143,7 @@ function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] 
         cause: 'disk-filling',
         nodes: [id],
         what,
-        command: withMachineComment(id, `df -h ${DATA_DIR_PLACEHOLDER}`),
+        command: withMachineComment(id, 'df -h'),
       },
     ];
   });
@@ -172,6 +184,6 @@ export function checkClockSkew({ responding }: ClusterFacts): readonly Finding[]
     const wasSet = Math.abs(setMs) >= threshold('clockOffMs');
     const why = wasSet ? 'it was set while the node was running' : 'check that NTP is running';
     const what = `the clock of ${id} is ${formatDuration(Math.abs(offMs))} ${offMs > 0 ? 'ahead of' : 'behind'} the others: ${why}`;
-    return [{ cause: 'clock-off', nodes: [id], what, command: withMachineComment(id, 'chronyc makestep') }];
+    return [{ cause: 'clock-off', nodes: [id], what, command: withMachineComment(id, 'date -u') }];
   });
 }

@@ -16,7 +16,7 @@ const TABLES = [
     rows: 'sessions',
     list: 'session list',
     end: 'session close',
-    as: 'as this principal, ',
+    as: 'as this principal ',
   },
   { table: 'leases', rows: 'leases', list: 'lease list', end: 'lease revoke', as: '' },
   { table: 'fences', rows: 'fenced prefixes', list: 'fence list', end: 'fence remove', as: '' },
@@ -40,9 +40,8 @@ export function checkTableQuotas(facts: ClusterFacts): readonly Finding[] {
     if (largest === null) return [];
     const principal = escapeControlCharacters(largest.principal);
     if (largest.count >= free) {
-      const what = `${principal} has ${largest.count} of ${max} ${rows}, which is its limit: the ${free} free ones are for other principals`;
-      const command = `quorate ${end} --principal ${shellQuote(principal)}   # ${as}ends all of them`;
-      return [{ cause: 'quota-reached', nodes: [], what, command }];
+      const what = `${principal} has ${largest.count} of ${max} ${rows}, which is its limit: the ${free} free ones are for other principals. To end all of them, run ${as}quorate ${end} --principal ${shellQuote(principal)}`;
+      return [{ cause: 'quota-reached', nodes: [], what, command: `quorate ${list}` }];
     }
     if (free >= threshold('freeShare') * max) return [];
     const what = `${count} of ${max} ${rows} are in use; ${principal} has the most (${largest.count})`;

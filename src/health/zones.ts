@@ -164,7 +164,7 @@ function checkZoneState(facts: ClusterFacts, { zone, nodes, state }: ZoneHealth)
   }
   // The finding about a single node says it all.
   if (state === 'up' || nodes.length === 1) return [];
-  const what = `zone ${zone} is down, or cut off from here: none of ${nodes.join(', ')} answers or is connected`;
+  const what = `zone ${zone} is down, or cut off from here: none of ${nodes.join(', ')} answers or is connected. Start them as before, or repair the network`;
   return [{ cause: 'zone-down', nodes, what, command: startNodeCommand(facts, first) }];
 }
 

@@ -1,8 +1,11 @@
 /** @module-tag long */
+import { cp, rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
 import { Cluster } from '../../scripts/harness/cluster.mjs';
+import { startArgs } from '../../scripts/harness/local-node.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { type LocalNode, planCluster, startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { link } from '../support/faults/vocabulary.ts';
 import { PutLoad } from '../support/put-load.ts';
@@ -18,7 +21,9 @@ interface Told {
   readonly causes: readonly string[];
 }
 
-async function doctor({ nodes }: Cluster): Promise<Told> {
+type Addressed = { readonly nodes: readonly { readonly client: string }[] };
+
+async function doctor({ nodes }: Addressed): Promise<Told> {
   const endpoints = `quorate://${nodes.map(({ client }) => client).join(',')}`;
   const { code, out } = await quorate(['doctor', '-o', 'json', '--endpoints', endpoints]);
   const lines = out.split('\n').filter((line) => line !== '');
@@ -33,7 +38,7 @@ async function doctor({ nodes }: Cluster): Promise<Told> {
  * Waits until the doctor reports the cause. Links are closed after ten heartbeats, and disks are measured over many
  * syncs.
  */
-async function toldOf(cluster: Cluster, cause: string): Promise<Told> {
+async function toldOf(cluster: Addressed, cause: string): Promise<Told> {
   return await waitFor(
     cause,
     async () => {
@@ -80,4 +85,54 @@ test('under load, the doctor names a slow disk and a wrong clock', { tags: ['cc'
   expect(await toldOf(cluster, 'disk-slow n2')).toMatchObject({ code: 7 });
   expect(await toldOf(cluster, 'clock-off n3')).toMatchObject({ code: 7 });
   await load.stop();
+});
+
+async function logged(node: LocalNode, text: string): Promise<void> {
+  await waitFor(text, () => node.log.find((line) => line.includes(text)), PATIENCE_MS);
+}
+
+test('a copy of a node that no node dials is told so, and the doctor names it until it stops', async () => {
+  await using cluster = await startCluster({ name: 'copied' });
+  await using elsewhere = await planCluster();
+  const [original, copy] = [cluster.node('n3'), elsewhere.node('n3')];
+  await original.stop();
+  await cp(original.dataDir, copy.dataDir, { recursive: true });
+  await original.start();
+  await cluster.wholeAgain();
+  copy.launch(startArgs(copy, 'copied', cluster.backend.peers.replace(original.peer, copy.peer)));
+
+  await logged(copy, 'stop the copy');
+  const { code, out } = await quorate(['doctor', '--endpoints', cluster.endpoints]);
+  expect({ code, out }).toEqual({ code: 7, out: expect.stringContaining(`the peer address ${copy.peer}`) });
+
+  await copy.kill9();
+  await waitFor(
+    'no copy',
+    async () => !(await doctor(cluster)).causes.includes('node-duplicate n3') || undefined,
+    PATIENCE_MS,
+  );
+});
+
+test('a joining node advises a recovery only once the majority has lost its data', async () => {
+  await using cluster = await startCluster();
+  const [n2, n3] = [cluster.node('n2'), cluster.node('n3')];
+  await Promise.all([n2.kill9(), n3.kill9()]);
+  await rm(n2.dataDir, { recursive: true });
+  n2.launch();
+  await logged(n2, 'has no leader at the moment');
+  expect(n2.log.join('\n')).not.toContain('quorate recover');
+
+  await rm(n3.dataDir, { recursive: true });
+  n3.launch();
+  await logged(n2, 'quorate recover --dry-run');
+  const { out } = await quorate(['doctor', '--endpoints', cluster.endpoints]);
+  expect(out).toMatch(
+    /^critical\tno-quorum\tn2,n3\tthe majority is lost.*\tquorate recover --dry-run --endpoints /u,
+  );
+});
+
+test('a script that removes the third node gets the warning on standard error', async () => {
+  await using cluster = await startCluster();
+  const { code, err } = await quorate(['member', 'remove', 'n3', '--endpoints', cluster.endpoints]);
+  expect({ code, err }).toEqual({ code: 0, err: expect.stringMatching(/^warning: with 2 voters[^\n]*\n$/u) });
 });

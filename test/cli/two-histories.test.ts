@@ -62,7 +62,7 @@ test('no client or command chooses between a restored cluster and an old node th
     expect(ended, command.join(' ')).toMatchObject({ code: Number(code) });
     expect(ended.out + ended.err, command.join(' ')).toSatisfy(namesBoth);
   }
-  expect((await quorate(['status', '--endpoints', url])).err).toContain('hint: stop the nodes');
+  expect((await quorate(['status', '--endpoints', url])).err).toContain('To mend it, stop the nodes');
   const { out } = await quorate(['doctor', '--endpoints', url]);
   expect(out, 'the only finding').toMatch(/^critical\ttwo-clusters\t[^\n]*\n$/);
 });

@@ -138,7 +138,7 @@ test.for<readonly [string, boolean]>([
     const command = await waitFor('the doctor says what to do', async () => {
       const { out } = await quorate(['doctor', '-o', 'json', '--endpoints', endpoints]);
       const told = out.split('\n').find((line) => line.includes('"disk-full"'));
-      return told === undefined ? undefined : /"command":"quorate ([^"]*)"/u.exec(told)?.[1];
+      return told === undefined ? undefined : /history with quorate ([^"]*)"/u.exec(told)?.[1];
     });
     const { code, err } = await quorate([...command.split(' '), '--endpoints', endpoints]);
     expect([code, err]).toEqual([0, '']);
@@ -166,7 +166,7 @@ test('a node stops before its disk is full, waits when it is started again, and 
   node.launch();
   await waitFor('it says what it waits for', async () => {
     const { phase, waitingFor } = await cluster.status(node);
-    return phase === 'starting' && waitingFor === '96 MiB of free disk space' ? true : undefined;
+    return phase === 'starting' && waitingFor === 'it needs 96 MiB of free disk space' ? true : undefined;
   });
   await morePuts(load);
   await load.stop();

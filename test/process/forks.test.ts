@@ -46,7 +46,7 @@ test('a node that has stopped because of a fork has kept its data, and rejoins w
   const index = await stopped(node);
   const { code, out } = await quorate(['doctor', '--endpoints', cluster.endpoints]);
   expect(out).toContain('history-forked');
-  expect(out).toContain(`quorate snapshot save ${node.id}.snapshot --data DIR`);
+  expect(out).toContain(`To keep what only ${node.id} has, stop it and run quorate snapshot save`);
   expect(code).not.toBe(0);
 
   await node.stop();

@@ -38,9 +38,11 @@ export async function fetchNodeStatus(
     const rejection =
       error instanceof Error ? errorFromTlsFailure(error, connection.tls !== undefined) : null;
     const why = signal.aborted ? NO_RESPONSE : (rejection?.message ?? describeError(error));
-    // A node that denies this principal its status has still shown that it runs.
-    const isRunning = QuorateError.is(error) && ACCESS_DENIED_CODES.has(error.code);
-    return { client, status: null, error: why, rejection, isRunning };
+    // A node that denies this principal its status, or disagrees about TLS, has still shown that it runs.
+    const isDenied = QuorateError.is(error) && ACCESS_DENIED_CODES.has(error.code);
+    const isRunning = isDenied || rejection?.code === 'PROTOCOL_MISMATCH';
+    const isUntrusted = !isDenied && rejection?.code === 'UNAUTHENTICATED';
+    return { client, status: null, error: why, rejection, isRunning, isUntrusted };
   }
 }
 
@@ -166,7 +168,29 @@ function distinctNodes(responses: readonly StatusResult[]): readonly NodeReport[
     );
     if (isAdvertised || !nodes.has(key)) nodes.set(key, { ...response, id: status.id, status });
   }
-  return [...nodes.values()];
+  return [...nodes.values()].map((node) => withCopy(node, responses));
+}
+
+/**
+ * Finds a second process that answers as `node`. Returns the one that has the peer address which the other nodes know,
+ * with the client address of the other one.
+ */
+function withCopy(node: NodeReport, responses: readonly StatusResult[]): NodeReport {
+  const { id } = node;
+  const entryIn = ({ status }: StatusResult): StatusMember | undefined =>
+    status?.members.find((member) => member.id === id);
+  const ofCluster = responses.filter(({ status }) => status?.clusterId === node.status?.clusterId);
+  const twin = ofCluster.find(
+    (other) =>
+      other.status?.id === id &&
+      other.status.incarnation === node.status?.incarnation &&
+      entryIn(other)?.client !== entryIn(node)?.client,
+  );
+  if (twin === undefined) return node;
+  const isKnown = ofCluster.some(
+    (other) => other.status?.id !== id && entryIn(other)?.peer === entryIn(node)?.peer,
+  );
+  return isKnown ? { ...node, copyAt: twin.client } : { ...twin, id, copyAt: node.client };
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Formats findings for a terminal, in the same way for `doctor`, `status` and `top`. */
+import type { Command } from 'commander';
 import { CAUSES, type Finding } from '../../health/finding-causes.ts';
-import { escapeControlCharacters } from '../../server/cli-exports.ts';
+import { escapeControlCharacters, shellQuote } from '../../server/cli-exports.ts';
 import { colorize } from '../terminal/format-error.ts';
 
 const COLORS = { critical: 'red', warning: 'yellow', note: 'cyan' } as const;
@@ -10,7 +11,22 @@ export function formatFindings(findings: readonly Finding[], color: boolean): re
     const { level } = CAUSES[cause];
     const line = `${colorize(color, COLORS[level], level.padEnd(8))}  ${escapeControlCharacters(what)}`;
     // Consecutive findings with the same command print it only once, below the last of them.
-    if (findings[index + 1]?.command === command) return [line];
+    if (command === null || findings[index + 1]?.command === command) return [line];
     return [line, `          ${colorize(color, 'bold', escapeControlCharacters(command))}`];
+  });
+}
+
+/** The flags that choose the cluster. Tokens and passwords are never printed. */
+const CONNECTION_FLAGS = ['context', 'endpoints', 'tls'];
+
+/** Adds the flags with which `source` has reached the cluster to the commands, so that they reach the same one. */
+export function withConnectionFlags(findings: readonly Finding[], source: Command): readonly Finding[] {
+  const flags = CONNECTION_FLAGS.filter((name) => source.getOptionValueSource(name) === 'cli').map(
+    (name) => ` --${name} ${shellQuote(String(source.getOptionValue(name)).replace(/\/\/[^/]*@/u, '//'))}`,
+  );
+  return findings.map((finding) => {
+    const { command } = finding;
+    const connects = command?.startsWith('quorate ') === true && !/--help|--version/u.test(command);
+    return connects ? { ...finding, command: command + flags.join('') } : finding;
   });
 }

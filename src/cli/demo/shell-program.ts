@@ -116,7 +116,7 @@ function addStatusCommand(program: Command, context: ShellContext): void {
 
 function addDoctorCommand(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('doctor'))
-    .summary('find problems of the cluster, with the command to fix each')
+    .summary('find problems of the cluster, and say how to fix each')
     .action(async (_flags: object, command: Command) => {
       const diagnosis = await pollUntilFindingsRepeat(() => context.cluster.fetchReport(), pause);
       await printDiagnosis(createCommandOutput(command, context), diagnosis);

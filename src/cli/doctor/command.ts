@@ -10,10 +10,10 @@ const NODE_TIMEOUT_MS = 2_000;
 
 export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   return addClientFlags(parent.command('doctor'))
-    .summary('find problems of the cluster, with the command to fix each')
+    .summary('find problems of the cluster, and say how to fix each')
     .description(
-      'Check all members and list the problems found, worst first: one line per cause, followed by the command to ' +
-        'run. Each finding is checked again after a second. If nodes have just started, the check takes up to ten ' +
+      'Check all members and list the problems found, worst first: one line per cause, with what to ' +
+        'do. Each finding is checked again after a second. If nodes have just started, the check takes up to ten ' +
         'seconds. Exit code 7 if a finding needs attention; notes do not affect the exit code.',
     )
     .addHelpText(
@@ -23,18 +23,23 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
     )
     .action(async (_flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io);
-      const [{ fetchReportOfAllNodes }, { pollUntilFindingsRepeat, printDiagnosis }, { needsAction }] =
-        await Promise.all([
-          import('../cluster/fetch-status.ts'),
-          import('./doctor.ts'),
-          import('../../health/finding-causes.ts'),
-        ]);
+      const [
+        { fetchReportOfAllNodes },
+        { pollUntilFindingsRepeat, printDiagnosis },
+        { needsAction },
+        { withConnectionFlags },
+      ] = await Promise.all([
+        import('../cluster/fetch-status.ts'),
+        import('./doctor.ts'),
+        import('../../health/finding-causes.ts'),
+        import('../cluster/format-findings.ts'),
+      ]);
       const nodeTimeoutMs = Math.min(timeoutMs, NODE_TIMEOUT_MS);
       const diagnosis = await pollUntilFindingsRepeat(
         () => fetchReportOfAllNodes(connection, nodeTimeoutMs),
         setTimeout,
       );
-      await printDiagnosis(out, diagnosis);
+      await printDiagnosis(out, { ...diagnosis, findings: withConnectionFlags(diagnosis.findings, command) });
       if (diagnosis.findings.some(needsAction)) setExitCode(EXIT.unhealthy);
     });
 }

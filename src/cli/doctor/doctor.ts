@@ -1,4 +1,4 @@
-/** `doctor`: lists what is wrong with a cluster, the worst first, each with a command that helps. */
+/** `doctor`: lists what is wrong with a cluster, the worst first, each with its remedy. */
 import { CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
 import { describeTwoClusters } from '../../health/cluster-identity.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
@@ -32,11 +32,12 @@ export async function pollUntilFindingsRepeat(
   for (let polls = 1; ; polls += 1) {
     const report = await poll();
     const { findings, leader, zones } = diagnose(report);
-    const lasting = findings.filter((finding) => !needsAction(finding) || before.has(findingKey(finding)));
     if (describeTwoClusters(report.nodes) !== null) return { report, leader, zones, findings };
-    const isSure = lasting.length === findings.length && areVotersPastStartup(report);
+    const isLasting = findings.every((finding) => !needsAction(finding) || before.has(findingKey(finding)));
+    const isSure = isLasting && areVotersPastStartup(report);
+    // A cluster that has had some problem at every poll is not healthy, even if the problem keeps changing.
     if (isSure || !findings.some(needsAction) || polls === MAX_POLLS)
-      return { report, leader, zones, findings: lasting };
+      return { report, leader, zones, findings };
     before = new Set(findings.map(findingKey));
     await pause(threshold('recheckMs'));
   }
@@ -59,7 +60,7 @@ export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise
     const forms = findings.map((finding) => {
       const { cause, nodes, what, command } = finding;
       const { level } = CAUSES[cause];
-      const raw = [level, cause, nodes.join(','), what, command].join('\t');
+      const raw = [level, cause, nodes.join(','), what, command ?? ''].join('\t');
       return { json: { level, ...finding }, raw, cells: [] };
     });
     await out.printMany([], forms);
@@ -76,6 +77,7 @@ function formatSummary({ report, leader, findings }: Diagnosis): string {
   const answered = nodes.filter(({ status }) => status !== null).length;
   const alarms = findings.filter(needsAction).length;
   const verdict = alarms === 0 ? 'no problems' : `${alarms} ${alarms === 1 ? 'problem' : 'problems'}`;
-  const leads = leader === null ? 'there is no leader' : `${leader} leads`;
+  const where = report.leader === null ? ', and is not reachable from here' : '';
+  const leads = leader === null ? 'there is no leader' : `${leader} leads${where}`;
   return `${answered} of ${nodes.length} ${votersNoun(report)} answer, ${leads}: ${verdict}.`;
 }

@@ -32,23 +32,22 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
         { fetchReportOfAllNodes },
         { diagnose, unhealthyReason },
         { printStatus },
-        { TWO_CLUSTERS_HINT },
+        { withConnectionFlags },
       ] = await Promise.all([
         import('../cluster/fetch-status.ts'),
         import('../../health/diagnose.ts'),
         import('../cluster/status-table.ts'),
-        import('../../health/cluster-identity.ts'),
+        import('../cluster/format-findings.ts'),
       ]);
       const report = await fetchReportOfAllNodes(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
       const health = diagnose(report);
-      await printStatus(out, report, health);
+      await printStatus(out, report, { ...health, findings: withConnectionFlags(health.findings, command) });
       const { failedChecks } = health;
       if (failedChecks.length === 0) return;
       // A table is followed by the findings, so their names are enough here.
       const causes = [...new Set(failedChecks.map(({ cause }) => cause))];
       io.stderr.write(`unhealthy: ${out.format === 'table' ? causes.join(', ') : unhealthyReason(report)}\n`);
       const isSplit = causes.includes('two-clusters');
-      if (isSplit && out.format !== 'table') io.stderr.write(`hint: ${TWO_CLUSTERS_HINT}\n`);
       if (isSplit || command.opts<{ check?: boolean }>().check === true) setExitCode(EXIT.unhealthy);
     });
 }

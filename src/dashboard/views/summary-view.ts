@@ -51,7 +51,8 @@ export function findingsView(findings: readonly Finding[]): readonly VirtualNode
   return findings.map(({ cause, what, command }, index) => {
     const style = STYLES[CAUSES[cause].level];
     // Consecutive findings with the same command show it only once, below the last of them.
-    const remedy = findings[index + 1]?.command === command ? [] : [el('code', {}, command)];
+    const remedy =
+      command === null || findings[index + 1]?.command === command ? [] : [el('code', {}, command)];
     return el(
       'li',
       { class: style, 'data-cause': cause },

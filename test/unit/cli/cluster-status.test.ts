@@ -95,16 +95,16 @@ describe('the status of a cluster', () => {
     expect(unhealthyReason(report())).toBeNull();
     const short = { shortOfSpace: ['n2', 'n3'], freeBytes: 120 * MIB };
     expect(unhealthyReason(report({}, short))).toBe(
-      'the disk of n2 has 120 MiB left, less than its reserve of 256 MiB',
+      'the disk of n2 has 120 MiB left, less than its reserve of 256 MiB: free space there, or lower --disk-reserve-bytes if it is too high',
     );
     expect(unhealthyReason(report({ rejectsGrowth: true }, short, short))).toContain(
-      'writes that grow the store are refused: disks are full, n2 (120 MiB left), n3 (120 MiB left)',
+      'writes that grow the store are refused: disks are full, n2 (120 MiB left, reserve 256 MiB), n3 (120 MiB left, reserve 256 MiB)',
     );
   });
 
   test('is not healthy while two processes run with the same node id', () => {
-    expect(unhealthyReason(report({ duplicateIds: ['n3'] }, { duplicateIds: ['n3'] }))).toBe(
-      'two processes run as n3, one of them with a copy of its data: stop one of them',
+    expect(unhealthyReason(report({ duplicateIds: ['n3'] }, { duplicateIds: ['n3'] }))).toContain(
+      'two processes run as n3, one of them with a copy of its data: stop the one',
     );
   });
 
@@ -164,7 +164,7 @@ describe('the status of a cluster', () => {
     expect(writeRejectionReason(report({}, { leader: null }))).toBeNull();
     const full = { shortOfSpace: ['n1'], freeBytes: 2 * MIB, rejectsGrowth: true };
     expect(writeRejectionReason(report(full))).toContain(
-      'writes that grow the store are refused: disks are full, n1 (2 MiB left)',
+      'writes that grow the store are refused: disks are full, n1 (2 MiB left,',
     );
     const lonely = heard(['n2'], [], null);
     expect(writeRejectionReason(lonely)).toMatch(/^there is no leader/u);
@@ -197,7 +197,7 @@ describe('the status of a cluster', () => {
 
   test('is not healthy while nodes have different states at one index and no state has a majority', () => {
     const undecided = 'the nodes have different states at index 7 (n1, n2), and none has a majority';
-    expect(unhealthyReason(report({ integrity: { undecided, damaged: [] } }))).toBe(undecided);
+    expect(unhealthyReason(report({ integrity: { undecided, damaged: [] } }))).toContain(undecided);
   });
 });
 

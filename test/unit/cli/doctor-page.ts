@@ -26,19 +26,23 @@ export function doctorPage(): string {
 
 const ABOUT = `# quorate doctor
 
-Checks all members and lists the cluster's problems, the most severe first, each with a command to copy:
+Checks all members and lists the cluster's problems, the most severe first, each with what to do:
 
 \`\`\`
 $ quorate doctor
 2 of 3 nodes answer, n1 leads: 2 problems.
 warning   if one more node fails, the cluster stops: 2 of 3 nodes are available, and 2 are needed
-warning   n3 is not reachable: no process answers at 10.0.0.3:7400 (ECONNREFUSED)
-          quorate start --id n3 …   # on the machine of n3
+warning   n3 is not reachable: no process answers at 10.0.0.3:7400 (ECONNREFUSED). If it has stopped, start it as before, …
 \`\`\`
+
+A command on a line of its own is safe to paste: it needs no editing and destroys nothing. It repeats your \`--endpoints\` and
+\`--tls\`, but no token or password. Whatever starts, stops or deletes something is said in words, because \`doctor\` cannot know
+whether systemd, a container or a shell runs a node. It says that the majority is lost only if too many voters answer that they
+have no usable data. A node that does not answer may still have its data.
 
 The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which need an operator, and 0 if there are only notes. So
 \`quorate doctor && ./restart-the-next-node.sh\` only continues with a healthy cluster. \`-o json\` prints one object per line, with
-\`level\`, \`cause\`, \`nodes\`, \`what\` and \`command\`. The names of causes are stable, their descriptions are not.
+\`level\`, \`cause\`, \`nodes\`, \`what\` and \`command\`, which may be null. The names of causes are stable, their descriptions are not.
 
 \`quorate status\`, \`quorate top\` and the dashboard show the same findings, as they are at that moment; \`doctor\` leaves out those that
 pass within a second. \`quorate status --check\` asks a narrower question: is the cluster whole, so that the next node may be taken

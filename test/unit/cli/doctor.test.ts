@@ -82,6 +82,10 @@ function rejects(code: string): Change {
   return { rejectedPeers: [{ peer: 'n3', code, message: 'the reason' }] };
 }
 
+/** The commands that change nothing and need no editing, however a node is run. */
+const SAFE_COMMAND =
+  /^(?:quorate (?:status|top|\w+ list(?: --principal \S+)?|recover --dry-run|[a-z ]+ --help|--version|snapshot save "\S+ \S+")|nc -vz \S+ \d+|df -h|free -m|date -u|node --version|(?:dmesg|iostat|top) [^A-Z#]+?)(?: {3}# on the machine of .+)?$/u;
+
 const STALLED = {
   members: IDS.map((id) => ({ id, client: '', peer: `${id}:7401`, isStalled: id === 'n2' })),
 };
@@ -99,8 +103,8 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ['empty nodes', all(EMPTY), ['not-founded n1 n2 n3'], {}],
     [
       'empty nodes beside a member',
-      { ...all(EMPTY), n3: { leader: null } },
-      ['no-quorum n1 n2', 'node-starting n1', 'node-starting n2'],
+      { ...all(EMPTY), n3: { ...withoutLinksTo('n1', 'n2'), leader: null } },
+      ['no-quorum n1 n2', 'node-recovering n1', 'node-recovering n2'],
       {},
     ],
     ['nobody leads', all({ role: 'follower', leader: null }), ['no-leader'], { n2: { role: 'candidate' } }],
@@ -148,7 +152,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'empty nodes with different peers',
       { ...all(EMPTY), n3: { ...EMPTY, ...partsOf({ n2: 'voter', n3: 'voter' }) } },
-      ['peers-differ', 'not-founded n1 n2 n3'],
+      ['peers-differ n3', 'not-founded n1 n2 n3'],
       {},
     ],
     [
@@ -238,6 +242,12 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     ['a slow disk, by chance', { n2: recent(500, 0, 10) }, ['disk-slow n2'], { n2: recent(500, 0, 9) }],
     ['a slow loop', { n2: recent(370, 100) }, ['loop-slow n2'], { n2: recent(370, 99) }],
+    [
+      'a disk too short to start on',
+      { n2: { phase: 'starting', uptimeMs: 0, freeBytes: 10 * MIB } },
+      ['quorum-at-risk n2', 'disk-short n2', 'node-not-serving n2'],
+      {},
+    ],
     ['a short disk', { n2: { ...SHORT, freeBytes: 100 * MIB } }, ['disk-short n2'], {}],
     [
       'certificates that end soon',
@@ -355,6 +365,8 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
   ])('%s', (_, ill, causes, well) => {
     expect(causesIn(ill)).toEqual(causes);
     expect(causesIn(well)).toEqual([]);
+    for (const { command } of examine(clusterOf(ill)))
+      if (command !== null) expect(command).toMatch(SAFE_COMMAND);
   });
 
   test('a cluster of two nodes gets a warning, because the loss of one disk loses the majority', () => {
@@ -415,42 +427,15 @@ test('missing information from an older node causes no finding', () => {
   expect(causesIn(all(Object.fromEntries(unknown.map((name) => [name, undefined]))))).toEqual([]);
 });
 
-test.for([
-  ['http', null],
-  ['https', 90 * DAY_MS],
-] as const)('the command that probes an unreachable node uses %s', ([scheme, certificateValidMs]) => {
-  const findings = examine(clusterOf({ ...all({ certificateValidMs }), n3: GONE }));
-  expect(findings).toMatchObject([{ command: expect.stringContaining(`curl -v ${scheme}://`) }]);
-});
-
-test('the finding for a stopped node contains the command that starts it, with all known arguments', () => {
-  const [risk, gone] = examine(clusterOf({ n1: LOST, n2: LOST, n3: GONE }));
-  expect(gone?.command).toBe(
-    'quorate start --id n3 --data DIR --cluster prod --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401 ' +
-      '--client 10.0.0.3:7400 --tls TLS_DIR   # on the machine of n3',
-  );
-  expect(risk?.command).toBe(gone?.command);
-});
-
-test('the command that starts a node of a cluster with TLS has --tls, and never --insecure', () => {
-  const secured = { ...LOST, certificateValidMs: 90 * DAY_MS, insecure: true };
-  const gone = examine(clusterOf({ n1: secured, n2: secured, n3: GONE })).find(({ command }) =>
-    command.startsWith('quorate start --id'),
-  );
-  expect(gone?.command).toMatch(/--client 10\.0\.0\.3:7400 --tls TLS_DIR {3}#/u);
-});
-
 function remedyFor(principal: string): string | undefined {
   const tables = tablesWith({ sessions: usedBy(principal, 5_000) });
-  return examine(clusterOf(all({ tables })))[0]?.command;
+  return examine(clusterOf(all({ tables })))[0]?.what.split(', run ')[1];
 }
 
 test('the suggested command that closes the sessions of a principal quotes the name of the principal for the shell', () => {
-  expect(remedyFor('user:ci')).toBe(
-    'quorate session close --principal user:ci   # as this principal, ends all of them',
-  );
+  expect(remedyFor('user:ci')).toBe('as this principal quorate session close --principal user:ci');
   expect(remedyFor("user:$(x)'")).toBe(
-    String.raw`quorate session close --principal 'user:$(x)'\'''   # as this principal, ends all of them`,
+    String.raw`as this principal quorate session close --principal 'user:$(x)'\'''`,
   );
 });
 
@@ -491,6 +476,12 @@ describe('the doctor', () => {
     expect(await diagnosed(cut, behind, behind)).toMatchObject({ causes: ['node-behind'], looks: 3 });
   });
 
+  test('does not call a cluster healthy whose problem changes from check to check', async () => {
+    const leaderless = clusterOf(all({ role: 'follower', leader: null }));
+    const looks = Array.from({ length: 12 }, (_, index) => (index % 2 === 0 ? cut : leaderless));
+    expect(await diagnosed(...looks)).toMatchObject({ causes: ['no-leader'], looks: 12 });
+  });
+
   test('keeps checking before it reports a problem while the nodes have only just started', async () => {
     expect(await diagnosed(young(100), young(1_100), well)).toMatchObject({ causes: [], looks: 3 });
     expect(await diagnosed(young(8_900), young(9_900), young(10_900))).toMatchObject({
@@ -524,6 +515,14 @@ describe('the output of the doctor', () => {
       what,
       command,
     });
+  });
+
+  test('says of a leader that only the other nodes reach that it leads', async () => {
+    expect(await printed('table', { n1: GONE })).toBe(
+      '2 of 3 nodes answer, n1 leads, and is not reachable from here: no problems.\n' +
+        'note      n1 is not reachable from here at 10.0.0.1:7400 (ECONNREFUSED), but it leads: it is connected to n2, n3\n' +
+        '          nc -vz 10.0.0.1 7400\n',
+    );
   });
 
   test('for a healthy cluster is one summary line as a table, and empty as JSON', async () => {

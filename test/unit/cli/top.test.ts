@@ -102,7 +102,7 @@ describe('a frame', () => {
       'all                  3        2',
       '',
       'note      n3 is not reachable from here at 10.0.0.3:7400 (ECONNREFUSED), but it runs: it is connected to n1, n2',
-      '          curl -v https://10.0.0.3:7400/livez',
+      '          nc -vz 10.0.0.3 7400',
       '',
       'LEADERS',
       'n1 took over 5 s ago, term 4, after 31 ms without a leader',

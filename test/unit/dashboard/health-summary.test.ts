@@ -90,7 +90,7 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
     ),
     'bad',
     'Serves reads, but refuses writes: the disks are full',
-    ['disks are full, n1 (5 MiB left)'],
+    ['disks are full, n1 (5 MiB left,'],
   ],
   [
     'a certificate expires soon, and another one has ended',

@@ -136,11 +136,9 @@ describe('findings', () => {
     expect(causes(sitesOf('AAAbbb', { cut: ['n4', 'n5', 'n6'] }))).toEqual(['zone-cut-off n4 n5 n6']);
   });
 
-  test('a replica that is gone fails the check, and is started again with its zone', () => {
+  test('a replica that is gone fails the check', () => {
     const { failedChecks, failureTolerance } = diagnose(sitesOf('AAAb', { gone: ['n4'] }));
-    expect(failedChecks).toMatchObject([
-      { cause: 'node-gone', command: expect.stringContaining('--zone b') },
-    ]);
+    expect(failedChecks).toMatchObject([{ cause: 'node-gone', command: null }]);
     expect(failureTolerance).toBe(1);
   });
 

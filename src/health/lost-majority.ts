@@ -1,0 +1,71 @@
+/** Says what to do about a missing majority. It calls data lost only if the nodes that should have it say so themselves. */
+import { type ClusterFacts, isStranded } from './cluster-facts.ts';
+import type { Finding } from './finding-causes.ts';
+import { currentMembers, statusesOf } from './report.ts';
+import { isLinked, type ParsedStatus } from './status.ts';
+
+/** Returns the voters that run without the data with which they voted. Without a leader they cannot get a vote again. */
+export function votersWithoutData({ present, report, leader }: ClusterFacts): readonly string[] {
+  if (leader !== null) return [];
+  const members = statusesOf(report.nodes).filter(({ clusterId }) => clusterId !== null);
+  // A founder that the members accept only lacks the record of the founding, which they send again.
+  const isAccepted = (id: string): boolean => members.some((member) => isLinked(member, id));
+  return present.flatMap(({ id, status }) =>
+    (isEmpty(status) && !isAccepted(id)) || isStranded(status) ? id : [],
+  );
+}
+
+/** A node has no incarnation until it has opened its directory, which may well have data. */
+function isEmpty({ clusterId, incarnation }: ParsedStatus): boolean {
+  return clusterId === null && incarnation !== '';
+}
+
+/** Returns the sentence and the command for a cluster that cannot have a majority again by itself; otherwise null. */
+export function describeLostMajority(facts: ClusterFacts): Pick<Finding, 'what' | 'command'> | null {
+  const { report, size, needed } = facts;
+  const lost = votersWithoutData(facts);
+  const statuses = statusesOf(report.nodes);
+  const silent = report.nodes.flatMap(({ id, status }) => (status === null ? id : []));
+  const usable = statuses.filter(
+    (status) => !lost.includes(status.id) && !isEmpty(status) && status.phase !== 'recovering',
+  );
+  // An empty node that does not await `init` has heard of a member, which its setting `peers` may not name.
+  const knowsOfMore = statuses.some(({ phase, awaitsInit }) => phase === 'starting' && !awaitsInit);
+  if (usable.length === 0 && silent.length === 0 && !knowsOfMore) return describeTotalLoss(facts);
+  if (size - lost.length >= needed) return null;
+  const fact = `${lost.join(', ')} ${lost.length === 1 ? 'runs without its' : 'run without their'} data`;
+  const first = 'If the former data directories exist, restart these nodes on them, which loses nothing';
+  // Empty nodes know the members only from their settings, so they prove nothing about the majority.
+  if (usable.length === 0) {
+    const next =
+      silent.length > 0
+        ? `Start ${silent.join(', ')}, which may have the last copy`
+        : 'They have heard of another member: start it, or add it to --endpoints. If no member has data, restore a backup';
+    const what = `no majority, so there are no writes: ${fact}. ${first}. ${next}`;
+    return { what, command: null };
+  }
+  const what =
+    `the majority is lost, so there are no writes: ${fact}. ${first}. Otherwise quorate recover makes a working ` +
+    `cluster from the data of ${usable.map(({ id }) => id).join(', ')}. This shows what it would do, and changes nothing:`;
+  return { what, command: 'quorate recover --dry-run' };
+}
+
+function describeTotalLoss({ report }: ClusterFacts): Pick<Finding, 'what' | 'command'> {
+  const peers = currentMembers(report).map(({ id, peer }) => `${id}=${peer}`);
+  const cluster = statusesOf(report.nodes)[0]?.cluster;
+  const what =
+    'the majority is lost, so there are no writes: the data of every node is damaged or gone, and none can repair another. ' +
+    `Make new data directories from a backup with quorate snapshot restore (--cluster ${cluster} --peers ${peers.join(',')}), ` +
+    'stop all nodes, move their directories aside, and start them on the new ones. Without a backup, quorate snapshot save ' +
+    '--data saves what is readable in the directory of a stopped node, or in its folder lost';
+  return { what, command: 'quorate snapshot restore --help' };
+}
+
+/** Returns what to add about voters that do not answer, if the majority depends on them. They may still run. */
+export function adviceOnAbsentVoters(facts: ClusterFacts): string {
+  const gone = facts.absent.flatMap(({ id, linkedBy }) => (linkedBy.length === 0 ? id : []));
+  if (facts.size - votersWithoutData(facts).length - gone.length >= facts.needed) return '';
+  const doubt =
+    gone.length >= facts.needed ? ' If they run and are only cut off from here, they may still serve.' : '';
+  return `. Bring back ${gone.join(', ')}: the cluster then goes on by itself.${doubt} Only if they are lost for good, see quorate recover --dry-run`;
+}

@@ -1,0 +1,83 @@
+/** Finds nodes that run, but that the cluster refuses: for their certificate, for their cluster name, or as a copy. */
+import type { ClusterFacts } from './cluster-facts.ts';
+import type { Finding, FindingCause } from './finding-causes.ts';
+import { type NodeReport, statusesOf } from './report.ts';
+import { isLinked } from './status.ts';
+import { renewalAdvice } from './suggested-commands.ts';
+
+/** Returns a finding for each node that must change before the others accept it. */
+export function checkRefusedNodes(facts: ClusterFacts): readonly Finding[] {
+  return facts.report.nodes.flatMap(
+    (node) => checkClusterName(facts, node) ?? checkCertificate(facts, node) ?? [],
+  );
+}
+
+/** The nodes with data have the right name, because a node does not start on the data of another cluster. */
+function checkClusterName({ report }: ClusterFacts, { id, status }: NodeReport): Finding | null {
+  const right = statusesOf(report.nodes).find(({ clusterId }) => clusterId !== null)?.cluster;
+  if (status?.clusterId !== null || right === undefined || status.cluster === right) return null;
+  const what = `${id} was started with --cluster ${status.cluster}, but the cluster is named "${right}": restart ${id} with --cluster ${right}`;
+  return { cause: 'node-cut-off', nodes: [id], what, command: null };
+}
+
+function checkCertificate(
+  { report }: ClusterFacts,
+  { id, status, error, isUntrusted }: NodeReport,
+): Finding | null {
+  // `checkCertificates` reports a node that knows that its certificate has expired.
+  if (status?.certificateValidMs === 0) return null;
+  const others = statusesOf(report.nodes).filter((other) => other.id !== id);
+  const refusals = others.flatMap(({ id: by, rejectedPeers }) =>
+    rejectedPeers.flatMap(({ peer, code, message }) =>
+      peer === id && code === 'UNAUTHENTICATED' ? { by, message } : [],
+    ),
+  );
+  const reason = refusals[0]?.message ?? (isUntrusted === true ? error : null);
+  if ((reason ?? error)?.includes('CERT_HAS_EXPIRED') === true) {
+    const what = `the certificate of ${id} has expired: clients and nodes refuse it. ${renewalAdvice([id])}`;
+    return { cause: 'certificate-ended', nodes: [id], what, command: null };
+  }
+  // A node with a foreign CA refuses the certificates of all others, which are connected to each other.
+  if (reason === null || others.some((other) => isLinked(other, id))) return null;
+  const by = refusals.length === 0 ? 'here' : `by ${refusals.map((each) => each.by).join(', ')}`;
+  const what = `${id} runs, but is refused ${by}: ${reason}. ${renewalAdvice([id])}`;
+  return { cause: 'certificate-refused', nodes: [id], what, command: null };
+}
+
+const EFFECTS_OF_REFUSAL: ReadonlySet<FindingCause> = new Set([
+  'node-gone',
+  'node-cut-off',
+  'node-starting',
+  'node-recovering',
+  'node-not-serving',
+  'link-missing',
+  'link-one-way',
+]);
+
+/** Leaves out the findings that would blame the network or the process for what a refusal explains. */
+export function withoutEffectsOf(
+  refused: readonly Finding[],
+  findings: readonly Finding[],
+): readonly Finding[] {
+  const ids = new Set(refused.flatMap(({ nodes }) => nodes));
+  return findings.filter(
+    ({ cause, nodes }) => !EFFECTS_OF_REFUSAL.has(cause) || !nodes.some((id) => ids.has(id)),
+  );
+}
+
+export function checkCopies({ report }: ClusterFacts): readonly Finding[] {
+  const statuses = statusesOf(report.nodes);
+  return report.nodes.flatMap(({ id, copyAt }): readonly Finding[] => {
+    if (copyAt === undefined && !statuses.some(({ duplicateIds }) => duplicateIds.includes(id))) return [];
+    const address = statuses.flatMap(({ copies }) => copies).find((copy) => copy.id === id)?.address;
+    const own = statuses
+      .flatMap((status) => (status.id === id ? [] : status.members))
+      .find((member) => member.id === id)?.peer;
+    const which =
+      address === undefined
+        ? `whose peer address is not ${own ?? 'that of the member'}${copyAt === undefined ? '' : ` (it answers at ${copyAt})`}. This finding can stay for a minute after that`
+        : `with the peer address ${address}`;
+    const what = `two processes run as ${id}, one of them with a copy of its data: stop the one ${which}`;
+    return [{ cause: 'node-duplicate', nodes: [id], what, command: null }];
+  });
+}
