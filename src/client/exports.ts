@@ -8,6 +8,15 @@ export type { FenceOptions, LockToken, LockIdentifier } from './arguments/option
 export type { Barrier, Gate } from './coordination/barrier.ts';
 export type { CampaignOptions, Election, Leadership } from './coordination/election.ts';
 export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
+export type {
+  ListOptions,
+  ListPage,
+  LockHolder,
+  LockKind,
+  LockKindOption,
+  LockSummary,
+  QueueSummary,
+} from './coordination/listings.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { WaitOptions } from './coordination/wait-deadline.ts';
 export type { Queue } from './coordination/queue.ts';
@@ -23,6 +32,7 @@ export type { SessionStatus } from './engine/sessions/session-manager.ts';
 export type { Entry, EntryJson } from './arguments/entry.ts';
 export type { Key } from './arguments/keys.ts';
 export type { HistoryOptions, KeyHistory, KeyVersion } from './keyspace/history.ts';
+export type { RevertOptions, RevertResult } from './keyspace/revert.ts';
 export type { ServiceChange } from './requests/service-listeners.ts';
 export type { TracedCall } from './requests/platform.ts';
 export type { Keyspace } from './keyspace/keyspace.ts';

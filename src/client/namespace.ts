@@ -7,6 +7,16 @@ import { printAs } from './arguments/print.ts';
 import { Barrier, Gate } from './coordination/barrier.ts';
 import { Election } from './coordination/election.ts';
 import { Fences, type VerifyResult } from './coordination/fences.ts';
+import {
+  forceRelease,
+  listLocks,
+  type ListOptions,
+  type ListPage,
+  listQueues,
+  type LockKindOption,
+  type LockSummary,
+  type QueueSummary,
+} from './coordination/listings.ts';
 import type { CoordinationContext, LockHandle, LockOptions } from './coordination/lock-handle.ts';
 import { lockStatus, type LockStatus } from './coordination/lock-status.ts';
 import { lock, tryLock, withLock } from './coordination/lock.ts';
@@ -103,6 +113,28 @@ export class Namespace<In = Value, Out = Uint8Array> extends Keyspace<In, Out> {
   /** Returns the holder of a lock and the programs that wait for it. */
   async lockStatus(name: string, options: CallOptions = NO_OPTIONS): Promise<LockStatus> {
     return await lockStatus(this.#context, this.#view.fullName('lock', name), options);
+  }
+
+  /** Returns a page of the locks that are held, with their holders and waiters. `kind` selects elections or semaphores. */
+  async listLocks(options: ListOptions & LockKindOption = NO_OPTIONS): Promise<ListPage<LockSummary>> {
+    return await listLocks(this.#context, this.#view, options);
+  }
+
+  /** Returns a page of the queues that have jobs, with their counts. */
+  async listQueues(options: ListOptions = NO_OPTIONS): Promise<ListPage<QueueSummary>> {
+    return await listQueues(this.#context, this.#view, options);
+  }
+
+  /**
+   * Takes a lock, leadership or permit away from the holder that has `token`. Returns false, and changes nothing, if that
+   * token does not hold. The holder's `lost` signal aborts and its fenced writes are refused, but it may still be running.
+   */
+  async forceRelease(
+    name: string,
+    token: number,
+    options: CallOptions & LockKindOption = NO_OPTIONS,
+  ): Promise<boolean> {
+    return await forceRelease(this.#context, this.#view, { name, token }, options);
   }
 
   /** Returns a handle for the leader election with this name. Sends no request. */

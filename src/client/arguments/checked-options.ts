@@ -60,6 +60,8 @@ const OPTION_NAMES = {
   grant: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'id']),
   delete: new Set<string>([...CALL_OPTIONS, ...DELETE_OPTIONS]),
   history: new Set<string>([...CALL_OPTIONS, 'limit', 'maxRevision']),
+  list: new Set<string>([...CALL_OPTIONS, 'prefix', 'after', 'limit']),
+  revert: new Set<string>([...CALL_OPTIONS, 'ifRevision', 'fence']),
   hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'who']),
   campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
   queue: new Set<string>(RETRY_OPTIONS),

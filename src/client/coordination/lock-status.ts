@@ -1,5 +1,6 @@
 /** Reads who holds a lock and who waits for it. */
 import { checkOptionNames } from '../arguments/checked-options.ts';
+import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { CoordinationContext } from './lock-handle.ts';
@@ -45,15 +46,17 @@ async function readStatus(
     // Check the deadline of the whole call: `limits()` throws once it has passed. The scan does not do this, because
     // its timeout applies to each page separately.
     limits();
-    waitQueue.push(
-      withBigintJson({
-        who: sequentialKey.text(),
-        token: sequentialKey.createRevision,
-        lease: sequentialKey.lease,
-      }),
-    );
+    waitQueue.push(toContender(sequentialKey));
   }
   const [holder, ...waiting] = waitQueue;
   const lease = holder && (await leases.get(holder.lease, limits()));
   return { holder, remainingMs: lease?.remainingMs, waiting };
+}
+
+export function toContender(sequentialKey: Entry): LockContender {
+  return withBigintJson({
+    who: sequentialKey.text(),
+    token: sequentialKey.createRevision,
+    lease: sequentialKey.lease,
+  });
 }

@@ -53,6 +53,7 @@ import {
 } from '../requests/responses.ts';
 import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests/scan.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
+import { revert, type RevertOptions, type RevertResult } from './revert.ts';
 import { Turn } from './transaction-turns.ts';
 import { transact, type Transaction } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
@@ -161,6 +162,21 @@ export class Keyspace<In = Value, Out = Uint8Array> {
   /** Returns the puts and deletions of a key that the store has not compacted, newest first. */
   async history(key: Key, options: HistoryOptions = NO_OPTIONS): Promise<KeyHistory<Out>> {
     return await readHistory(this.#calls, this.#view, key, options);
+  }
+
+  /**
+   * Gives a key the value that it had at `revision`, as a new version, or deletes it if it did not exist then. The key
+   * keeps its present lease or expiry. Rejects with CONFLICT if the key has changed (see `ifRevision`), and with
+   * COMPACTED if the store has forgotten that version.
+   */
+  async revert(key: Key, revision: number, options: RevertOptions = NO_OPTIONS): Promise<RevertResult> {
+    checkOptionNames('revert', options);
+    return await revert(
+      this.withCodec(IDENTITY_CODEC),
+      { key, revision },
+      options,
+      this.#calls.deadline(options),
+    );
   }
 
   /** Deletes a key, or atomically deletes all keys in a range. */

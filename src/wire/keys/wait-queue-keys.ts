@@ -21,8 +21,12 @@ const SEQUENTIAL_SUFFIX_DIGITS = 16;
 
 /** Returns the key prefix of the wait queue of the named lock, election, semaphore, barrier or queue. */
 export function waitQueuePrefix(kind: WaitQueueKind, name: string): Bytes {
-  const escaped = checkWaitQueueName(kind, name).replaceAll('%', '%25').replaceAll('#', '%23');
-  return encoder.encode(`~${kind}/${escaped}#`);
+  return encoder.encode(`${waitQueueNamePrefix(kind, checkWaitQueueName(kind, name))}#`);
+}
+
+/** Returns the key prefix of all wait queues of a kind whose names begin with `start`. */
+export function waitQueueNamePrefix(kind: WaitQueueKind, start: string): string {
+  return `~${kind}/${start.replaceAll('%', '%25').replaceAll('#', '%23')}`;
 }
 
 /** Returns `namespace` followed by `name`. Throws unless `name` is non-empty text and `namespace` is text. */

@@ -1,0 +1,224 @@
+/** Lists the locks, elections, semaphores and queues that exist, and frees a lock. One exists while it has a key. */
+import { QuorateError } from '../../wire/errors.ts';
+import { waitQueueNamePrefix, parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { withBigintJson } from '../arguments/bigint-json.ts';
+import { checkInteger, checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { IDENTITY_CODEC } from '../arguments/codec.ts';
+import type { Entry } from '../arguments/entry.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import type { CallOptions } from '../arguments/options.ts';
+import type { CoordinationContext } from './lock-handle.ts';
+import { type LockContender, toContender } from './lock-status.ts';
+import { withNameInError } from './named-errors.ts';
+import { type QueueCounts, QueueStore } from './queue-store.ts';
+import { sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
+
+const LOCK_KINDS = ['lock', 'election', 'semaphore'] as const;
+export type LockKind = (typeof LOCK_KINDS)[number];
+
+export interface ListOptions extends CallOptions {
+  /**
+   * Lists only the names that begin with this text. A principal with the right `use app/*` must pass `app/`.
+   *
+   * @default ''
+   */
+  readonly prefix?: string | undefined;
+
+  /**
+   * Continues a list: pass the `next` of the previous page.
+   *
+   * @default the list starts with the first name
+   */
+  readonly after?: string | undefined;
+
+  /**
+   * Maximum number of items; at least 1. A page has at most 1000.
+   *
+   * @default 100
+   */
+  readonly limit?: number | undefined;
+}
+
+export interface LockKindOption {
+  /** @default 'lock' */
+  readonly kind?: LockKind | undefined;
+}
+
+export interface ListPage<Item> {
+  /** The items. Each is read at a revision of its own. A page can be short, or empty, although `next` is set. */
+  readonly items: readonly Item[];
+  /** The `after` of the next page; undefined on the last page. */
+  readonly next: string | undefined;
+}
+
+/** The holder of a lock or permit, or a leader. In an election, `who` is the candidate's value as text. */
+export interface LockHolder extends LockContender {
+  /** Time until the holder's lease expires unless it is renewed; undefined if the lease cannot be read. */
+  readonly remainingMs: number | undefined;
+}
+
+export interface LockSummary {
+  readonly kind: LockKind;
+  readonly name: string;
+  /** One holder for a lock or election. For a semaphore, the first 20. */
+  readonly holders: readonly LockHolder[];
+  readonly holderCount: number;
+  /** The first 20 waiting programs, in order. */
+  readonly waiting: readonly LockContender[];
+  readonly waitingCount: number;
+}
+
+export interface QueueSummary extends QueueCounts {
+  readonly name: string;
+}
+
+type Names = Pick<KeyspaceView<never, unknown>, 'fullName' | 'prefixText'>;
+type Limits = () => TimeoutAndSignal;
+
+const DEFAULT_LIMIT = 100;
+const MAX_LIMIT = 1_000;
+const MAX_CONTENDERS = 20;
+/** Number of keys that one request examines for names. */
+const PAGE_KEYS = 256;
+/** Number of items whose details are read at once. */
+const PARALLEL_ITEMS = 32;
+
+export async function listLocks(
+  context: CoordinationContext,
+  names: Names,
+  { kind: given, ...options }: ListOptions & LockKindOption,
+): Promise<ListPage<LockSummary>> {
+  const kind = checkLockKind(given);
+  return await listPage(context, names, kind, options, async (name, limits) => {
+    const prefix = waitQueuePrefixText(kind, names.fullName(kind, name));
+    const read = (folder: string, limit: number) =>
+      [{ scan: { prefix: prefix + folder }, limit }, { count: { prefix: prefix + folder } }] as const;
+    const summarize = async (
+      held: readonly Entry[],
+      holderCount: number,
+      next: readonly Entry[],
+      waitingCount: number,
+    ) => {
+      const holders = await Promise.all(held.map((entry) => toHolder(context, entry, limits())));
+      const summary = { kind, name, holders, holderCount, waiting: next.map(toContender), waitingCount };
+      return holderCount + waitingCount === 0 ? undefined : summary;
+    };
+    if (kind === 'semaphore') {
+      const steps = [...read('held/', MAX_CONTENDERS), ...read('next/', MAX_CONTENDERS)] as const;
+      const [held, holders, next, waiters] = (await context.store.txn({ do: steps }, limits())).results;
+      return await summarize(held.entries, holders, next.entries, waiters);
+    }
+    const [{ entries }, count] = (await context.store.txn({ do: read('', MAX_CONTENDERS + 1) }, limits()))
+      .results;
+    const holders = Math.min(count, 1);
+    return await summarize(entries.slice(0, 1), holders, entries.slice(1), count - holders);
+  });
+}
+
+export async function listQueues(
+  context: CoordinationContext,
+  names: Names,
+  options: ListOptions,
+): Promise<ListPage<QueueSummary>> {
+  return await listPage(context, names, 'queue', options, async (name, limits) => {
+    const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC, {});
+    return { name, ...(await queue.counts(limits())) };
+  });
+}
+
+/** Deletes the holder's key if `token` holds. A waiter's token deletes nothing, because its key is not the first. */
+export async function forceRelease(
+  { store }: CoordinationContext,
+  names: Names,
+  { name, token }: { readonly name: string; readonly token: number },
+  { kind: given, ...options }: CallOptions & LockKindOption,
+): Promise<boolean> {
+  const kind = checkLockKind(given);
+  const prefix = waitQueuePrefixText(kind, names.fullName(kind, name));
+  const key = sequentialKeyText(
+    kind === 'semaphore' ? `${prefix}held/` : prefix,
+    checkInteger('token', token, 1),
+  );
+  const fence = { waitQueue: kind === 'semaphore' ? key : prefix, token };
+  try {
+    return (await withNameInError(prefix, store.delete(key, { ...options, fence }))).deleted > 0;
+  } catch (error) {
+    if (QuorateError.is(error) && error.code === 'FENCED') return false;
+    throw error;
+  }
+}
+
+async function listPage<Item>(
+  context: CoordinationContext,
+  names: Names,
+  kind: LockKind | 'queue',
+  options: ListOptions,
+  describe: (name: string, limits: Limits) => Promise<Item | undefined>,
+): Promise<ListPage<Item>> {
+  checkOptionNames('list', options);
+  const limit = Math.min(checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1), MAX_LIMIT);
+  const limits = context.calls.deadline(options);
+  // One name more than the limit shows whether there is another page.
+  const found = await findNames(context, names, kind, { ...options, limit: limit + 1 }, limits);
+  const page = found.slice(0, limit);
+  const items: Item[] = [];
+  for (let at = 0; at < page.length; at += PARALLEL_ITEMS) {
+    const described = await Promise.all(
+      page.slice(at, at + PARALLEL_ITEMS).map((name) => describe(name, limits)),
+    );
+    for (const item of described) if (item !== undefined) items.push(item);
+  }
+  return { items, next: found.length > limit ? page.at(-1) : undefined };
+}
+
+/** Returns names in the order of their keys. It skips over the keys of each name, so a long backlog costs nothing. */
+async function findNames(
+  { store }: CoordinationContext,
+  names: Names,
+  kind: LockKind | 'queue',
+  { prefix = '', after, limit }: ListOptions & { readonly limit: number },
+  limits: Limits,
+): Promise<readonly string[]> {
+  const keyPrefixOf = (name: string): string => waitQueueNamePrefix(kind, names.fullName(kind, name));
+  const first = prefix === '' ? waitQueueNamePrefix(kind, names.prefixText) : keyPrefixOf(prefix);
+  // `$` follows `#`, which ends a name. The surrogate stands for the byte FF, which no name contains.
+  const end = `${first}\uDCFF`;
+  const resumed = after === undefined ? first : `${keyPrefixOf(after)}$`;
+  if (!resumed.startsWith(first))
+    throw new QuorateError('INVALID_ARGUMENT', '`after` must begin with `prefix`');
+  const found = new Set<string>();
+  for (let start = resumed; found.size < limit; ) {
+    const scan = { scan: { start, end }, limit: PAGE_KEYS, keysOnly: true };
+    const [page] = (await store.txn({ do: [scan] }, limits())).results;
+    for (const { key } of page.entries) {
+      const name = parseWaitQueue(key)?.name ?? '';
+      const own = waitQueueNamePrefix(kind, name);
+      // Any client can put a key here. One that the SDK would not have written names nothing.
+      const isNamed =
+        name.length > names.prefixText.length && !/\p{Surrogate}/u.test(name) && key.startsWith(`${own}#`);
+      if (isNamed) found.add(name.slice(names.prefixText.length));
+      start = isNamed ? `${own}$` : `${key}\0`;
+    }
+    if (!page.more) break;
+  }
+  return [...found];
+}
+
+async function toHolder(
+  { leases }: CoordinationContext,
+  entry: Entry,
+  limits: TimeoutAndSignal,
+): Promise<LockHolder> {
+  const lease = await (entry.lease === 0n ? undefined : leases.get(entry.lease, limits))?.catch(
+    (error: unknown) => {
+      if (QuorateError.is(error) && error.code === 'PERMISSION_DENIED') return;
+      throw error;
+    },
+  );
+  return withBigintJson({ ...toContender(entry), remainingMs: lease?.remainingMs });
+}
+
+function checkLockKind(kind: LockKind = 'lock'): LockKind {
+  if (LOCK_KINDS.includes(kind)) return kind;
+  throw new QuorateError('INVALID_ARGUMENT', `kind must be one of ${LOCK_KINDS.join(', ')}`);
+}

@@ -1,0 +1,78 @@
+/** Writes an earlier version of a key again. */
+import { QuorateError } from '../../wire/errors.ts';
+import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import type { Entry } from '../arguments/entry.ts';
+import type { Key } from '../arguments/keys.ts';
+import type { CallOptions, FenceOptions, PutOptions, ReadOptions } from '../arguments/options.ts';
+import type { HistoryOptions, KeyHistory } from './history.ts';
+
+export interface RevertOptions extends CallOptions, FenceOptions {
+  /**
+   * The `modRevision` that the key must still have; 0 if it must still be absent. Passing `undefined` is an error.
+   *
+   * @default the key must not change during the call
+   */
+  readonly ifRevision?: number;
+}
+
+export interface RevertResult {
+  /** `delete` if the key did not exist at the earlier revision. */
+  readonly type: 'put' | 'delete';
+  /** The revision of the write; the current revision if the key was absent then and is absent now. */
+  readonly revision: number;
+}
+
+/** The methods of a keyspace without a codec that a revert needs. */
+interface RawKeys {
+  get(key: Key, options: ReadOptions): Promise<Entry | undefined>;
+  history(key: Key, options: HistoryOptions): Promise<KeyHistory>;
+  put(key: Key, value: Uint8Array, options: PutOptions): Promise<{ readonly revision: number }>;
+  delete(key: Key, options: PutOptions): Promise<{ readonly revision: number }>;
+  read(
+    key: Key,
+    options: ReadOptions,
+  ): Promise<{ readonly entry: Entry | undefined; readonly revision: number }>;
+}
+
+export async function revert(
+  keys: RawKeys,
+  { key, revision }: { readonly key: Key; readonly revision: number },
+  options: RevertOptions,
+  limits: () => TimeoutAndSignal,
+): Promise<RevertResult> {
+  const expected = 'ifRevision' in options ? checkInteger('ifRevision', options.ifRevision, 0) : undefined;
+  const earlier = await readAt(keys, key, checkInteger('revision', revision, 1), limits);
+  const now = await keys.read(key, limits());
+  const ifRevision = now.entry?.modRevision ?? 0;
+  if (expected !== undefined && expected !== ifRevision) {
+    const state = ifRevision === 0 ? 'it does not exist' : `it was last written at revision ${ifRevision}`;
+    throw new QuorateError('CONFLICT', `the key has changed: ${state}`, { outcome: 'not-applied' });
+  }
+  const terms = {
+    ...limits(),
+    ...('fence' in options && { fence: options.fence }),
+    ...(ifRevision === 0 ? { ifAbsent: true } : { ifRevision }),
+  };
+  if (earlier === undefined)
+    return { type: 'delete', revision: (ifRevision === 0 ? now : await keys.delete(key, terms)).revision };
+  const lifetime = now.entry && (now.entry.lease === 0n ? { keepTtl: true } : { keepLease: true });
+  return { type: 'put', revision: (await keys.put(key, earlier.value, { ...terms, ...lifetime })).revision };
+}
+
+async function readAt(
+  keys: RawKeys,
+  key: Key,
+  atRevision: number,
+  limits: () => TimeoutAndSignal,
+): Promise<Entry | undefined> {
+  try {
+    return await keys.get(key, { ...limits(), atRevision });
+  } catch (error) {
+    if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
+    // The version that the key had at the compaction is still known, and `history` lists it with its old revision.
+    const { compactRevision } = await keys.history(key, { ...limits(), limit: 1 });
+    const oldest = await keys.get(key, { ...limits(), atRevision: compactRevision });
+    if (oldest === undefined || oldest.modRevision > atRevision) throw error;
+    return oldest;
+  }
+}
