@@ -33,7 +33,7 @@ services:
   # Only this service has the CA's key. Every other service gets a volume with its own folder.
   certs:
     image: quorate
-    command: [certs, --output, /ca, --clients, "client,root", --peers, *peers]
+    command: [certs, --dir, /ca, --clients, "client,root", --peers, *peers]
     volumes: [ca:/ca, n1-certs:/ca/n1, n2-certs:/ca/n2, n3-certs:/ca/n3, root-certs:/ca/root]
 
   # `docker-compose run --rm quorate status`. A person runs `init` in this way, once: no service may repeat it.

@@ -312,7 +312,7 @@ async function setMachine(place, value) {
 /** @param {number} days */
 async function renewCertificates(days) {
   const folder = path.dirname(tls);
-  const args = ['certs', '--output', folder, '--peers', cluster.backend.peers, '--days', String(days)];
+  const args = ['certs', '--dir', folder, '--peers', cluster.backend.peers, '--days', String(days)];
   await run(process.execPath, [QUORATE, ...args]);
 }
 

@@ -156,7 +156,7 @@ async function backup() {
     return `${figure((await stat(file)).size / MIB)} MiB`;
   });
   await measure('restore', async () => {
-    await quorate('snapshot', 'restore', file, '--output', output, '--peers', 'n1=127.0.0.1:7401');
+    await quorate('snapshot', 'restore', file, '--dir', output, '--peers', 'n1=127.0.0.1:7401');
     return '';
   });
   for (const each of [file, output]) await rm(each, { recursive: true });

@@ -196,5 +196,5 @@ function peersOf(nodes) {
 
 /** Creates the certificates of these nodes and of a client. @param {string} folder @param {readonly Address[]} nodes */
 async function makeKeys(folder, nodes) {
-  await promisify(execFile)(process.execPath, [MAIN, 'certs', '--output', folder, '--peers', peersOf(nodes)]);
+  await promisify(execFile)(process.execPath, [MAIN, 'certs', '--dir', folder, '--peers', peersOf(nodes)]);
 }

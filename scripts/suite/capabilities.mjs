@@ -62,6 +62,14 @@ const TABLE = {
     programs: [...DISK_TOOLS, COMPILER],
     probe: async () => await (await MachineRoom.open('ext4')).close(),
   },
+  shells: {
+    offers: 'zsh and fish, for the completion of commands',
+    programs: [
+      { program: 'zsh', packages: ['zsh'] },
+      { program: 'fish', packages: ['fish'] },
+    ],
+    onlyFull: true,
+  },
   curl: {
     offers: 'the commands of the docs',
     programs: [{ program: 'curl', packages: ['curl'] }],

@@ -24,7 +24,7 @@ export const TIERS = [
   { name: 'browser', timeoutMs: 30 * SECOND, group: 0, parallel: true },
   { name: 'sim', timeoutMs: 900 * SECOND, group: 1, parallel: false, setup: './test/sim/global-setup.ts' },
   { name: 'package', timeoutMs: 90 * SECOND, group: 2, parallel: true },
-  { name: 'cli', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['linux', 'cc', 'curl'] },
+  { name: 'cli', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['linux', 'cc', 'curl', 'shells'] },
   {
     name: 'process',
     timeoutMs: 90 * SECOND,

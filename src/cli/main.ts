@@ -5,7 +5,15 @@
  */
 import { DATA_COMMAND_NAMES } from './data/names.ts';
 
-const [, , command = ''] = process.argv;
+// Only the options that all commands for data share are skipped here. After any other, all commands are loaded.
+const SHARED_OPTION = /^(?:-o|--(?:output|context|endpoints|tls|access-token|user|timeout))(=|$)/u;
+
+function commandOf([word = '', ...rest]: readonly string[]): string {
+  const end = SHARED_OPTION.exec(word)?.[1];
+  return end === undefined ? word : commandOf(rest.slice(end === '=' ? 0 : 1));
+}
+
+const command = commandOf(process.argv.slice(2));
 
 // A program that cannot be loaded ends the process with an unhandled rejection.
 if (DATA_COMMAND_NAMES.includes(command)) void import('./main-data.ts');

@@ -7,6 +7,8 @@ import { formatError, hasColor, toQuorateError } from './terminal/format-error.t
 import type { Io } from './terminal/io.ts';
 import { stdoutClosed, StopSignals } from './terminal/stop-signals.ts';
 import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
+import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
+import { resolveConnection } from './command/resolve-connection.ts';
 import { PACKAGE_VERSION } from '../server/host/package-files.ts';
 import type { RunWithClient } from './command/context.ts';
 
@@ -26,7 +28,9 @@ export async function runProgram(addCommands: AddCommands, argv: readonly string
     code = ended;
   });
   try {
-    await program.parseAsync(rewriteHelpCommand(program, argv), { from: 'user' });
+    await program.parseAsync(rewriteHelpCommand(program, moveOptionsAfterCommand(program, argv)), {
+      from: 'user',
+    });
     return code;
   } catch (thrown) {
     if (thrown instanceof CommanderError && thrown.exitCode === 0) return EXIT.ok;
@@ -35,7 +39,7 @@ export async function runProgram(addCommands: AddCommands, argv: readonly string
         ? toUsageError(thrown, usageHint(program, argv))
         : toQuorateError(thrown);
     io.stderr.write(
-      formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env), findEndpointsFlag(argv)),
+      formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env), findClusterFlags(argv)),
     );
     return exitCodeOf(error);
   }
@@ -55,6 +59,7 @@ export function createProgram(
     // Accept global options only before the command name. Otherwise `quorate put key -V` would print the version.
     .enablePositionalOptions()
     .helpCommand('help [COMMAND]', 'help for a command')
+    .hook('preAction', (_program, command) => resolveConnection(command, io))
     .addHelpText('after', PROGRAM_HELP);
   // Configure parsing before adding the commands, because they inherit the configuration when they are created.
   configureCommander(program, io);
@@ -99,37 +104,24 @@ function isCancellation(error: unknown): boolean {
   return !QuorateError.is(error) || error.code === 'ABORTED' || error.code === 'CLOSED';
 }
 
-/** Returns the hint for a usage error: which `--help` to read, or that options belong after the command. */
+/** Returns the hint for a usage error: which `--help` to read. */
 function usageHint(program: Command, argv: readonly string[]): string {
-  const path = [program.name()];
-  let { commands } = program;
-  for (const word of argv[0] === 'help' ? argv.slice(1) : argv) {
-    const command = findCommand(commands, word);
-    if (command === undefined) break;
-    path.push(word);
-    ({ commands } = command);
-  }
-  // Detect options before the command, as in `quorate --endpoints … get k`. Users expect that order from other tools.
-  const late = path.length === 1 ? argv.find((word) => findCommand(commands, word) !== undefined) : undefined;
-  if (late !== undefined) return `options come after the command: quorate ${late} …`;
-  return `${path.join(' ')} --help lists the ${commands.length === 0 ? 'options' : 'commands'}`;
-}
-
-function findCommand(commands: readonly Command[], word: string): Command | undefined {
-  return commands.find((command) => command.name() === word);
+  const { command, path } = splitLine(program, argv[0] === 'help' ? argv.slice(1) : argv);
+  const listed = command.commands.length === 0 ? 'options' : 'commands';
+  return `${[program.name(), ...path].join(' ')} --help lists the ${listed}`;
 }
 
 /** Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what failed. */
 function wantsJson(argv: readonly string[], io: Io): boolean {
   const line = argumentsAsLines(argv);
-  // Find the last `-o` or `--output` flag. Match only format names, because in `snapshot restore` the value of
-  // `--output` is a folder.
   const given = [...line.matchAll(/^(?:-o=?|--output=|-o\n|--output\n)(table|json|raw)$/gm)].at(-1)?.[1];
   return (given ?? io.env['QUORATE_OUTPUT']) === 'json';
 }
 
-function findEndpointsFlag(argv: readonly string[]): string | undefined {
-  return [...argumentsAsLines(argv).matchAll(/^--endpoints[=\n](.+)$/gm)].at(-1)?.[1];
+/** Returns the flags that select the cluster, for a hint that suggests another command. */
+function findClusterFlags(argv: readonly string[]): string {
+  const found = [...argumentsAsLines(argv).matchAll(/^(--endpoints|--context)[=\n](.+)$/gm)];
+  return found.map(([, flag, value]) => ` ${flag} ${value}`).join('');
 }
 
 /** Returns the arguments before `--`, one on each line. */
@@ -138,6 +130,7 @@ function argumentsAsLines(argv: readonly string[]): string {
 }
 
 const PROGRAM_HELP = `
+Options may stand before the command. As a file, - is standard input or output.
 Results go to standard output, everything else to standard error. Exit codes: 0 ok, 1 failed, 2 usage,
 3 not found, 4 conflict or fenced, 5 unavailable, 6 outcome unknown, 7 unhealthy, 8 lock lost, 130 interrupted.
 

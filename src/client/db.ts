@@ -1,4 +1,5 @@
 import type { QuorateError } from '../wire/errors.ts';
+import type { ClientLimits } from '../wire/messages/client-protocol.ts';
 import { RequestSender } from './requests/request-sender.ts';
 import type { ServiceChange } from './requests/service-listeners.ts';
 import { checkFunction, checkOptionNames, checkInteger } from './arguments/checked-options.ts';
@@ -20,6 +21,8 @@ import { KeyspaceView } from './arguments/keyspace-view.ts';
 export interface ClientStatus extends EngineStatus {
   /** Whether a node that knows a leader answers this client. */
   readonly available: boolean;
+  /** The size limits of the nodes; null until one has answered. */
+  readonly limits: ClientLimits | null;
 }
 
 const NO_OPTIONS = {};
@@ -79,7 +82,7 @@ export class Db extends Namespace implements AsyncDisposable {
   /** Returns what this client knows about the cluster. Sends no request. */
   status(): ClientStatus {
     const { driver } = this.#calls;
-    return { available: driver.hasService, ...driver.status() };
+    return { available: driver.hasService, limits: driver.limits, ...driver.status() };
   }
 
   /**

@@ -1,7 +1,12 @@
 /** The package's exports that are the same on all platforms. `index.ts` and `index.browser.ts` add `connect`. */
 export { QuorateError } from '../wire/errors.ts';
 export type { ErrorCode, ErrorDetails, Outcome } from '../wire/errors.ts';
-export type { ReadLevel, TopologyMember, WatchFilter } from '../wire/messages/client-protocol.ts';
+export type {
+  ClientLimits,
+  ReadLevel,
+  TopologyMember,
+  WatchFilter,
+} from '../wire/messages/client-protocol.ts';
 export { json } from './arguments/codec.ts';
 export type { Codec } from './arguments/codec.ts';
 export type { FenceOptions, LockToken, LockIdentifier } from './arguments/options.ts';

@@ -27,3 +27,5 @@ export {
 export type { Placement, VoterShare, ZoneCount, ZoneLoss } from '../wire/names/zones.ts';
 export { errorFromTlsFailure } from '../wire/tls-failures.ts';
 export { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
+export { parseWaitQueue } from '../wire/keys/wait-queue-keys.ts';
+export { describeFailures } from '../wire/names/endpoints.ts';

@@ -64,7 +64,7 @@ async function recordsOf(db: Database, revision?: number): Promise<readonly stri
 /** Restores with the command line, and reads the records from the new data directory. */
 async function restoredRecords(folder: string, ...target: readonly string[]): Promise<readonly string[]> {
   const output = `${folder}.restored`;
-  const restored = await quorate(['snapshot', 'restore', folder, ...target, ...ONE_NODE, '--output', output]);
+  const restored = await quorate(['snapshot', 'restore', folder, ...target, ...ONE_NODE, '--dir', output]);
   expect(restored, restored.err).toMatchObject({ code: 0 });
   try {
     await using directory = await openOfflineDirectory(path.join(output, 'n1'));
@@ -212,7 +212,7 @@ testOverTrials(
     }
     const refused = { code: 7, err: expect.stringContaining('error[CORRUPT]') };
     expect(await quorate(['snapshot', 'verify', folder])).toMatchObject(refused);
-    const output = ['--output', `${folder}.none`, ...ONE_NODE];
+    const output = ['--dir', `${folder}.none`, ...ONE_NODE];
     expect(
       await quorate(['snapshot', 'restore', folder, '--revision', String(last), ...output]),
     ).toMatchObject(refused);

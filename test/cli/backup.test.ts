@@ -165,7 +165,7 @@ test('each flipped bit of a backup is refused with the number of the chunk, and 
   }
 
   const named = await spoil((data + 1) * 8);
-  const args = ['--peers', cluster.backend.peers, '--output', path.join(folder, 'none')];
+  const args = ['--peers', cluster.backend.peers, '--dir', path.join(folder, 'none')];
   for (const command of [
     ['verify', spoilt],
     ['restore', spoilt, ...args],

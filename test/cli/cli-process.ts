@@ -49,7 +49,7 @@ export class Running implements AsyncDisposable {
     through: readonly string[] = [],
   ) {
     const [command = '', ...words] = [...through, process.execPath, program, ...args];
-    const child = spawn(command, words, { env: { ...withoutOurs(), ...env } });
+    const child = spawn(command, words, { env: { ...withoutOurs(), ...NO_CONTEXTS, ...env } });
     this.#child = child;
     leftovers.born(child.pid);
     child.stdout.on('data', (chunk: Buffer) => this.#out.push(chunk));
@@ -131,6 +131,9 @@ export class Running implements AsyncDisposable {
     await this.ended;
   }
 }
+
+/** A developer's current context must not direct a test to a real cluster. */
+const NO_CONTEXTS = { XDG_CONFIG_HOME: '/nonexistent' };
 
 /** The environment of the test run must not affect the tests. */
 function withoutOurs(): NodeJS.ProcessEnv {

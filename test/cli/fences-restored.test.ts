@@ -38,7 +38,7 @@ test('a backup keeps all fences, and no token of the old cluster is valid in the
     peers,
     '--cluster',
     name,
-    '--output',
+    '--dir',
     output,
   ]);
   expect(restored, restored.err).toMatchObject({ code: 0 });

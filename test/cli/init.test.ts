@@ -135,7 +135,7 @@ test(
     const [rules = '', trail = '', certs = ''] = ['rules', 'trail', 'certs'].map((name) =>
       path.join(folder, name),
     );
-    await quorate(['certs', '--output', certs, '--clients', 'app,none']);
+    await quorate(['certs', '--dir', certs, '--clients', 'app,none']);
     await Promise.all(['tls.crt', 'tls.key'].map((name) => rm(path.join(certs, 'none', name))));
     // The request goes to a node that is not the founder, so the rules have to travel.
     const asked = cluster.node('n3');

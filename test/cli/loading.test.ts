@@ -47,8 +47,9 @@ test('get loads one file of Quorate, commander and ws', async () => {
 });
 
 test('that file contains no code of a node or of the other commands', async () => {
-  const { sources }: { sources: string[] } = JSON.parse(await readFile(`${MAIN}.map`, 'utf8'));
-  const folders = sources.flatMap((source) => /src\/((?:cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? []);
+  // The bundler puts a comment with its path before the code of each file.
+  const sources = (await readFile(MAIN, 'utf8')).split('\n').filter((line) => line.startsWith('// dist/'));
+  const folders = sources.flatMap((source) => /dist\/((?:cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? []);
   const needed =
     /^(?:cli|cli\/(?:cluster|command|data|fence|keys|lease|session|terminal|txn|watch)|client|ops|server|server\/host|wire)$/u;
   expect(folders).toContain('client');

@@ -64,7 +64,7 @@ test('for every problem that prevents a node from joining, the printed command r
   ];
   const founders = cluster.nodes.filter((node) => node !== n4);
   const peers = founders.map(({ id, peer }) => `${id}=${peer}`).join();
-  await shell.type(`quorate certs --output certs --peers ${peers}`);
+  await shell.type(`quorate certs --dir certs --peers ${peers}`);
   await Promise.all(founders.map((node) => node.start(argsOf(node))));
   await shell.type('quorate put kept "through all of it"');
 

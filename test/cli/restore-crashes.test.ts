@@ -34,7 +34,7 @@ test('a restore that is killed at any sync leaves complete directories or none, 
       const output = path.join(folder, `at-${nth}`);
       const machine = new Machine(faults.library, folder, `restore-${nth}`);
       machine.setCrash(nth, 'before');
-      const args = ['snapshot', 'restore', backup, '--peers', PEERS, '--cluster', 'new', '--output', output];
+      const args = ['snapshot', 'restore', backup, '--peers', PEERS, '--cluster', 'new', '--dir', output];
       const { code, signal } = await quorate(args, { env: machine.env });
       const there = (await readdir(output).catch(() => [])).filter((name) => MEMBERS.includes(name));
       for (const id of there) {

@@ -8,6 +8,6 @@ export async function planRestored(file: string, old: Cluster, folder = 'restore
   const dataDirs = old.nodes.map(({ id }) => path.join(output, id));
   const fresh = await planCluster({ nodes: dataDirs.length, dataDirs });
   const { name, peers } = fresh.backend;
-  const restore = ['snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--output', output];
+  const restore = ['snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--dir', output];
   return { fresh, dataDirs, restore };
 }

@@ -36,7 +36,7 @@ test('two commands create all certificates for a cluster and its clients, and wi
   await using there = await place();
   const certs = path.join(there.folder, 'certs');
   const host = there.client.replace(/:.*/u, '');
-  const made = await quorate(['certs', '--output', certs, '--peers', there.peers, '--names', host]);
+  const made = await quorate(['certs', '--dir', certs, '--peers', there.peers, '--names', host]);
   expect(made).toMatchObject({ code: 0, out: `${certs}/n1\n${certs}/client\n${certs}/root\n` });
   for (const file of await filesIn(certs)) expect((await stat(file)).mode & 0o777).toBe(0o600);
 
@@ -55,14 +55,7 @@ test('two commands create all certificates for a cluster and its clients, and wi
     code: 0,
   });
 
-  const restore = [
-    '--peers',
-    there.peers,
-    '--cluster',
-    'one',
-    '--output',
-    path.join(there.folder, 'restored'),
-  ];
+  const restore = ['--peers', there.peers, '--cluster', 'one', '--dir', path.join(there.folder, 'restored')];
   expect((await quorate(['snapshot', 'restore', path.join(there.folder, 'saved'), ...restore])).err).toMatch(
     /revoked or changed later are valid again.*\n.*need --tls/u,
   );
@@ -98,7 +91,7 @@ test('running the command again renews the certificates and keeps the CA', async
   await using there = await place();
   const certs = path.join(there.folder, 'certs');
   const read = async (file: string): Promise<string> => await readFile(path.join(certs, file), 'utf8');
-  const args = ['certs', '--output', certs, '--peers', there.peers];
+  const args = ['certs', '--dir', certs, '--peers', there.peers];
   await quorate(args);
   const before = [await read('ca.crt'), await read('n1/tls.crt')];
   expect(await quorate(args)).toMatchObject({ code: 0 });
@@ -111,7 +104,7 @@ test('running the command again renews the certificates and keeps the CA', async
 test('a node does not start with the certificate of another one, or on a network without TLS', async () => {
   await using there = await place();
   const certs = path.join(there.folder, 'certs');
-  await quorate(['certs', '--output', certs, '--peers', `${there.peers},n2=127.0.0.1:1`]);
+  await quorate(['certs', '--dir', certs, '--peers', `${there.peers},n2=127.0.0.1:1`]);
   const args = [
     'start',
     '--id',

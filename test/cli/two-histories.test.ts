@@ -103,7 +103,7 @@ test('the doctor names an old node that still runs, although it gets only addres
   expect(await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints])).toMatchObject({
     code: 0,
   });
-  const restore = ['snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--output', output];
+  const restore = ['snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--dir', output];
   expect(await quorate(restore)).toMatchObject({ code: 0 });
   // The node in the middle stays: it dials one of the restored nodes, and is dialled by the other.
   const restored = [cluster.node('n1'), cluster.node('n3')];

@@ -40,7 +40,7 @@ describe.each(VERSIONS)('the files recorded from version %s', (version) => {
     await using cluster = await planCluster({ nodes: 1, name: 'restored' });
     const { folder, peers } = cluster.backend;
     const output = path.join(folder, 'restored');
-    const flags = ['--cluster', 'restored', '--peers', peers, '--output', output];
+    const flags = ['--cluster', 'restored', '--peers', peers, '--dir', output];
     const restored = await quorate(['snapshot', 'restore', at('backup.snapshot'), ...flags]);
     expect(restored, restored.err).toMatchObject({ code: 0 });
     await cp(path.join(output, 'n1'), cluster.nodes[0]?.dataDir ?? '', { recursive: true });

@@ -72,7 +72,7 @@ test('three pods wait until quorate init, through a forwarded port, founds the c
   await applyShipped('quorate.yaml');
   await untilPods(3, ({ status }) => status.phase === 'Running');
   await reserveProcessors(5);
-  await run(process.execPath, [MAIN, 'certs', '--output', '.', '--clients', 'root'], { cwd: authority });
+  await run(process.execPath, [MAIN, 'certs', '--dir', '.', '--clients', 'root'], { cwd: authority });
 
   // kubectl ends when a connection is refused, as it is while the node starts.
   await waitFor(

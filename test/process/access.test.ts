@@ -43,7 +43,7 @@ async function secure(cluster: Cluster) {
     expect(ended).toMatchObject({ code: 0 });
     return ended.out.trim();
   };
-  expect(await quorate(['certs', '--output', certs, '--clients', 'app,backup,stranger'])).toMatchObject({
+  expect(await quorate(['certs', '--dir', certs, '--clients', 'app,backup,stranger'])).toMatchObject({
     code: 0,
   });
   await access(['apply', '-'], RULES);

@@ -70,7 +70,13 @@ function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) =>
     .description('Print yes or no, and why. The exit code is 0 for yes and 1 for no.')
     .argument('<USER>', 'the name of the user')
     .argument('<RIGHT...>', 'as in the rules: read config/db, lock nightly, observe, …')
-    .addOption(flagWithoutEnv('--file <FILE>', 'judge by this file instead of the cluster', parseFilePath))
+    .addOption(
+      flagWithoutEnv(
+        '--file <FILE>',
+        'judge by this file instead of the cluster; - for standard input',
+        parseFilePath,
+      ),
+    )
     .action(
       (user: string, right: readonly string[], { file }: { readonly file?: string }, command: Command) =>
         run(command, io, async (context, { checkPermission }) =>
@@ -128,7 +134,7 @@ function addCredentialCommands(access: Command, io: Io): void {
     .action((user: string, { expires }: { readonly expires?: number }, command: Command) =>
       run(command, io, (context, { addToken }) => addToken(context, user, expires)),
     );
-  addClientFlags(token.command('list'))
+  addClientFlags(token.command('list').alias('ls'))
     .summary('list the tokens')
     .description('List the id, the user and the expiry of each token.')
     .action((_flags: object, command: Command) =>

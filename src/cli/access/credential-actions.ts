@@ -14,7 +14,8 @@ import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
 import { derivePasswordKey } from '../../server/logins/passwords.ts';
 import { type Io, readAll } from '../terminal/io.ts';
 import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
-import { ask, confirm } from './prompt.ts';
+import { withInputFile } from '../terminal/files.ts';
+import { ask, confirm } from '../terminal/prompt.ts';
 import { printChanges, requireName } from './rule-actions.ts';
 
 export interface PasswordFlags {
@@ -119,7 +120,9 @@ export async function revokeCertificates(
   certificates: readonly string[],
   { yes = false }: { readonly yes?: boolean },
 ): Promise<void> {
-  const named = await Promise.all(certificates.map(certificateOf));
+  const named = await Promise.all(
+    certificates.map((each) => withInputFile(context.io, each, null, certificateOf)),
+  );
   const list = named.map(({ serial, about }) => `${serial}${about}\n`).join('');
   if (!yes) await confirm(context.io, `${list}a revocation cannot be undone. Revoke?`);
   const serials = new Set(named.map(({ serial }) => serial));
@@ -148,7 +151,7 @@ async function certificateOf(argument: string): Promise<NamedCertificate> {
   const serial = argument.length >= MIN_BARE_SERIAL_LENGTH ? parseSerial(argument) : null;
   if (serial !== null) return { serial, about: '' };
   const details = {
-    hint: 'quorate certs --output DIR --serials NAME prints the serial numbers of a name; write a short one as serial=1F',
+    hint: 'quorate certs --dir DIR --serials NAME prints the serial numbers of a name; write a short one as serial=1F',
   };
   throw new QuorateError('INVALID_ARGUMENT', `${argument} is not a file, a folder or a serial number`, {
     details,

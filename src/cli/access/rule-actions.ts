@@ -24,7 +24,7 @@ import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import { type Io, readAll } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { type AccessContext, fetchAccess, sendChanges, updateAccess } from './access-client.ts';
-import { confirm } from './prompt.ts';
+import { confirm } from '../terminal/prompt.ts';
 
 export interface ApplyFlags {
   readonly dryRun?: boolean;

@@ -36,7 +36,7 @@ export async function loadOrCreateAuthority(folder: string, now: number): Promis
 export async function loadAuthority(folder: string, now: number): Promise<CertificateAuthority> {
   const authority = await readAuthority(folder, now);
   if (authority !== null) return authority;
-  const hint = `--output names the folder with the cluster's ${CA_KEY_FILE}; for a new cluster, add --peers`;
+  const hint = `--dir names the folder with the cluster's ${CA_KEY_FILE}; for a new cluster, add --peers`;
   throw unusableCaError(`${folder} has no CA`, { hint });
 }
 
@@ -47,7 +47,7 @@ async function readAuthority(folder: string, now: number): Promise<CertificateAu
   if (ca === null || keyText === null) {
     const missing = ca === null ? caFile : keyFile;
     const hint =
-      'put the file back, or use another --output and copy the new certificates to all nodes and clients';
+      'put the file back, or use another --dir and copy the new certificates to all nodes and clients';
     throw unusableCaError(`${missing} is missing: certificates cannot be renewed without it`, { hint });
   }
   const { key, certificates } = parseAuthority(folder, ca, keyText);
@@ -65,7 +65,7 @@ async function readAuthority(folder: string, now: number): Promise<CertificateAu
   }
   const expiresAt = Date.parse(certificate.validTo);
   if (expiresAt <= now) {
-    const hint = 'use another --output for a new CA, and copy the new certificates to all nodes and clients';
+    const hint = 'use another --dir for a new CA, and copy the new certificates to all nodes and clients';
     throw unusableCaError(`the CA in ${caFile} expired at ${new Date(expiresAt).toISOString()}`, { hint });
   }
   return { certificate, key, trusted: ca, expiresAt };

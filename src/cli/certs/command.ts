@@ -1,7 +1,7 @@
 /** `certs` and `access-token`: certificates and tokens for nodes and clients. */
 import type { Command } from 'commander';
-import { createOutput } from '../command/client-flags.ts';
-import { applyEnvVariables, flagWithoutEnv, parseFilePath, integerParser } from '../command/flags.ts';
+import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
+import { applyEnvVariables, flagWithoutEnv, parseFolderPath, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './owners.ts';
 
@@ -20,7 +20,7 @@ export function addCertsCommand(parent: Command, io: Io): void {
         'load them without a restart.',
     )
     .addOption(flagWithoutEnv('--peers <ID=HOST:PORT,…>', 'all members, as for quorate start'))
-    .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client, DIR/root', parseFilePath)
+    .requiredOption('--dir <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client, DIR/root', parseFolderPath)
     .addOption(
       flagWithoutEnv(
         '--names <HOST,…>',
@@ -51,15 +51,16 @@ export function addCertsCommand(parent: Command, io: Io): void {
       ).conflicts(['peers', 'clients', 'names', 'renew']),
     )
     .addHelpText('after', HELP);
-  certs.action(async () => {
+  addOutputFlag(certs).action(async () => {
     applyEnvVariables(certs, io.env);
     const flags = certs.opts<CertsFlags>();
+    const out = createOutput(io, certs.opts<ClientFlags>().output);
     if (flags.serials === undefined) {
       const { makeCertificates } = await import('./issue.ts');
-      return await makeCertificates(createOutput(io), flags);
+      return await makeCertificates(out, flags);
     }
     const { printSerials } = await import('./serials.ts');
-    await printSerials(createOutput(io), flags.output, flags.serials);
+    await printSerials(out, flags.dir, flags.serials);
   });
 }
 
@@ -69,10 +70,10 @@ quorate_certificate_valid_seconds at /metrics shows how long the certificates in
 does not end the old certificate. To drop a host name from a certificate, remove its folder and make it again.
 
 Example:
-  quorate certs --output certs --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
+  quorate certs --dir certs --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
   scp certs/n1/* 10.0.0.1:/etc/quorate/      # likewise for n2 and n3
   quorate start --tls /etc/quorate --id n1 …
   quorate status --tls certs/client --endpoints 10.0.0.1:7400
-  quorate certs --output certs --clients ci  # one more client
-  quorate certs --output certs --renew       # all, before they expire
-  quorate access revoke $(quorate certs --output certs --serials ci) --tls certs/root`;
+  quorate certs --dir certs --clients ci  # one more client
+  quorate certs --dir certs --renew       # all, before they expire
+  quorate access revoke $(quorate certs --dir certs --serials ci) --tls certs/root`;

@@ -29,6 +29,6 @@ export function throwWriteError(cause: unknown): never {
   throw new QuorateError('IO_FAILED', `the certificates cannot be written there: ${why}`, {
     outcome: 'not-applied',
     cause,
-    details: { hint: 'name another --output' },
+    details: { hint: 'name another --dir' },
   });
 }

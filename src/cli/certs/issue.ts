@@ -13,7 +13,7 @@ const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** Issues a certificate for each node and client. An existing CA is reused, so a second run renews the certificates. */
 export async function makeCertificates(out: Output, flags: CertsFlags): Promise<void> {
-  const { output } = flags;
+  const { dir: output } = flags;
   const owners = await chooseOwners(flags);
   const now = Date.now();
   // Only `--peers` creates a CA. Otherwise a misspelt folder would yield certificates that no node trusts.

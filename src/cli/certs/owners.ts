@@ -21,7 +21,7 @@ export type CertificateOwner = Omit<CertificateSubject, 'expiresAt'>;
 export interface CertsFlags {
   readonly peers?: string;
   /** The folder that holds the CA and a subfolder for each node and client. */
-  readonly output: string;
+  readonly dir: string;
   readonly names?: string;
   readonly clients?: string;
   /** The folders to renew, separated by commas; true for all. */
@@ -33,7 +33,7 @@ export interface CertsFlags {
 
 /** Returns the owners that the flags name, and `root` if it has no certificate yet. Changes no file. */
 export async function chooseOwners(flags: CertsFlags): Promise<readonly CertificateOwner[]> {
-  const { output, renew } = flags;
+  const { dir: output, renew } = flags;
   const hosts = parseFlagValue('--names', listOf(hostName, 'HOST,…'), flags.names ?? '');
   const owners =
     renew === undefined
@@ -107,7 +107,7 @@ async function ownersToRenew(
 
 function nothingToRenewError(folder: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', `${folder} has no certificate to renew`, {
-    details: { hint: '--output names the folder with ca.key; --peers and --clients make new certificates' },
+    details: { hint: '--dir names the folder with ca.key; --peers and --clients make new certificates' },
   });
 }
 

@@ -5,6 +5,7 @@ import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/repor
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import { type StatusMember, parseStatus } from '../../health/status.ts';
 import {
+  describeFailures,
   QuorateError,
   formatEndpoint,
   parseEndpoints,
@@ -146,7 +147,10 @@ export function buildReport(
   const up = distinctNodes(responses);
   const silent = responses.filter(({ status }) => status === null);
   if (up.length === 0) {
-    const tried = silent.map(({ client, error }) => `${client} ${error}`).join(', ');
+    const tried = describeFailures(
+      silent.map(({ client, error }) => [client, String(error)]),
+      ' ',
+    );
     const code = silent.find(({ rejection = null }) => rejection !== null)?.rejection?.code;
     throw new QuorateError(code ?? 'UNAVAILABLE', `no node answers (tried ${tried})`);
   }

@@ -2,7 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describePeerMismatch, formatMemberIds } from '../../health/cluster-identity.ts';
-import { DEFAULT_ENDPOINTS, formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import {
+  describeFailures,
+  DEFAULT_ENDPOINTS,
+  formatEndpoint,
+  parseEndpoints,
+  QuorateError,
+} from '../../server/cli-exports.ts';
 import type { ConnectionSettings } from './http-request.ts';
 import { type StatusResult, fetchNodeStatus, fetchResponseBody } from './fetch-status.ts';
 
@@ -108,9 +114,10 @@ function chooseInitEndpoint(
     status === null || status.incarnation === '' ? [] : [{ client, status }],
   );
   const silent = responses.filter(({ client }) => !open.some((each) => each.client === client));
-  const tried = silent
-    .map(({ client, status, error }) => `${client} ${error ?? status?.waitingFor}`)
-    .join(', ');
+  const tried = describeFailures(
+    silent.map(({ client, status, error }) => [client, String(error ?? status?.waitingFor)]),
+    ' ',
+  );
   // Prefer a node that will refuse: it has heard of a cluster, or it denies this principal. It then gives the reason.
   const rejecting =
     open.find(({ status }) => !status.awaitsInit) ??

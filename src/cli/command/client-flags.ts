@@ -3,7 +3,7 @@ import { fstatSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import type { Command } from 'commander';
 import { DEFAULT_ENDPOINTS, DEFAULT_TIMEOUT_MS, QuorateError } from '../../server/cli-exports.ts';
-import { applyEnvVariables, parseDuration, parseFilePath, envFlag, choiceParser } from './flags.ts';
+import { applyEnvVariables, parseDuration, parseFolderPath, envFlag, choiceParser } from './flags.ts';
 import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { readAll } from '../terminal/io.ts';
@@ -30,12 +30,15 @@ export function addOutputFlag(command: Command): Command {
 
 export function addEndpointsFlag(command: Command): Command {
   return command
+    .addOption(
+      envFlag('--context <NAME>', 'use the addresses and credentials of this context; see quorate context'),
+    )
     .addOption(envFlag('--endpoints <URL>', `addresses of the nodes; default ${DEFAULT_ENDPOINTS}`))
     .addOption(
       envFlag(
         '--tls <DIR>',
         'use TLS with the certificates in this folder (quorate certs makes it)',
-        parseFilePath,
+        parseFolderPath,
       ),
     )
     .addOption(
@@ -44,7 +47,12 @@ export function addEndpointsFlag(command: Command): Command {
         'use this token instead of a certificate. Prefer the variable: other users of this machine can see the flag',
       ),
     )
-    .addOption(envFlag('--user <NAME:PASSWORD>', 'log in with a password. Prefer the variable here too'));
+    .addOption(
+      envFlag(
+        '--user <NAME[:PASSWORD]>',
+        'log in with a password. Without it, the command asks on the terminal',
+      ),
+    );
 }
 
 export function addClientFlags(command: Command): Command {
@@ -69,9 +77,6 @@ export function readClientFlags(
 ): { readonly connection: ConnectionSettings; readonly timeoutMs: number; readonly out: Output } {
   applyEnvVariables(command, io.env);
   const { endpoints = DEFAULT_ENDPOINTS, timeout, output, ...credentialFlags } = command.opts<ClientFlags>();
-  // Checked here, because the parser's message would show the value.
-  if (credentialFlags.user?.includes(':') === false)
-    throw new QuorateError('INVALID_ARGUMENT', '--user and QUORATE_USER take NAME:PASSWORD');
   return {
     connection: { ...credentialFlags, endpoints },
     timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS,

@@ -1,39 +1,22 @@
 /**
- * Defines command-line flags. Most flags can also be set by an environment variable, such as `QUORATE_TIMEOUT=3s` for
- * `--timeout 3s`. Flags that affect which data is changed (write conditions, the range of a delete, `--yes`) have no
- * variable, so that the environment cannot change what a command in a script does.
+ * Defines command-line flags. A flag that says how to reach a cluster or how to print has an environment variable, such
+ * as `QUORATE_TIMEOUT=3s` for `--timeout 3s`. The flags of a single call have none, so that the environment cannot
+ * change what a command in a script reads or writes.
  */
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
 
 const variables = new WeakMap<Option, string>();
-const envOverrides = new WeakMap<Option, (flags: Readonly<Record<string, unknown>>) => boolean>();
+const choices = new WeakMap<object, readonly string[]>();
 
-/** Defines a flag with an environment variable. `named` overrides the variable name that is derived from the flag. */
-export function envFlag(
-  flags: string,
-  about: string,
-  parse?: (text: string) => unknown,
-  named?: string,
-): Option {
+/** Defines a flag with an environment variable. */
+export function envFlag(flags: string, about: string, parse?: (text: string) => unknown): Option {
   const option = flagWithoutEnv(flags, about, parse);
   const name = (option.long ?? '').replace(/^--/, '');
-  const variable = named ?? `QUORATE_${name.replaceAll('-', '_').toUpperCase()}`;
+  const variable = `QUORATE_${name.replaceAll('-', '_').toUpperCase()}`;
   variables.set(option, variable);
   option.description = `${about} [${variable}]`;
-  return option;
-}
-
-/**
- * Makes `option` ignore its environment variable if `typed` returns true for the flags on the command line. This keeps
- * a variable from conflicting with a flag that the user typed.
- */
-export function ignoreEnvIf(
-  option: Option,
-  typed: (flags: Readonly<Record<string, unknown>>) => boolean,
-): Option {
-  envOverrides.set(option, typed);
   return option;
 }
 
@@ -44,35 +27,25 @@ export function flagWithoutEnv(flags: string, about: string, parse?: (text: stri
   return option;
 }
 
-/** Fills in options from their environment variables. An option given on the command line keeps its value. */
+/** Fills in options from their environment variables. An option that has been set keeps its value. */
 export function applyEnvVariables(command: Command, env: Readonly<Record<string, string | undefined>>): void {
-  const typed = { ...command.opts() };
   for (const option of command.options) {
-    if (envOverrides.get(option)?.(typed) === true) continue;
     const variable = variables.get(option);
     const text = variable === undefined ? undefined : env[variable];
     if (variable === undefined || text === undefined || text === '') continue;
     const name = option.attributeName();
-    if (command.getOptionValueSource(name) === 'cli') continue;
+    if (command.getOptionValueSource(name) !== undefined) continue;
     command.setOptionValueWithSource(name, parseEnvValue(option, variable, text), 'env');
   }
 }
 
 function parseEnvValue(option: Option, variable: string, text: string): unknown {
   try {
-    // Check `negate` too, because Commander's `isBoolean` is false for negated flags such as `--no-shell`.
-    if (option.isBoolean() || option.negate) return option.negate !== parseBoolean(text);
     return option.parseArg === undefined ? text : option.parseArg(text, undefined);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new QuorateError('INVALID_ARGUMENT', `${variable} is "${text}": ${why}`, { cause: error });
   }
-}
-
-function parseBoolean(text: string): boolean {
-  if (/^(?:1|true|yes|on)$/i.test(text)) return true;
-  if (/^(?:0|false|no|off)$/i.test(text)) return false;
-  throw new InvalidArgumentError('it must be true or false');
 }
 
 export function integerParser(min: number, max: number = Number.MAX_SAFE_INTEGER): (text: string) => number {
@@ -85,11 +58,18 @@ export function integerParser(min: number, max: number = Number.MAX_SAFE_INTEGER
 }
 
 export function choiceParser<T extends string>(...words: readonly T[]): (text: string) => T {
-  return (text) => {
+  const parse = (text: string): T => {
     const found = words.find((word) => word === text);
     if (found !== undefined) return found;
     throw new InvalidArgumentError(`it must be one of ${words.join(', ')}.`);
   };
+  choices.set(parse, words);
+  return parse;
+}
+
+/** Returns the words that a parser from `choiceParser` accepts; none for any other parser. */
+export function choicesOf(parse: object | undefined): readonly string[] {
+  return (parse && choices.get(parse)) ?? [];
 }
 
 /**
@@ -99,6 +79,12 @@ export function choiceParser<T extends string>(...words: readonly T[]): (text: s
 export function parseFilePath(text: string): string {
   if (text !== '') return text;
   throw new InvalidArgumentError('it must be a path, not empty.');
+}
+
+/** Parses the path of a folder. Rejects `-`, which stands for standard input or output wherever a file is named. */
+export function parseFolderPath(text: string): string {
+  if (text !== '-') return parseFilePath(text);
+  throw new InvalidArgumentError('it must be a folder, and - means standard input or output.');
 }
 
 /** For each kind of argument, the hint that is shown when the argument is not valid UTF-8. */

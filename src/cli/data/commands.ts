@@ -10,6 +10,7 @@ import {
   addScanCommand,
   addTouchCommand,
 } from '../keys/commands.ts';
+import { addHistoryCommand, addRevertCommand } from '../keys/version-commands.ts';
 import { addLeaseCommands } from '../lease/command.ts';
 import { addSessionCommands } from '../session/command.ts';
 import { addCompactCommand, addResolveCommand, addTxnCommand } from '../txn/command.ts';
@@ -23,6 +24,8 @@ export function addDataCommands(parent: Command, run: RunWithClient): readonly C
     addScanCommand(parent, run),
     addIncrementCommand(parent, run),
     addTouchCommand(parent, run),
+    addHistoryCommand(parent, run),
+    addRevertCommand(parent, run),
     addWatchCommand(parent, run),
     addTxnCommand(parent, run),
     ...addLeaseCommands(parent, run),

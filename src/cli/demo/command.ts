@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import { addOutputFlag } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyEnvVariables, parseFilePath, envFlag, integerParser } from '../command/flags.ts';
+import { applyEnvVariables, parseFolderPath, flagWithoutEnv, integerParser } from '../command/flags.ts';
+import { readContexts } from '../command/contexts-file.ts';
 import type { Io } from '../terminal/io.ts';
 import type { DemoFlags } from './demo.ts';
 
@@ -16,34 +17,50 @@ export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: Exit
         'from a pipe. With --no-shell, the command prints one JSON line when the cluster is ready and runs until SIGTERM. ' +
         'A node that has stopped stays stopped until you restart it.',
     )
-    .addOption(envFlag('--nodes <N>', 'number of nodes; default 3', integerParser(1, MAX_DEMO_NODES)))
+    .addOption(flagWithoutEnv('--nodes <N>', 'number of nodes; default 3', integerParser(1, MAX_DEMO_NODES)))
     .addOption(
-      envFlag('--sites', 'start five nodes in two sites a and b, with a witness in zone c').conflicts(
+      flagWithoutEnv('--sites', 'start five nodes in two sites a and b, with a witness in zone c').conflicts(
         'nodes',
       ),
     )
     .addOption(
-      envFlag(
+      flagWithoutEnv(
         '--port <PORT>',
         'node i (from 0) uses PORT + 10 i for clients and the next port for peers; default 7400',
         integerParser(1, 65_535),
       ),
     )
     .addOption(
-      envFlag(
+      flagWithoutEnv(
         '--data <DIR>',
         'keep the data in this folder for the next start; by default the data is temporary',
-        parseFilePath,
+        parseFolderPath,
       ),
     )
-    .addOption(envFlag('--no-shell', 'open no shell: print a line when ready, then run until SIGTERM'));
+    .addOption(
+      flagWithoutEnv('--no-shell', 'open no shell: print a line when ready, then run until SIGTERM'),
+    );
   return addOutputFlag(command)
     .addHelpText('after', DEMO_HELP)
     .action(async () => {
       applyEnvVariables(command, io.env);
+      warnOfCurrentContext(io);
       const { runDemo } = await import('./demo.ts');
       setExitCode(await runDemo(command.opts<DemoFlags>(), io));
     });
+}
+
+/** The demo invites the user to type commands in another terminal, and those would reach the context's cluster. */
+function warnOfCurrentContext({ env, stderr }: Io): void {
+  try {
+    const name = (env['QUORATE_CONTEXT'] ?? '') || readContexts(env).current;
+    if (name !== undefined)
+      stderr.write(
+        `note: outside this demo, commands use the context ${name} unless they have --endpoints\n`,
+      );
+  } catch {
+    // Those commands report a damaged file themselves, and send nothing.
+  }
 }
 
 const DEMO_HELP = `
@@ -53,7 +70,7 @@ Examples:
   quorate demo --sites          # then: status · partition a · status · heal
   printf 'put a 1\\nkill leader\\nget a\\n' | quorate demo
 
-In the shell: put, get, delete, scan, increment, watch, txn, lease, fence, session, compact, resolve, drill FAULT, report,
-status, doctor, placement, transfer [NODE], kill NODE, restart NODE, partition NODE, heal, help, exit.
+In the shell: put, get, delete, scan, increment, touch, history, revert, watch, txn, lease, fence, session, compact, resolve,
+drill FAULT, report, status, doctor, placement, transfer [NODE], kill NODE, restart NODE, partition NODE, heal, help, exit.
 NODE is n1, n2, …, leader, or a zone.
 In a script, all commands run even if one fails. The exit code is that of the first failed command.`;

@@ -33,7 +33,7 @@ export interface ShellContext {
 }
 
 export const SHELL_COMMANDS: readonly string[] =
-  'put get delete scan increment watch txn lease fence session compact resolve drill report status doctor placement transfer kill restart partition heal help exit'.split(
+  'put get delete scan increment touch history revert watch txn lease fence session compact resolve drill report status doctor placement transfer kill restart partition heal help exit'.split(
     ' ',
   );
 

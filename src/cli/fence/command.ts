@@ -29,6 +29,7 @@ export function addFenceCommands(parent: Command, run: RunWithClient): readonly 
       }),
     fence
       .command('list')
+      .alias('ls')
       .summary('list all fenced prefixes and the principal that set each')
       .addOption(principalFlag('only those of this principal'))
       .action(async ({ principal }: PrincipalFlag, command: Command) => {

@@ -23,7 +23,7 @@ export function addInitCommand(parent: Command, io: Io): Command {
   return addOutputFlag(command)
     .option(
       '--access <FILE>',
-      'the first access rules, as for quorate access apply; the cluster never runs without them',
+      'the first access rules, as for quorate access apply, or - for standard input; the cluster never runs without them',
     )
     .summary('found a new cluster; run it once, after its nodes have started')
     .description(

@@ -6,6 +6,7 @@ import type { ConnectionSettings } from '../cluster/http-request.ts';
 import type { ParsedStatus } from '../../health/status.ts';
 import { parseRulesFile } from '../../server/authorization/rules-parser.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
+import { withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 
@@ -28,7 +29,7 @@ export async function runInit({
   timeoutMs,
   accessFile,
 }: InitCommandOptions): Promise<void> {
-  const access = accessFile === undefined ? undefined : await readRules(accessFile);
+  const access = accessFile === undefined ? undefined : await readRules(accessFile, io);
   const { clusterId, isNew } = await initCluster(connection, { timeoutMs, access });
   const statuses = await waitForLeader(connection, isNew);
   const line = isNew
@@ -44,12 +45,18 @@ export async function runInit({
 }
 
 /** Returns the text of a rules file. It is parsed here too, so that an error names the file. */
-async function readRules(file: string): Promise<string> {
-  const text = await readFile(file, 'utf8').catch((cause: unknown) => {
-    throw new QuorateError('INVALID_ARGUMENT', `--access: ${cause instanceof Error ? cause.message : file}`, {
-      cause,
-    });
-  });
+async function readRules(file: string, io: Io): Promise<string> {
+  const text = await withInputFile(io, file, null, (input) => readFile(input, 'utf8')).catch(
+    (cause: unknown) => {
+      throw new QuorateError(
+        'INVALID_ARGUMENT',
+        `--access: ${cause instanceof Error ? cause.message : file}`,
+        {
+          cause,
+        },
+      );
+    },
+  );
   parseRulesFile(text, file);
   // An empty body would found a cluster without rules.
   return `${text}\n`;

@@ -1,7 +1,13 @@
 /** Defines `inspect …`, which examines the data of a stopped node. */
 import type { Command } from 'commander';
 import { addOutputFlag, createOutput } from '../command/client-flags.ts';
-import { applyEnvVariables, flagWithoutEnv, integerParser } from '../command/flags.ts';
+import {
+  applyEnvVariables,
+  flagWithoutEnv,
+  integerParser,
+  parseFilePath,
+  parseFolderPath,
+} from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import type { InspectFlags } from './actions.ts';
@@ -30,11 +36,21 @@ export function addInspectCommands(parent: Command, io: Io): void {
     target: string,
     action: InspectAction,
   ): Command => {
-    const command = inspect.command(name).summary(summary).description(about).argument(target);
+    const command = inspect
+      .command(name)
+      .summary(summary)
+      .description(about)
+      .argument(target, '', target === '<DIR>' ? parseFolderPath : parseFilePath);
     return addOutputFlag(command).action(async (path: string) => {
       applyEnvVariables(command, io.env);
       const flags = command.opts<InspectFlags>();
-      await action(await import('./actions.ts'), createOutput(io, flags.output), path, flags);
+      const [actions, { withInputFile }] = await Promise.all([
+        import('./actions.ts'),
+        import('../terminal/files.ts'),
+      ]);
+      await withInputFile(io, path, null, (input) =>
+        action(actions, createOutput(io, flags.output), input, flags),
+      );
     });
   };
 

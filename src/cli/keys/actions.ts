@@ -206,6 +206,6 @@ function entryMetadata({
   return { createRevision, modRevision, version, lease: lease.toString(), remainingMs };
 }
 
-function keyNotFoundError(key: string): QuorateError {
+export function keyNotFoundError(key: string): QuorateError {
   return new QuorateError('NOT_FOUND', `there is no key "${bytesToPrintableText(Buffer.from(key))}"`);
 }

@@ -3,15 +3,7 @@ import { Argument, InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import type { LockToken } from '../../client/index.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import {
-  flagWithoutEnv,
-  parseDuration,
-  envFlag,
-  choiceParser,
-  ignoreEnvIf,
-  utf8Parser,
-  integerParser,
-} from '../command/flags.ts';
+import { flagWithoutEnv, parseDuration, choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
 import type { IncrementFlags, PutFlags, ReadFlags, ScanFlags } from './actions.ts';
 import { fenceFlag } from '../fence/command.ts';
 import { parseLeaseId, ttlParser } from '../lease/command.ts';
@@ -22,8 +14,11 @@ const parseKeyTtl = ttlParser(1);
 export function addPutCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('put')
+    .alias('set')
     .summary('write a key')
-    .description('Write a key. Without VALUE, the value is read from standard input, byte for byte.')
+    .description(
+      'Write a key. If VALUE is - or missing, the value is read from standard input, byte for byte.',
+    )
     .argument('<KEY>', '', utf8Parser('key'))
     .argument('[VALUE]', '', utf8Parser('value'))
     .addOption(flagWithoutEnv('--if-absent', 'only if the key does not exist (otherwise exit code 4)'))
@@ -53,7 +48,7 @@ export function addPutCommand(parent: Command, run: RunWithClient): Command {
     .action(async (key: string, value: string | undefined, flags: PutFlags, command: Command) => {
       await run(command, async ({ db, out, stdin }) => {
         const { putKey } = await import('./actions.ts');
-        await putKey(db, out, key, value ?? (await stdin()), flags);
+        await putKey(db, out, key, value === undefined || value === '-' ? await stdin() : value, flags);
       });
     });
 }
@@ -104,6 +99,7 @@ interface DeleteFlags {
 export function addDeleteCommand(parent: Command, run: RunWithClient): Command {
   return parent
     .command('delete')
+    .alias('del')
     .summary('delete a key or all keys with a prefix')
     .description(
       'Delete a key, or all keys that begin with a prefix. Prints the number of deleted keys; 0 is not an error.',
@@ -154,22 +150,17 @@ function deleteTarget(key: string | undefined, flags: DeleteFlags): string | { r
 }
 
 export function addScanCommand(parent: Command, run: RunWithClient): Command {
-  return addReadFlags(parent.command('scan'))
+  return addReadFlags(parent.command('scan').alias('ls'))
     .summary('list keys that begin with a prefix')
     .description(
       'List keys that begin with PREFIX, in byte order. Without PREFIX, list all keys. ' +
         'Keys are fetched in pages; --timeout applies to each page.',
     )
     .argument('[PREFIX]', '', utf8Parser('prefix'), '')
-    .addOption(
-      ignoreEnvIf(
-        envFlag('--limit <N>', 'maximum number of keys', integerParser(1)),
-        ({ count }) => count === true,
-      ),
-    )
-    .addOption(envFlag('--reverse', 'in reverse order'))
-    .addOption(envFlag('--keys-only', 'without the values'))
-    .addOption(ignoreEnvIf(envFlag('--count', 'only the number of keys'), ({ limit }) => limit !== undefined))
+    .addOption(flagWithoutEnv('--limit <N>', 'maximum number of keys', integerParser(1)))
+    .addOption(flagWithoutEnv('--reverse', 'in reverse order'))
+    .addOption(flagWithoutEnv('--keys-only', 'without the values'))
+    .addOption(flagWithoutEnv('--count', 'only the number of keys'))
     .addOption(
       flagWithoutEnv(
         '--min-mod-revision <N>',
@@ -235,21 +226,23 @@ export function addIncrementCommand(parent: Command, run: RunWithClient): Comman
 }
 
 function addReadFlags(command: Command): Command {
-  const level = envFlag(
+  const level = flagWithoutEnv(
     '--level <LEVEL>',
     'linearizable: the newest state (default); bounded: see --max-staleness; ' +
       'local: the state of one node, works without a majority',
     choiceParser('linearizable', 'bounded', 'local'),
   );
-  const bound = envFlag(
+  const bound = flagWithoutEnv(
     '--max-staleness <TIME>',
     'read from any node whose state is at most this old, such as 500ms',
     parseDuration,
   );
   return command
-    .addOption(ignoreEnvIf(level, (typed) => typed['maxStaleness'] !== undefined))
-    .addOption(ignoreEnvIf(bound, (typed) => typed['level'] !== undefined && typed['level'] !== 'bounded'))
-    .addOption(envFlag('--min-revision <N>', 'read a state at this revision or later', integerParser(1)))
+    .addOption(level)
+    .addOption(bound)
+    .addOption(
+      flagWithoutEnv('--min-revision <N>', 'read a state at this revision or later', integerParser(1)),
+    )
     .addOption(flagWithoutEnv('--revision <N>', 'read the state at this revision', integerParser(1)));
 }
 

@@ -69,6 +69,7 @@ export function addLeaseCommands(parent: Command, run: RunWithClient): readonly 
       }),
     lease
       .command('list')
+      .alias('ls')
       .summary('list all leases with their principals')
       .addOption(principalFlag('only those of this principal'))
       .action(async ({ principal }: PrincipalFlag, command: Command) => {

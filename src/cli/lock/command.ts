@@ -1,7 +1,7 @@
 /** Defines `lock` and `elect`, which run a command while they hold a lock or lead an election, and `lock-status`. */
 import type { Command } from 'commander';
 import { addEndpointsFlag } from '../command/client-flags.ts';
-import { parseDuration, envFlag, flagWithoutEnv, utf8Parser } from '../command/flags.ts';
+import { parseDuration, flagWithoutEnv, utf8Parser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import { parseTtl } from '../lease/command.ts';
 import type { RunWithClient } from '../command/context.ts';
@@ -18,7 +18,7 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
       `Wait for a lock, and run a command while holding it. ${describeEnvVariables('LOCK')} ${TERMINATION_HELP}`,
     )
     .addOption(
-      envFlag(
+      flagWithoutEnv(
         '--who <TEXT>',
         'name that lock-status shows for this holder; default: the host name and process id',
         utf8Parser('text'),
@@ -32,7 +32,7 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
       `Campaign in an election, and run a command as leader. ${describeEnvVariables('ELECTION')} ${TERMINATION_HELP}`,
     )
     .addOption(
-      envFlag(
+      flagWithoutEnv(
         '--value <TEXT>',
         'value to publish as the leader, such as an address; default: the host name',
         utf8Parser('text'),
@@ -44,7 +44,7 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
       .argument('<NAME>', '', utf8Parser('name'))
       .argument('<COMMAND...>', 'the command with its arguments, after --')
       .addOption(
-        envFlag(
+        flagWithoutEnv(
           '--ttl <TIME>',
           'time after which the lock is released if this machine fails; default 20s',
           parseTtl,
@@ -117,11 +117,10 @@ const LOCK_STATUS_EXAMPLES = `
 Examples:
   quorate lock-status nightly
   quorate lock-status nightly -o json
-  quorate scan '~lock/'                         all locks: the first key of each lock is its holder
-  quorate scan '~semaphore/exports#'            a semaphore: keys under held/ have a permit, those under next/ wait`;
+  quorate locks                                 # all locks, elections and semaphores`;
 
 const ELECT_EXAMPLES = `${PLATFORM_HELP}
 Examples:
   quorate elect scheduler -- node scheduler.js
   quorate elect primary --value 10.0.0.1:5432 -- ./serve.sh
-  quorate scan '~election/primary#' --limit 1           # show the leader`;
+  quorate locks primary --kind election                 # show the leader`;

@@ -58,9 +58,10 @@ export async function runUnderLock(command: Command, io: Io, request: LockReques
     const env = {
       ...io.env,
       QUORATE_ENDPOINTS: connection.endpoints,
-      ...(connection.tls === undefined ? {} : { QUORATE_TLS: connection.tls }),
-      ...(connection.accessToken === undefined ? {} : { QUORATE_ACCESS_TOKEN: connection.accessToken }),
-      ...(connection.user === undefined ? {} : { QUORATE_USER: connection.user }),
+      // A variable that this command has not used belongs to another cluster, so the child must not inherit it.
+      QUORATE_TLS: connection.tls,
+      QUORATE_ACCESS_TOKEN: connection.accessToken,
+      QUORATE_USER: connection.user,
       [`QUORATE_${request.kind.toUpperCase()}`]: request.name,
       QUORATE_TOKEN: String(held.token),
       QUORATE_FENCE: sequentialKeyText(held.waitQueue, held.token),

@@ -30,7 +30,7 @@ export function addMemberCommands(parent: Command, io: Io): Command {
     .summary('add or remove members of the cluster')
     .description('List, add, promote or remove members while the cluster is running.')
     .addHelpText('after', ABOUT);
-  addClientFlags(member.command('list'))
+  addClientFlags(member.command('list').alias('ls'))
     .summary('list all members with their addresses')
     .description(
       'List the committed members, and those that were added and have not joined yet. Without a leader, print ' +

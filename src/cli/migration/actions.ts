@@ -14,6 +14,7 @@ import {
   toMigrationError,
 } from '../../migration/index.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
+import { withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { MigrationContext } from './context.ts';
 import { etcdAddressOf, type EtcdFlags, invalid, ownAddressOf } from './etcd-address.ts';
@@ -46,7 +47,7 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
   try {
     const result = await (fromSnapshot === undefined
       ? fromCluster(job, flags, context.io)
-      : fromFile(job, fromSnapshot));
+      : withInputFile(context.io, fromSnapshot, signal, (file) => fromFile(job, file)));
     reporter[Symbol.dispose]();
     await printResult(context, result, 'imported', 'the cluster serves clients');
   } catch (error) {

@@ -28,7 +28,11 @@ Examples:
   etcdutl snapshot restore empty.db --bump-revision 1000000000 --mark-compacted --data-dir DIR
   quorate export etcd --to http://10.0.0.1:2379`;
 
-export function addMigrationCommands(parent: Command, io: Io, runInterruptible: RunInterruptible): void {
+export function addMigrationCommands(
+  { imports, exports }: { readonly imports: Command; readonly exports: Command },
+  io: Io,
+  runInterruptible: RunInterruptible,
+): void {
   const run = (
     command: Command,
     act: (actions: Actions, context: MigrationContext) => Promise<void>,
@@ -37,7 +41,6 @@ export function addMigrationCommands(parent: Command, io: Io, runInterruptible: 
       const context = { ...readClientFlags(command, io), io, signal };
       await act(await import('./actions.ts'), context);
     });
-  const imports = parent.command('import').summary('move in from etcd, with revisions, leases and users');
   const from = imports
     .command('etcd')
     .summary('copy a running etcd or a snapshot of it into a cluster without writes')
@@ -50,7 +53,7 @@ export function addMigrationCommands(parent: Command, io: Io, runInterruptible: 
     .addOption(
       flagWithoutEnv(
         '--from-snapshot <FILE>',
-        'a file of etcdctl snapshot save, or the member/snap/db of a stopped etcd',
+        'a file of etcdctl snapshot save, or the member/snap/db of a stopped etcd; - for standard input',
         parseFilePath,
       ),
     )
@@ -74,9 +77,7 @@ export function addMigrationCommands(parent: Command, io: Io, runInterruptible: 
     )
     .addHelpText('after', '\nExamples:\n  quorate import abort')
     .action((_, command: Command) => run(command, ({ abortImport }, context) => abortImport(context)));
-  const to = parent
-    .command('export')
-    .summary('move back to etcd')
+  const to = exports
     .command('etcd')
     .summary('copy all keys and leases into an empty etcd')
     .description(

@@ -51,7 +51,7 @@ function loginOf(user: string | undefined): EtcdAddress['login'] {
 
 function readPem(file: string | undefined): Buffer | undefined {
   try {
-    return file === undefined ? undefined : readFileSync(file);
+    return file === undefined ? undefined : readFileSync(file === '-' ? 0 : file);
   } catch (error) {
     throw invalid(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }

@@ -17,6 +17,7 @@ export function addSessionCommands(parent: Command, run: RunWithClient): readonl
   return [
     session
       .command('list')
+      .alias('ls')
       .summary('list all sessions with their principals')
       .addOption(principalFlag('only those of this principal'))
       .action(async ({ principal }: PrincipalFlag, command: Command) => {

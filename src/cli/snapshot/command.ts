@@ -10,11 +10,10 @@ import {
   parseDuration,
   parseFilePath,
   envFlag,
-  choiceParser,
+  parseFolderPath,
   integerParser,
 } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
-import { FORMATS } from '../terminal/output.ts';
 import type { RestoreFlags } from './verify-restore.ts';
 
 /** Calls `run` with a signal that aborts on Ctrl-C or SIGTERM, so that the command can stop gracefully. */
@@ -95,7 +94,8 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
       flagWithoutEnv(
         '--data <DIR>',
         'read the data directory of a stopped node instead of the cluster, without changing it',
-      ).conflicts(['endpoints', 'timeout', 'every']),
+        parseFolderPath,
+      ).conflicts(['context', 'endpoints', 'timeout', 'every']),
     )
     .addOption(
       flagWithoutEnv(
@@ -192,7 +192,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     )
     .argument('<FILE>', SOURCE_HELP)
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')
-    .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …', parseFilePath)
+    .requiredOption('--dir <DIR>', 'parent folder: DIR/n1, DIR/n2, …', parseFolderPath)
     .addOption(
       flagWithoutEnv(
         '--revision <N>',
@@ -216,26 +216,17 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
         "begin at least N revisions above the snapshot; needed only if the clock gives no revision above the snapshot's",
         integerParser(1),
       ),
-    )
-    .addOption(
-      envFlag(
-        '-o <FORMAT>',
-        'table, json or raw; default: table on a terminal, else raw',
-        format,
-        'QUORATE_OUTPUT',
-      ),
-    )
+    );
+  addOutputFlag(restore)
     .addHelpText('after', RESTORE_HELP)
     .action(async (file: string) => {
       applyEnvVariables(restore, io.env);
       const flags = restore.opts<RestoreFlags>();
       const { restoreSnapshot } = await import('./verify-restore.ts');
-      const out = createOutput(io, flags.o);
+      const out = createOutput(io, flags.output);
       await interruptible((interrupt) => restoreSnapshot(out, io, file, flags, interrupt));
     });
 }
-
-const format = choiceParser(...FORMATS);
 
 const SOURCE_HELP = 'a snapshot file, the folder of save --every, or - for standard input';
 
@@ -243,7 +234,7 @@ const EXAMPLES = `
 Backup and restore in three commands:
   quorate snapshot save monday.snapshot
   quorate snapshot verify monday.snapshot
-  quorate snapshot restore monday.snapshot --output restored \\
+  quorate snapshot restore monday.snapshot --dir restored \\
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401`;
 
 const SAVE_HELP = `
@@ -288,7 +279,7 @@ A restore preserves every key with its value, revisions and version. These chang
 The old and the new cluster reject each other's nodes and clients.
 
 Example:
-  quorate snapshot restore monday.snapshot --output restored --cluster prod \\
+  quorate snapshot restore monday.snapshot --dir restored --cluster prod \\
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
   scp -r restored/n1 10.0.0.1:/var/lib/quorate     # likewise for n2 and n3
   quorate start --id n1 --data /var/lib/quorate --cluster prod --peers …`;

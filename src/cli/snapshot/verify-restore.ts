@@ -76,7 +76,7 @@ export async function restoreSnapshot(
   flags: RestoreFlags,
   interrupt: AbortSignal,
 ): Promise<void> {
-  const { peers: members, output, cluster, bumpRevision } = flags;
+  const { peers: members, dir: output, cluster, bumpRevision } = flags;
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
   const ids = parsedMembers.map(({ id }) => id);
@@ -115,22 +115,22 @@ function describeRestoredAccess({ access }: NewCluster): string {
 }
 
 /**
- * Rethrows `error`. A disk error gets a new hint that suggests another `--output`, because its original hint is meant
+ * Rethrows `error`. A disk error gets a new hint that suggests another `--dir`, because its original hint is meant
  * for a running node.
  */
 function rethrowWithOutputHint(error: unknown): never {
   if (!QuorateError.is(error) || (error.code !== 'IO_FAILED' && error.code !== 'NO_SPACE')) throw error;
-  const details = { hint: 'use an --output on a disk with more space; the incomplete output was removed' };
+  const details = { hint: 'use a --dir on a disk with more space; the incomplete output was removed' };
   throw new QuorateError(error.code, error.message, { outcome: 'not-applied', details, cause: error });
 }
 
 export interface RestoreFlags {
   readonly peers: string;
-  readonly output: string;
+  readonly dir: string;
   readonly cluster: string;
   readonly bumpRevision?: number;
   readonly revision?: number;
   /** Milliseconds since 1970. */
   readonly time?: number;
-  readonly o?: OutputFormat;
+  readonly output?: OutputFormat;
 }

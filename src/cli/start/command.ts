@@ -73,7 +73,10 @@ export function addConfigCommands(parent: Command, io: Io): Command {
 }
 
 function addSettingFlags(command: Command): Command {
-  const file = envFlag('--config <FILE>', 'JSON file of settings; quorate config print lists the keys');
+  const file = envFlag(
+    '--config <FILE>',
+    'JSON file of settings, or - for standard input; quorate config print lists the keys',
+  );
   command.addOption(file.helpGroup(GROUPS.node));
   for (const row of SETTINGS) {
     const { key, metavar, group, about } = row;
@@ -99,7 +102,9 @@ async function readSettingsInput(
   applyEnvVariables(command, io.env);
   const { readSettingsFile } = await import('../../server/config/resolve.ts');
   const { config } = command.opts<{ config?: string }>();
-  return { flags, env: io.env, file: config === undefined ? null : await readSettingsFile(config) };
+  if (config === undefined) return { flags, env: io.env, file: null };
+  const { withInputFile } = await import('../terminal/files.ts');
+  return { flags, env: io.env, file: await withInputFile(io, config, null, readSettingsFile) };
 }
 
 const START_HELP = `

@@ -30,7 +30,7 @@ function certsCommandHint({ id, peers, tls = null }: NodeSettings): string {
   const own = peers.filter((peer) => peer.id === id).map((peer) => `${id}=${formatEndpoint(peer.address)}`);
   const isMadeThere = tls !== null && path.basename(tls) === id;
   const output = isMadeThere ? path.dirname(tls) : 'certs';
-  const command = `quorate certs --output ${shellQuote(output)} --peers ${shellQuote(own.join())}`;
+  const command = `quorate certs --dir ${shellQuote(output)} --peers ${shellQuote(own.join())}`;
   const copy = isMadeThere || tls === null ? '' : ` && cp ${output}/${id}/* ${shellQuote(tls)}`;
   return `to issue a certificate for ${id}, run this where ${output} has the cluster's ca.key:\n  ${command}${copy}`;
 }
@@ -42,7 +42,7 @@ function dataRecoveryHint({ id, clusterName, dataDir, peers }: NodeSettings, com
   return (
     `no other node has this data. Save what is readable (the command reports what may be missing) and restore it:\n` +
     `  quorate snapshot save rescued.snapshot --data ${shellQuote(dataDir)}\n` +
-    `  quorate snapshot restore rescued.snapshot --peers ${shellQuote(members)} --cluster ${shellQuote(clusterName)} --output ${restored}\n` +
+    `  quorate snapshot restore rescued.snapshot --peers ${shellQuote(members)} --cluster ${shellQuote(clusterName)} --dir ${restored}\n` +
     `  ${away} && mv ${restored}/${id} ${shellQuote(dataDir)} && ${commandLine}\n` +
     `or put back a copy of ${dataDir}, or start with an empty store:\n  ${away} && ${commandLine}`
   );

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { envFlag } from '../command/flags.ts';
+import { flagWithoutEnv } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 /** Longest wait for one node's status. A running node answers at once, and a hung node must not delay the report. */
@@ -17,7 +17,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
         'One endpoint that answers is enough to find the others.',
     )
     .addOption(
-      envFlag(
+      flagWithoutEnv(
         '--check',
         'exit code 7 unless all members are running, vote (unless they are replicas), have disk space and agree on a leader',
       ),

@@ -5,10 +5,10 @@ import { toPrintableJson, escapeKeepingNewlines } from './bytes-text.ts';
 import type { OutputStream } from './io.ts';
 
 /**
- * Formats an error as `error[CODE]: …` with a hint, or as one line of JSON. `endpoints` is the value of `--endpoints`.
- * If the hint suggests a command, that command gets the same endpoints.
+ * Formats an error as `error[CODE]: …` with a hint, or as one line of JSON. If the hint suggests a command,
+ * `clusterFlags` is appended to it, so that it reaches the same cluster.
  */
-export function formatError(error: QuorateError, json: boolean, color = false, endpoints?: string): string {
+export function formatError(error: QuorateError, json: boolean, color = false, clusterFlags = ''): string {
   const { code, message, outcome, retryable, details } = error;
   if (json) {
     const { hint, ...facts } = details;
@@ -16,7 +16,7 @@ export function formatError(error: QuorateError, json: boolean, color = false, e
   }
   const lines = [`${colorize(color, 'red', `error[${code}]:`)} ${escapeKeepingNewlines(message)}`];
   if (outcome === 'unknown' && code !== 'INTERNAL') lines.push('it is unknown whether this took effect');
-  const hint = hintOf(error, endpoints);
+  const hint = hintOf(error, clusterFlags);
   if (hint !== undefined) lines.push(`${colorize(color, 'cyan', 'hint:')} ${escapeKeepingNewlines(hint)}`);
   return `${lines.join('\n')}\n`;
 }
@@ -27,10 +27,10 @@ export function formatError(error: QuorateError, json: boolean, color = false, e
  */
 function hintOf(
   { code, details: { operation, hint } }: QuorateError,
-  endpoints: string | undefined,
+  clusterFlags: string,
 ): string | undefined {
   if (operation === undefined) return hint ?? HINTS[code];
-  const command = `quorate resolve ${operation}${endpoints === undefined ? '' : ` --endpoints ${endpoints}`}`;
+  const command = `quorate resolve ${operation}${clusterFlags}`;
   return `within a minute, run ${command} to learn whether the write took effect, and to cancel it if not`;
 }
 

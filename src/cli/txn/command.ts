@@ -14,7 +14,7 @@ export function addTxnCommand(parent: Command, run: RunWithClient): Command {
         'in "do" run as one revision; if not, the steps in "otherwise" do. Without "otherwise", a failed condition ' +
         'is a conflict (exit code 4).',
     )
-    .argument('[FILE]')
+    .argument('[FILE]', 'the transaction; - or none for standard input')
     .addHelpText('after', TXN_HELP)
     .action(async (file: string | undefined, _flags: object, command: Command) => {
       await run(command, async (session) => {

@@ -41,7 +41,7 @@ export class StagingFolder implements AsyncDisposable {
     for (const name of names) {
       const target = path.join(output, name);
       if (await isMissingOrEmpty(target)) continue;
-      const hint = 'Nothing was overwritten. Choose another --output, or move the existing files.';
+      const hint = 'Nothing was overwritten. Choose another --dir, or move the existing files.';
       throw new QuorateError('DATA_DIR_UNUSABLE', `${target} already exists`, { details: { hint } });
     }
   }
@@ -96,7 +96,7 @@ function foldersUpTo(innermost: string, outermost: string): string[] {
 function throwUnusable(target: string): (error: unknown) => never {
   return (cause) => {
     const why = errorCodeOf(cause) ?? String(cause);
-    const hint = 'Name a folder that this user may create and write (--output).';
+    const hint = 'Name a folder that this user may create and write (--dir).';
     throw new QuorateError('DATA_DIR_UNUSABLE', `${target} cannot be used (${why})`, {
       details: { hint },
       cause,

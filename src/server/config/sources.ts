@@ -174,7 +174,7 @@ function formatDefault(fallback: SettingRow['fallback']): string | null {
 function isUnrelatedVariable(variable: string): boolean {
   return (
     /^QUORATE_(?:PORT|SERVICE_HOST|SERVICE_PORT)(?:_|$)/.test(variable) ||
-    /^QUORATE_(?:CONFIG|ENDPOINTS|ACCESS_TOKEN|USER|FROM_USER|TO_USER|OUTPUT|TIMEOUT|NODES)$/.test(variable)
+    /^QUORATE_(?:CONFIG|ENDPOINTS|ACCESS_TOKEN|USER|FROM_USER|TO_USER|OUTPUT|TIMEOUT|CONTEXT)$/.test(variable)
   );
 }
 

@@ -57,3 +57,17 @@ function invalidArgumentError(message: string): QuorateError {
     details: { hint: `for example ${DEFAULT_ENDPOINTS}` },
   });
 }
+
+/** Names each reason once, after the addresses that failed for it: `a:1, b:1: refused; c:1: no response`. */
+export function describeFailures(
+  failures: readonly (readonly [address: string, reason: string])[],
+  separator = ': ',
+): string {
+  const addresses = new Map<string, readonly string[]>();
+  for (const [address, text] of failures) {
+    // Node.js puts the address or host into its messages too: `connect ECONNREFUSED 127.0.0.1:7400`.
+    const reason = text.replace(` ${address}`, '').replace(/^(getaddrinfo \w+) .*/u, '$1');
+    addresses.set(reason, [...(addresses.get(reason) ?? []), address]);
+  }
+  return [...addresses].map(([reason, all]) => all.join(', ') + separator + reason).join('; ');
+}

@@ -100,7 +100,7 @@ async function inNewCluster(
   try {
     await quorate('snapshot', 'save', file, '--endpoints', endpoints);
     const { name, peers } = cluster.backend;
-    await quorate('snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--output', output);
+    await quorate('snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--dir', output);
     await cluster.startAll();
     await using db = await connect(cluster.endpoints);
     await use(db, (await (await cluster.leader()).status()).clusterId);

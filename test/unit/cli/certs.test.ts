@@ -29,7 +29,7 @@ const PEERS = ['--peers', 'n1=127.0.0.1:7401'];
 
 async function certs(output: string, ...args: readonly string[]): Promise<string> {
   const io = fakeIo();
-  const code = await runCli(['certs', '--output', output, ...args], io);
+  const code = await runCli(['certs', '--dir', output, ...args], io);
   return code === 0 ? io.said.out() : io.said.err();
 }
 

@@ -43,17 +43,17 @@ test.each([
   ['IO_FAILED', 7],
   ['NO_SPACE', 5],
 ] as const)(
-  'a restore onto a full disk fails with %s, and the hint suggests another --output',
+  'a restore onto a full disk fails with %s, and the hint suggests another --dir',
   async (code, exitCode) => {
     const failure = new QuorateError(code, 'no space left on device', {
       details: { hint: 'Check the disk, then start the node again.' },
     });
     vi.mocked(restoreNewCluster).mockRejectedValueOnce(failure);
     const io = fakeIo();
-    const line = 'snapshot restore f --output full --peers n1=127.0.0.1:7401';
+    const line = 'snapshot restore f --dir full --peers n1=127.0.0.1:7401';
     expect(await runCli(line.split(' '), io)).toBe(exitCode);
     expect(io.said.err()).toBe(
-      `error[${code}]: no space left on device\nhint: use an --output on a disk with more space; the incomplete output was removed\n`,
+      `error[${code}]: no space left on device\nhint: use a --dir on a disk with more space; the incomplete output was removed\n`,
     );
   },
 );
@@ -73,7 +73,7 @@ test('snapshot save and restore retry without temporary files if the disk fills 
 
   vi.spyOn(SnapshotFiles.prototype, 'begin').mockImplementationOnce(diskIsFull);
   const output = path.join(folder, 'restored');
-  const line = ['snapshot', 'restore', saved, '--output', output, '--peers', 'n1=127.0.0.1:7401'];
+  const line = ['snapshot', 'restore', saved, '--dir', output, '--peers', 'n1=127.0.0.1:7401'];
   expect(await runCli(line, fakeIo())).toBe(0);
   expect(await readdir(output)).toEqual(['n1']);
 });

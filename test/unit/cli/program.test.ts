@@ -1,8 +1,8 @@
 import { closeSync, openSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { describe, expect, test, vi } from 'vitest';
-import { Command } from 'commander';
-import { applyEnvVariables, envFlag } from '../../../src/cli/command/flags.ts';
+import type { Command } from 'commander';
+import { optionsBelow } from '../../../src/cli/command/command-words.ts';
 import { addDataCommands } from '../../../src/cli/data/commands.ts';
 import { DATA_COMMAND_NAMES } from '../../../src/cli/data/names.ts';
 import { buildProgram, runCli } from '../../../src/cli/program.ts';
@@ -21,12 +21,10 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['frobnicate', "unknown command 'frobnicate'", 'quorate --help'],
     ['statsu', "unknown command 'statsu'", 'Did you mean status?'],
     // The suggestion may not be the intended command.
-    ['set a b', "unknown command 'set'", 'Did you mean get? quorate --help'],
-    [
-      '--endpoints a:1 get k',
-      "unknown option '--endpoints'",
-      'options come after the command: quorate get …',
-    ],
+    ['bet a b', "unknown command 'bet'", 'quorate --help'],
+    ['--endpoints a:1 statsu', "unknown command 'statsu'", 'Did you mean status?'],
+    ['--limit 1 get k', "unknown option '--limit'", 'quorate get --help'],
+    ['certs --dir -', 'it must be a folder', 'quorate certs --help'],
     ['lease grnt 30s', "unknown command 'grnt'", 'quorate lease --help'],
     ['help statsu', "unknown command 'statsu'", 'quorate --help'],
     ['help lease grnt', "unknown command 'grnt'", 'quorate lease --help'],
@@ -67,8 +65,8 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['demo --port 65530 --data=', '--data is "": it must be a path', 'quorate demo --help'],
     ['snapshot save ', 'FILE is "": it must be a path', 'quorate snapshot save --help'],
     [
-      'snapshot restore f --peers p --output=',
-      '--output is "": it must be a path',
+      'snapshot restore f --peers p --dir=',
+      '--dir is "": it must be a path',
       'quorate snapshot restore --help',
     ],
     ['demo --nodes 0', 'it must be a whole number from 1 to 9', 'quorate demo --help'],
@@ -111,8 +109,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
   });
 
   test('with -o json the error is one JSON line', async () => {
-    // Here --output is a folder.
-    const restore = 'snapshot restore nowhere --peers n1=127.0.0.1:1 --output restored -o json';
+    const restore = 'snapshot restore nowhere --peers n1=127.0.0.1:1 --dir restored -o json';
     for (const line of ['delete -o json', 'delete --output=json', 'get -o=json', restore]) {
       const { err } = await quorate(line);
       expect(JSON.parse(err)).toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'not-applied' });
@@ -182,7 +179,7 @@ describe('settings of a node', () => {
   test('the entry knows the name of every command for data', () => {
     const program = buildProgram(fakeIo(), () => {}).createCommand();
     addDataCommands(program, async () => {});
-    expect(program.commands.map((each) => each.name())).toEqual(DATA_COMMAND_NAMES);
+    expect(program.commands.flatMap((each) => [each.name(), ...each.aliases()])).toEqual(DATA_COMMAND_NAMES);
   });
 
   test('there is help for all levels of commands', async () => {
@@ -203,14 +200,14 @@ describe('settings of a node', () => {
   });
 });
 
-test.each(['get a', 'put a b', 'lock a -- true'])(
+test.each(['get a', 'put a b', 'lock a --timeout 300ms -- true'])(
   '%s without a cluster explains how to start one',
   async (line) => {
     const { code, err } = await quorate(line, {
       env: { QUORATE_ENDPOINTS: '127.0.0.1:1', QUORATE_TIMEOUT: '300ms' },
     });
-    expect(err).toContain(
-      'error[UNAVAILABLE]: no endpoint could be reached (127.0.0.1:1: connect ECONNREFUSED)\n',
+    expect(err).toMatch(
+      /^error\[UNAVAILABLE\]: (?:lock "a": )?no endpoint could be reached \(127.0.0.1:1: connect ECONNREFUSED\)\n/u,
     );
     expect(err).toContain(
       'hint: is the cluster running? --endpoints or QUORATE_ENDPOINTS names its client ports;',
@@ -255,29 +252,21 @@ test('a directory is refused as a value', async () => {
   expect(store.revision).toBe(1);
 });
 
-test('a flag such as --no-shell can be set by an environment variable such as QUORATE_NO_SHELL', () => {
-  for (const [text, shell] of [
-    ['yes', false],
-    ['no', true],
-  ] as const) {
-    const command = new Command().addOption(envFlag('--no-shell', ''));
-    applyEnvVariables(command, { QUORATE_NO_SHELL: text });
-    expect(command.opts()).toEqual({ shell });
-  }
+test('only the flags for the connection and the output have variables, apart from the settings of a node', () => {
+  const { commands } = buildProgram(fakeIo(), () => {});
+  const options = commands.filter((each) => !['start', 'config'].includes(each.name())).flatMap(optionsBelow);
+  const variables = options.flatMap(({ description }) => /\[QUORATE_(\w+)\]$/u.exec(description)?.[1] ?? []);
+  expect([...new Set(variables)].toSorted().join(' ')).toBe(
+    'ACCESS_TOKEN CONTEXT ENDPOINTS FROM_USER OUTPUT TIMEOUT TLS TO_USER USER',
+  );
 });
 
-test('a flag overrides the environment variable of a flag that conflicts with it', async () => {
-  await using store = await StoreNode.start();
-  for (const key of ['a', 'b', 'c']) store.put(key, key);
-  const runWithEnv = async (line: string, env: Record<string, string>): Promise<string> => {
-    const { code, out, err } = await quorate(line, { env: { QUORATE_ENDPOINTS: store.node.url, ...env } });
-    return `${code} ${out}${err}`;
-  };
-  expect(await runWithEnv('get a --level local', { QUORATE_MAX_STALENESS: '500ms' })).toBe('0 a');
-  expect(await runWithEnv('get a --max-staleness 500ms', { QUORATE_LEVEL: 'local' })).toBe('0 a');
-  expect(store.node.reads.map(({ level }) => level)).toEqual(['local', { maxStalenessMs: 500 }]);
-  expect(await runWithEnv('scan --count', { QUORATE_LIMIT: '2' })).toBe('0 3\n');
-  expect(await runWithEnv('scan --limit 1', { QUORATE_COUNT: 'yes' })).toBe('0 a\ta\n');
+test('-o and --output name the format in every command', () => {
+  const options = optionsBelow(buildProgram(fakeIo(), () => {}));
+  const flags = options
+    .filter(({ short, long }) => short === '-o' || long === '--output')
+    .map((each) => each.flags);
+  expect(new Set(flags)).toEqual(new Set(['-o, --output <FORMAT>']));
 });
 
 test('--timeout covers connecting and the response together', async () => {

@@ -21,14 +21,14 @@ test('a snapshot on standard output can be verified and restored from standard i
   const input = await savedToStandardOutput();
   expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input }))).toBe(0);
   const output = await temporaryFolder();
-  expect(await runCli(['snapshot', 'restore', '-', '--output', output, ...PEERS], fakeIo({ input }))).toBe(0);
+  expect(await runCli(['snapshot', 'restore', '-', '--dir', output, ...PEERS], fakeIo({ input }))).toBe(0);
   expect(await readdir(output)).toEqual(['n1']);
 });
 
 test('input that is empty, cut short or too long is refused, and nothing is restored', async () => {
   const whole = await savedToStandardOutput();
   const folder = await temporaryFolder();
-  const restore = ['snapshot', 'restore', '-', '--output', path.join(folder, 'new'), ...PEERS];
+  const restore = ['snapshot', 'restore', '-', '--dir', path.join(folder, 'new'), ...PEERS];
   const parts = [0, 10, 100, -32, -1].map((end) => whole.subarray(0, end));
   for (const input of [...parts, Buffer.concat([whole, whole])]) {
     expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input }))).toBe(7);

@@ -115,6 +115,7 @@ test('status returns the last known state of the cluster without a request', asy
   await using node = await ScriptedNode.start();
   await using db = await connect(node.url);
   expect(db.status()).toEqual({
+    limits: expect.objectContaining({ maxKeyBytes: expect.any(Number) }),
     available: true,
     conflict: null,
     clusterId: 'cluster-1',

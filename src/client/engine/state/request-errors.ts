@@ -1,5 +1,6 @@
 /** Creates the engine's errors, and chooses which error the caller gets if a request has failed several times. */
 import { type ErrorCode, type Outcome, QuorateError, withoutStackTrace } from '../../../wire/errors.ts';
+import { describeFailures } from '../../../wire/names/endpoints.ts';
 import { type EndpointState, isPermanentRejection } from './endpoint.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
@@ -204,14 +205,12 @@ export interface FailedEndpoint {
   readonly failure: QuorateError | null;
 }
 
-/** Returns the error for a client that can reach no node. The message lists each address with its failure. */
+/** Returns the error for a client that can reach no node. The message lists each failure with its addresses. */
 export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateError {
-  const attempts = tried.map(({ address, failure }) => {
-    // Remove the address from the message, because Node.js includes it too: `connect ECONNREFUSED 127.0.0.1:7400`.
-    const met = failure?.message.replace(` ${address}`, '') ?? 'no response yet';
-    return `${address}: ${met}`;
-  });
-  const message = `no endpoint could be reached (${attempts.join('; ')})`;
+  const attempts = describeFailures(
+    tried.map(({ address, failure }) => [address, failure?.message ?? 'no response yet']),
+  );
+  const message = `no endpoint could be reached (${attempts})`;
   const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
   // If every address in the URL has refused permanently, report the rejection's code instead of UNAVAILABLE. Discovered
   // addresses do not count, because they may belong to a former cluster and never answer again.

@@ -32,10 +32,8 @@ test('the pages of a list have each lock once, whatever its name, and no stray k
 test('forceRelease frees a lock only for the token that holds it', async () => {
   await withStore(async (db) => {
     const stuck = await db.lock('jobs', { who: 'stuck' });
-    const joined = db
-      .watch({ prefix: '~lock/' }, { from: stuck.token + 1 })
-      [Symbol.asyncIterator]()
-      .next();
+    const watch = db.watch({ prefix: '~lock/' }, { from: stuck.token + 1 });
+    const joined = watch[Symbol.asyncIterator]().next();
     const next = db.lock('jobs', { who: 'next' });
     await joined;
     const [lock] = (await db.listLocks()).items;

@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { QuorateError } from '../../server/cli-exports.ts';
-import type { Io } from '../terminal/io.ts';
+import type { Io } from './io.ts';
 
 /** Returns the line that the user types. Rejects with ABORTED after Ctrl-C or Ctrl-D. */
 export async function ask(

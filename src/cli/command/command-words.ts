@@ -1,0 +1,61 @@
+/** Finds the command in a command line, where options may stand before it and between its words. */
+import type { Command, Option } from 'commander';
+
+export interface SplitLine {
+  /** The command that the line names, as far as its words are known. */
+  readonly command: Command;
+  readonly path: readonly string[];
+  /** The options, with their values, that stand before the last word of `path`. */
+  readonly early: readonly string[];
+  readonly rest: readonly string[];
+}
+
+/** Options that act on the group of commands before them, and the end of all options. */
+const STAYING = new Set(['-h', '--help', '-V', '--version', '--']);
+
+export function splitLine(program: Command, words: readonly string[]): SplitLine {
+  const [path, early]: [string[], string[]] = [[], []];
+  let command = program;
+  let at = 0;
+  while (command.commands.length > 0) {
+    const word = words[at];
+    if (word === undefined || STAYING.has(word)) break;
+    const next = findCommand(command, word);
+    if (next !== undefined) {
+      path.push(word);
+      command = next;
+      at += 1;
+    } else if (/^-./u.test(word)) {
+      const end = at + (takesValue(command, word, words[at + 1] ?? '') ? 2 : 1);
+      early.push(...words.slice(at, end));
+      at = end;
+    } else break;
+  }
+  return { command, path, early, rest: words.slice(at) };
+}
+
+/** Returns the line with its options after the command, where Commander expects them. */
+export function moveOptionsAfterCommand(program: Command, words: readonly string[]): readonly string[] {
+  const { command, path, early, rest } = splitLine(program, words);
+  // Valid options alone are a line without a command.
+  if (path.length + rest.length === 0 && takesValue(program, early[0] ?? '', '')) return [];
+  // A word that is no command stays first, so that the error names it instead of an option.
+  const first = command.commands.length > 0 && rest[0] !== '--' ? 1 : 0;
+  return [...path, ...rest.slice(0, first), ...early, ...rest.slice(first)];
+}
+
+export function findCommand({ commands }: Command, word: string): Command | undefined {
+  return commands.find((each) => each.name() === word || each.aliases().includes(word));
+}
+
+/** Returns the options of a command and of all commands below it. */
+export function optionsBelow({ options, commands }: Command): readonly Option[] {
+  return [...options, ...commands.flatMap(optionsBelow)];
+}
+
+function takesValue(group: Command, flag: string, next: string): boolean {
+  const options = optionsBelow(group).filter(({ short, long }) => flag === short || flag === long);
+  if (!options.some(({ required, optional }) => required || optional)) return false;
+  if (options.every(({ required }) => required)) return true;
+  return !next.startsWith('-') && findCommand(group, next) === undefined;
+}

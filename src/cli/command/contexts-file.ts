@@ -1,0 +1,88 @@
+/** Reads the file of named contexts. A context is the addresses of a cluster with the credentials for it. */
+import { readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { QuorateError, shellQuote } from '../../server/cli-exports.ts';
+import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { Io } from '../terminal/io.ts';
+
+export const CONNECTION_FIELDS = ['endpoints', 'tls', 'accessToken', 'user'] as const;
+export type NamedContext = Pick<ConnectionSettings, (typeof CONNECTION_FIELDS)[number]>;
+
+export interface Contexts {
+  /** The context of commands that name neither a context nor endpoints. */
+  readonly current: string | undefined;
+  readonly contexts: ReadonlyMap<string, NamedContext>;
+}
+
+const NO_CONTEXTS: Contexts = { current: undefined, contexts: new Map() };
+
+/** Returns null if the environment names no folder for a user's settings, as in many services. */
+export function contextsPath(env: Io['env']): string | null {
+  const home = env['HOME'] ?? '';
+  const folders = [env['XDG_CONFIG_HOME'], env['APPDATA'], path.join(home, '.config')];
+  const folder = folders.find((each) => each !== undefined && path.isAbsolute(each));
+  return folder === undefined ? null : path.join(folder, 'quorate', 'contexts.json');
+}
+
+/** Throws CONFIG_INVALID if the file is damaged, or if other users have access to it. */
+export function readContexts(env: Io['env']): Contexts {
+  const file = contextsPath(env);
+  const mode = file === null ? null : modeOf(file);
+  if (file === null || mode === null) return NO_CONTEXTS;
+  // Another user who can write the file could direct a password to a server of their own.
+  if (process.platform !== 'win32' && (mode & 0o077) !== 0)
+    throw invalidFile(file, 'other users have access to it', `chmod 600 ${shellQuote(file)}`);
+  const parsed = parseContexts(file);
+  if (parsed !== null) return parsed;
+  throw invalidFile(
+    file,
+    'it cannot be read as a file of contexts',
+    'mend or delete it; a command with --endpoints does not read it',
+  );
+}
+
+export function findContext({ contexts }: Contexts, name: string): NamedContext {
+  const found = contexts.get(name);
+  if (found !== undefined) return found;
+  const hint =
+    contexts.size === 0
+      ? 'quorate context set makes one'
+      : `the contexts are ${[...contexts.keys()].join(', ')}`;
+  throw new QuorateError('INVALID_ARGUMENT', `there is no context "${name}"`, { details: { hint } });
+}
+
+/** Returns null if the file is absent, or in a folder that this user cannot enter, as after `sudo -u`. */
+function modeOf(file: string): number | null {
+  try {
+    return statSync(file).mode;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns null instead of the parser's error, whose message would quote secrets. */
+function parseContexts(file: string): Contexts | null {
+  try {
+    const { current, contexts }: { current?: unknown; contexts: Record<string, NamedContext> } = JSON.parse(
+      readFileSync(file, 'utf8'),
+    );
+    if (current !== undefined && typeof current !== 'string') return null;
+    return Object.values(contexts).every(isContext)
+      ? { current, contexts: new Map(Object.entries(contexts)) }
+      : null;
+  } catch {
+    return null;
+  }
+}
+
+function isContext(context: NamedContext): boolean {
+  return 'endpoints' in context && Object.entries(context).every(isField);
+}
+
+function isField([name, value]: readonly [string, unknown]): boolean {
+  return CONNECTION_FIELDS.some((field) => field === name) && typeof value === 'string';
+}
+
+function invalidFile(file: string, why: string, hint: string): QuorateError {
+  return new QuorateError('CONFIG_INVALID', `${file} is not used: ${why}`, { details: { hint } });
+}

@@ -1,0 +1,23 @@
+import type { ListPage } from '../../client/index.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import { withHint } from '../terminal/format-error.ts';
+
+/** Yields the items of all pages of a list of the SDK. */
+export async function* allPages<Item>(
+  list: (after: string | undefined) => Promise<ListPage<Item>>,
+): AsyncGenerator<Item> {
+  let after: string | undefined;
+  do {
+    const page = await list(after).catch(rethrowWithPrefixHint);
+    yield* page.items;
+    after = page.next;
+  } while (after !== undefined);
+}
+
+function rethrowWithPrefixHint(error: unknown): never {
+  if (!QuorateError.is(error) || error.code !== 'PERMISSION_DENIED') throw error;
+  throw withHint(
+    error,
+    'give a PREFIX (and for locks a --kind) that your rights cover: app/ for the right use app/*',
+  );
+}

@@ -1,0 +1,59 @@
+/**
+ * Decides which cluster a command talks to, and as whom. The first row that applies gives the addresses:
+ *
+ *   given                              credentials, unless flags give them
+ *   --context NAME                     the context's; variables are ignored
+ *   --endpoints or QUORATE_ENDPOINTS   the variables'; no context is read, so its secrets reach no other cluster
+ *   QUORATE_CONTEXT, or the current    the variables', or else the context's
+ */
+import type { Command } from 'commander';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { Io } from '../terminal/io.ts';
+import { CONNECTION_FIELDS, findContext, type NamedContext, readContexts } from './contexts-file.ts';
+import { applyEnvVariables } from './flags.ts';
+
+type ConnectionFlags = Partial<NamedContext> & { readonly context?: string; readonly data?: string };
+
+/** Sets the connection flags of `command` to their final values. It runs before the action of every command. */
+export async function resolveConnection(command: Command, io: Io): Promise<void> {
+  if (!command.options.some(({ long }) => long === '--context')) return;
+  const typed = { ...command.opts<ConnectionFlags>() };
+  // With `--data`, a command reads a folder instead of a cluster.
+  if (typed.data !== undefined) return;
+  applyEnvVariables(command, io.env);
+  const given = typed.context === undefined ? command.opts<ConnectionFlags>() : typed;
+  const context = selectContext(typed.context, given, io);
+  // A token and a password are alternatives, so one source gives both.
+  const login =
+    [typed, given].find(({ accessToken, user }) => (accessToken ?? user) !== undefined) ?? context;
+  const resolved = {
+    endpoints: given.endpoints ?? context.endpoints,
+    tls: given.tls ?? context.tls,
+    accessToken: login.accessToken,
+    user: login.user === undefined ? undefined : await withPassword(login.user, io),
+  };
+  for (const field of CONNECTION_FIELDS) command.setOptionValueWithSource(field, resolved[field], 'config');
+}
+
+function selectContext(
+  typed: string | undefined,
+  given: ConnectionFlags,
+  { env }: Io,
+): Partial<NamedContext> {
+  if (typed === undefined && given.endpoints !== undefined) return {};
+  const file = readContexts(env);
+  const name = given.context ?? file.current;
+  return name === undefined ? {} : findContext(file, name);
+}
+
+async function withPassword(user: string, io: Io): Promise<string> {
+  if (user.includes(':')) return user;
+  // The message leaves out the value, which may be a password without its name.
+  if (io.stdin.isTTY !== true) {
+    throw new QuorateError('INVALID_ARGUMENT', '--user and QUORATE_USER take NAME:PASSWORD', {
+      details: { hint: 'with only NAME, the password is asked for if standard input is a terminal' },
+    });
+  }
+  const { ask } = await import('../terminal/prompt.ts');
+  return `${user}:${await ask(io, `password of ${user}: `, { isSecret: true })}`;
+}

@@ -1,0 +1,32 @@
+/** Defines `completion`, which prints a script for a shell, and the hidden command that this script calls. */
+import type { Command } from 'commander';
+import { choiceParser } from '../command/flags.ts';
+import type { Io } from '../terminal/io.ts';
+import { candidatesFor } from './candidates.ts';
+import { SCRIPTS } from './scripts.ts';
+
+export function addCompletionCommands(program: Command, io: Io): void {
+  program
+    .command('completion')
+    .summary('print the script that completes commands in bash, zsh or fish')
+    .description(
+      'Print a script with which the Tab key completes commands, options, their values and contexts.',
+    )
+    .argument('<SHELL>', 'bash, zsh or fish', choiceParser('bash', 'zsh', 'fish'))
+    .addHelpText('after', COMPLETION_HELP)
+    .action((shell: keyof typeof SCRIPTS) => void io.stdout.write(SCRIPTS[shell]));
+  program
+    .command('complete-words', { hidden: true })
+    .argument('[WORD...]', 'the words after quorate; the last is the one to complete')
+    .action((words: readonly string[]) => {
+      const found = candidatesFor(program, words, io.env);
+      const lines = found === 'files' ? [':files'] : found.map(({ word, about }) => `${word}\t${about}`);
+      io.stdout.write(lines.map((line) => `${line}\n`).join(''));
+    });
+}
+
+const COMPLETION_HELP = `
+Examples:
+  eval "$(quorate completion bash)"     # in ~/.bashrc
+  eval "$(quorate completion zsh)"      # in ~/.zshrc, after compinit
+  quorate completion fish | source      # in ~/.config/fish/config.fish`;

@@ -1,0 +1,93 @@
+/** The actions of `context …`. */
+import { mkdir } from 'node:fs/promises';
+import path from 'node:path';
+import { parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import {
+  type Contexts,
+  contextsPath,
+  findContext,
+  type NamedContext,
+  readContexts,
+} from '../command/contexts-file.ts';
+import { fileError, replaceFile } from '../terminal/files.ts';
+import { type Io, readAll } from '../terminal/io.ts';
+import type { Output } from '../terminal/output.ts';
+import { ask } from '../terminal/prompt.ts';
+
+export async function setContext(
+  io: Io,
+  name: string,
+  { endpoints, tls, accessToken, user }: NamedContext,
+): Promise<void> {
+  parseEndpoints(endpoints);
+  const context = {
+    endpoints,
+    ...(tls !== undefined && { tls: path.resolve(tls) }),
+    ...(accessToken !== undefined && { accessToken: await readSecret(io, '--access-token', accessToken) }),
+    ...(user !== undefined && { user: await readSecret(io, '--user', user) }),
+  };
+  const { current, contexts } = readContexts(io.env);
+  await writeContexts(io, { current, contexts: new Map(contexts).set(name, context) });
+  io.stderr.write(
+    `saved context ${name}${current === name ? '' : `; quorate context use ${name} makes it the current one`}\n`,
+  );
+}
+
+export async function useContext(io: Io, name: string | undefined): Promise<void> {
+  const file = readContexts(io.env);
+  if (name !== undefined) findContext(file, name);
+  await writeContexts(io, { ...file, current: name });
+  io.stderr.write(name === undefined ? 'there is no current context\n' : `the current context is ${name}\n`);
+  warnIfOverridden(io);
+}
+
+export async function removeContext(io: Io, name: string): Promise<void> {
+  const file = readContexts(io.env);
+  findContext(file, name);
+  const contexts = new Map([...file.contexts].filter(([each]) => each !== name));
+  await writeContexts(io, { current: file.current === name ? undefined : file.current, contexts });
+  io.stderr.write(`removed context ${name}\n`);
+}
+
+export async function listContexts(io: Io, out: Output): Promise<void> {
+  const { current, contexts } = readContexts(io.env);
+  const rows = [...contexts].map(([name, { endpoints, tls, accessToken, user }]) => {
+    const login = user === undefined ? accessToken && 'token' : `user ${user.split(':')[0]}`;
+    const isCurrent = name === current;
+    const cells = [name, isCurrent ? 'yes' : 'no', endpoints, tls ?? '-', login ?? '-'];
+    return { json: { name, isCurrent, endpoints, tls, login }, raw: cells.join('\t'), cells };
+  });
+  await out.printMany(['NAME', 'CURRENT', 'ENDPOINTS', 'TLS', 'LOGIN'], rows);
+  if (current !== undefined) warnIfOverridden(io);
+}
+
+function warnIfOverridden({ env, stderr }: Io): void {
+  const variable = ['QUORATE_ENDPOINTS', 'QUORATE_CONTEXT'].find((each) => (env[each] ?? '') !== '');
+  if (variable !== undefined)
+    stderr.write(`${variable} is set, and takes precedence over the current context\n`);
+}
+
+async function readSecret(io: Io, flag: string, given: string): Promise<string> {
+  const read = async (): Promise<string> =>
+    io.stdin.isTTY === true
+      ? await ask(io, `value of ${flag}: `, { isSecret: true })
+      : Buffer.from(await readAll(io.stdin))
+          .toString()
+          .replace(/\r?\n$/u, '');
+  const secret = given === '-' ? await read() : given;
+  if (secret === '') throw new QuorateError('INVALID_ARGUMENT', `${flag} is empty`);
+  return secret;
+}
+
+async function writeContexts({ env }: Io, { current, contexts }: Contexts): Promise<void> {
+  const file = contextsPath(env);
+  if (file === null)
+    throw new QuorateError('INVALID_ARGUMENT', 'contexts need a folder: set HOME or XDG_CONFIG_HOME');
+  await mkdir(path.dirname(file), { recursive: true, mode: 0o700 }).catch((cause: unknown) => {
+    throw fileError('IO_FAILED', `${file} cannot be written`, cause);
+  });
+  await replaceFile(
+    file,
+    `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`,
+  );
+}

@@ -1,0 +1,68 @@
+/** The action of `export keys`. */
+import type { Db, Entry } from '../../client/index.ts';
+import { parseWaitQueue, QuorateError, shellQuote } from '../../server/cli-exports.ts';
+import type { CommandContext } from '../command/context.ts';
+import { replaceFile } from '../terminal/files.ts';
+import { formatFirstLine, formatKeyLine, LAST_LINE } from './key-lines.ts';
+
+export interface ExportFlags {
+  readonly prefix?: string;
+  readonly revision?: number;
+}
+
+/** Lines are written in pieces of about this many characters, which saves a system call for each key. */
+const PIECE_LENGTH = 64 * 1024;
+
+export async function exportKeys(
+  { db, out, printNotice }: CommandContext,
+  file: string,
+  flags: ExportFlags,
+): Promise<void> {
+  if (file.endsWith('/')) {
+    const details = { hint: `to export the keys that begin with it, write --prefix ${shellQuote(file)}` };
+    throw new QuorateError('INVALID_ARGUMENT', `${file} is not the name of a file`, { details });
+  }
+  const revision = flags.revision ?? (await db.txn({ do: [] })).revision;
+  const counts = { exported: 0, expired: 0, leased: 0, coordination: 0 };
+  const remainingMsOf = lifetimeReader(db);
+  async function* pieces(): AsyncGenerator<string> {
+    let piece = formatFirstLine(revision);
+    for await (const entry of db.scan({ prefix: flags.prefix ?? '' }, { atRevision: revision })) {
+      // These keys contain revisions and times of this cluster, which mean something else in another.
+      if (parseWaitQueue(entry.key) !== null) {
+        counts.coordination += 1;
+        continue;
+      }
+      const remainingMs = await remainingMsOf(entry);
+      const omitted = entry.lease === 0n ? 'expired' : 'leased';
+      counts[remainingMs === 0 ? omitted : 'exported'] += 1;
+      if (remainingMs !== 0) piece += formatKeyLine({ key: entry.keyBytes, value: entry.value, remainingMs });
+      if (piece.length < PIECE_LENGTH) continue;
+      yield piece;
+      piece = '';
+    }
+    yield piece + LAST_LINE;
+  }
+  if (file === '-') for await (const piece of pieces()) await out.write(piece);
+  else await replaceFile(file, pieces());
+  const { exported, expired, leased, coordination } = counts;
+  if (coordination > 0) printNotice(`keys of locks and queues that were left out: ${coordination}`);
+  if (expired > 0) printNotice(`keys that were left out because they have expired: ${expired}`);
+  if (leased > 0)
+    printNotice(`keys that were left out because their lease has ended or is another user's: ${leased}`);
+  const sentence = `exported ${exported} ${exported === 1 ? 'key' : 'keys'} of revision ${revision}`;
+  if (file === '-') printNotice(sentence);
+  else await out.printOne({ json: { exported, revision }, raw: String(exported), cells: [sentence] });
+}
+
+/** Returns a function that gives the time that a key or its lease has left. It asks once for each lease. A node hides the
+ * leases of other users, so these count as ended. */
+function lifetimeReader(db: Db): (entry: Entry) => Promise<number | undefined> {
+  const leases = new Map<bigint, number>();
+  return async ({ lease, remainingMs }) => {
+    if (lease === 0n) return remainingMs;
+    const leftMs = leases.get(lease) ?? (await db.leases.get(lease))?.remainingMs ?? 0;
+    leases.set(lease, leftMs);
+    return leftMs;
+  };
+}

@@ -1,0 +1,108 @@
+/** The action of `import keys`. It reads its input twice: first to check all of it, then to write. */
+import type { Db } from '../../client/index.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { CommandContext } from '../command/context.ts';
+import { withInputFile } from '../terminal/files.ts';
+import type { Io } from '../terminal/io.ts';
+import { type KeyLine, readKeyLines } from './key-lines.ts';
+
+export interface ImportFlags {
+  readonly ifAbsent?: boolean;
+  readonly dryRun?: boolean;
+}
+
+/** Half of the lowest `maxTxnOps`, which leaves room for the nested steps of `--if-absent`. */
+const BATCH_KEYS = 64;
+const MAX_BATCH_BYTES = 256 * 1024;
+/** Upper bound of the bytes that a step needs besides its key and value. */
+const STEP_BYTES = 64;
+/** The same for a put that is sent alone, with its message. */
+const PUT_BYTES = 96;
+
+export async function importKeys(
+  { db, out, printNotice, interrupt }: CommandContext,
+  io: Io,
+  name: string,
+  flags: ImportFlags,
+): Promise<void> {
+  // The client learns the limits of the nodes with its first request.
+  await db.txn({ do: [] });
+  const { limits } = db.status();
+  const check = ({ key, value }: KeyLine): void => {
+    if (limits === null) return;
+    checkSize('the key', key.length, limits.maxKeyBytes);
+    checkSize('the value', value.length, limits.maxValueBytes);
+    checkSize('the put', key.length + value.length + PUT_BYTES, limits.maxRequestBytes);
+  };
+  await withInputFile(io, name, interrupt, async (file) => {
+    let total = 0;
+    for await (const _ of readKeyLines(file, check)) {
+      interrupt?.throwIfAborted();
+      total += 1;
+    }
+    if (flags.dryRun === true)
+      return await out.printOne({
+        json: { valid: total },
+        raw: String(total),
+        cells: [`the input is valid; keys: ${total}`],
+      });
+    let imported = 0;
+    try {
+      const maxBytes = Math.min(MAX_BATCH_BYTES, limits?.maxRequestBytes ?? MAX_BATCH_BYTES) - PUT_BYTES;
+      for await (const batch of toBatches(readKeyLines(file, check), maxBytes))
+        imported += await putBatch(db, batch, flags);
+    } catch (error) {
+      printNotice(`the import stopped after ${imported} of ${total} keys; it is safe to run it again`);
+      throw error;
+    }
+    const kept = total - imported;
+    const sentence = `imported ${imported} ${imported === 1 ? 'key' : 'keys'}${kept === 0 ? '' : `; ${kept} existed already`}`;
+    await out.printOne({ json: { imported, kept }, raw: String(imported), cells: [sentence] });
+  });
+}
+
+function checkSize(what: string, bytes: number, limit: number): void {
+  if (bytes > limit) throw new Error(`${what} has ${bytes} bytes; the limit of this cluster is ${limit}`);
+}
+
+async function* toBatches(
+  lines: AsyncIterable<KeyLine>,
+  maxBytes: number,
+): AsyncGenerator<readonly KeyLine[]> {
+  let batch: KeyLine[] = [];
+  let bytes = 0;
+  for await (const line of lines) {
+    // With `--if-absent`, a step has its key twice.
+    const size = 2 * line.key.length + line.value.length + STEP_BYTES;
+    if (batch.length === BATCH_KEYS || (batch.length > 0 && bytes + size > maxBytes)) {
+      yield batch;
+      [batch, bytes] = [[], 0];
+    }
+    batch.push(line);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Returns the number of keys that were written. */
+async function putBatch(
+  db: Db,
+  batch: readonly KeyLine[],
+  { ifAbsent = false }: ImportFlags,
+): Promise<number> {
+  const [first] = batch;
+  // A put of the largest size does not fit into a transaction.
+  if (first !== undefined && batch.length === 1) {
+    return await db.put(first.key, first.value, { ttlMs: first.remainingMs, ifAbsent }).then(
+      () => 1,
+      (error: unknown) => {
+        if (QuorateError.is(error) && error.code === 'CONFLICT') return 0;
+        throw error;
+      },
+    );
+  }
+  const puts = batch.map(({ key, value, remainingMs }) => ({ put: key, value, ttlMs: remainingMs }));
+  if (!ifAbsent) return (await db.txn({ do: puts })).results.length;
+  const steps = puts.map((put) => ({ txn: { when: [{ key: put.put, version: 0 }], do: [put] } }));
+  return (await db.txn({ do: steps })).results.filter(({ succeeded }) => succeeded).length;
+}

@@ -1,0 +1,136 @@
+/**
+ * The format of a file of keys: one JSON object on each line.
+ *
+ *   {"format":"quorate-keys-1","revision":57}
+ *   {"key":"config/colour","value":"blue"}
+ *   {"key":"sessions/42","value":{"b64":"/w=="},"remainingMs":1800000}
+ *   {"end":true}
+ *
+ * The last line shows that the export has finished, and is required after the first. A file that is written by hand or
+ * by `scan -o json` has neither.
+ */
+import { createReadStream } from 'node:fs';
+import { MAX_TTL_MS, QuorateError } from '../../server/cli-exports.ts';
+import { bytesToJson, toPrintableJson, tryDecodeUtf8 } from '../terminal/bytes-text.ts';
+import { fileError } from '../terminal/files.ts';
+
+export interface KeyLine {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly remainingMs: number | undefined;
+}
+
+const FORMAT = 'quorate-keys-1';
+export const LAST_LINE = '{"end":true}\n';
+/** The largest request has 16 MiB, and JSON needs up to six characters for a byte. */
+const MAX_LINE_BYTES = 100 * 1024 * 1024;
+const KEY_FIELDS = new Set([
+  'key',
+  'value',
+  'remainingMs',
+  'lease',
+  'createRevision',
+  'modRevision',
+  'version',
+]);
+
+export function formatFirstLine(revision: number): string {
+  return `${JSON.stringify({ format: FORMAT, revision })}\n`;
+}
+
+export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
+  return `${toPrintableJson({ key: bytesToJson(key), value: bytesToJson(value), remainingMs })}\n`;
+}
+
+/** Yields the keys of a file. Throws INVALID_ARGUMENT with the number of a line that is invalid or that `check` rejects. */
+export async function* readKeyLines(file: string, check: (line: KeyLine) => void): AsyncGenerator<KeyLine> {
+  let state: 'empty' | 'keys' | 'in-export' = 'empty';
+  let number = 0;
+  for await (const bytes of splitLines(file)) {
+    number += 1;
+    try {
+      const fields = parseObject(bytes);
+      if (fields === null) continue;
+      if ('format' in fields) {
+        if (fields['format'] !== FORMAT) throw new Error(`the format is not ${FORMAT}`);
+        if (state === 'in-export') throw new Error('the export before this line is cut off');
+        state = 'in-export';
+      } else if (fields['end'] === true) {
+        if (state !== 'in-export') throw new Error('the export that ends here lacks its first line');
+        state = 'keys';
+      } else {
+        const line = toKeyLine(fields);
+        check(line);
+        if (state === 'empty') state = 'keys';
+        yield line;
+      }
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : String(cause);
+      throw new QuorateError('INVALID_ARGUMENT', `line ${number}: ${why}`, { cause });
+    }
+  }
+  if (state === 'empty') throw new QuorateError('INVALID_ARGUMENT', 'the input is empty');
+  if (state === 'in-export')
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      `the export is cut off after line ${number}: its last line is missing`,
+    );
+}
+
+async function* splitLines(file: string): AsyncGenerator<Uint8Array> {
+  let parts: Buffer[] = [];
+  let bytes = 0;
+  const chunks: AsyncIterable<Buffer> = createReadStream(file);
+  try {
+    for await (let chunk of chunks) {
+      for (let end = chunk.indexOf(0x0a); end !== -1; end = chunk.indexOf(0x0a)) {
+        yield Buffer.concat([...parts, chunk.subarray(0, end)]);
+        [parts, bytes, chunk] = [[], 0, chunk.subarray(end + 1)];
+      }
+      parts.push(chunk);
+      bytes += chunk.length;
+      if (bytes > MAX_LINE_BYTES) throw new Error(`a line has more than ${MAX_LINE_BYTES} bytes`);
+    }
+  } catch (cause) {
+    throw fileError('INVALID_ARGUMENT', 'the input cannot be read', cause);
+  }
+  if (bytes > 0) yield Buffer.concat(parts);
+}
+
+/** Returns null for a blank line. */
+function parseObject(bytes: Uint8Array): Readonly<Record<string, unknown>> | null {
+  const text = tryDecodeUtf8(bytes)?.trim();
+  if (text === undefined) throw new Error('it is not UTF-8');
+  if (text === '') return null;
+  if (!text.startsWith('{')) throw new Error('it is not a JSON object such as {"key": "a", "value": "b"}');
+  return JSON.parse(text);
+}
+
+function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
+  const unknown = Object.keys(fields).find((name) => !KEY_FIELDS.has(name));
+  if (unknown !== undefined)
+    throw new Error(`unknown field "${unknown}"; a key has key, value and remainingMs`);
+  const { remainingMs, lease = '0' } = fields;
+  if (lease !== '0') throw new Error('a lease cannot be imported; quorate export writes its time instead');
+  const [key, value] = [toBytes('key', fields['key']), toBytes('value', fields['value'])];
+  if (key.length === 0) throw new Error('a key cannot be empty');
+  if (remainingMs === undefined) return { key, value, remainingMs };
+  if (
+    typeof remainingMs !== 'number' ||
+    !Number.isInteger(remainingMs) ||
+    remainingMs < 0 ||
+    remainingMs > MAX_TTL_MS
+  )
+    throw new Error(`remainingMs must be a whole number from 0 to ${MAX_TTL_MS}`);
+  return { key, value, remainingMs: Math.max(remainingMs, 1) };
+}
+
+function toBytes(field: string, json: unknown): Uint8Array {
+  if (typeof json === 'string' && !/\p{Surrogate}/u.test(json)) return Buffer.from(json);
+  if (typeof json === 'object' && json !== null && 'b64' in json && typeof json.b64 === 'string') {
+    const bytes = Buffer.from(json.b64, 'base64');
+    // Buffer skips what is not base64.
+    if (bytes.toString('base64') === json.b64 && Object.keys(json).length === 1) return bytes;
+  }
+  throw new Error(`${field} must be a string, or {"b64": "…"} with valid base64`);
+}

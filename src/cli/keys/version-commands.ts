@@ -1,0 +1,72 @@
+/** Defines `history` and `revert`. */
+import type { Command } from 'commander';
+import type { RevertOptions } from '../../client/index.ts';
+import type { RunWithClient } from '../command/context.ts';
+import { flagWithoutEnv, integerParser, utf8Parser } from '../command/flags.ts';
+import { fenceFlag } from '../fence/command.ts';
+import type { HistoryFlags } from './versions.ts';
+
+export function addHistoryCommand(parent: Command, run: RunWithClient): Command {
+  return parent
+    .command('history')
+    .summary('list the versions of a key')
+    .description(
+      'List the puts and deletions of a key that have not been compacted, newest first. An expiry is a deletion. ' +
+        'Exit code 3 if the store knows none.',
+    )
+    .argument('<KEY>', '', utf8Parser('key'))
+    .addOption(
+      flagWithoutEnv('--limit <N>', 'maximum number of versions', integerParser(1, 10_000)).default(100),
+    )
+    .addOption(flagWithoutEnv('--max-revision <N>', 'only versions up to this revision', integerParser(1)))
+    .addHelpText('after', '\nExamples:\n  quorate history config/colour')
+    .action(async (key: string, flags: HistoryFlags, command: Command) => {
+      await run(
+        command,
+        async (session) => await (await import('./versions.ts')).printHistory(session, key, flags),
+      );
+    });
+}
+
+export function addRevertCommand(parent: Command, run: RunWithClient): Command {
+  return parent
+    .command('revert')
+    .summary('give a key an earlier value again')
+    .description(
+      'Write the value that a key had at REVISION as a new version, or delete the key if it did not exist then. ' +
+        'The key keeps its present lease or time to live. Exit code 4 if it changes meanwhile.',
+    )
+    .argument('<KEY>', '', utf8Parser('key'))
+    .argument('[REVISION]', 'default: that of the version before the last change', integerParser(1))
+    .addOption(
+      flagWithoutEnv(
+        '--if-revision <N>',
+        'only if the key was last modified at revision N; 0: only if it is absent',
+        integerParser(0),
+      ),
+    )
+    .addOption(fenceFlag())
+    .addHelpText('after', REVERT_EXAMPLES)
+    .action(
+      async (
+        key: string,
+        revision: number | undefined,
+        { ifRevision, fence }: RevertOptions,
+        command: Command,
+      ) => {
+        const options = {
+          ...(ifRevision !== undefined && { ifRevision }),
+          ...(fence !== undefined && { fence }),
+        };
+        await run(
+          command,
+          async (session) => await (await import('./versions.ts')).revertKey(session, key, revision, options),
+        );
+      },
+    );
+}
+
+const REVERT_EXAMPLES = `
+Examples:
+  quorate revert config/colour                       # undo the last put or delete
+  quorate revert config/colour 17 --if-revision 23   # only if revision 23 is still its last change`;

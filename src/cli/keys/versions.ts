@@ -1,0 +1,73 @@
+/** The actions of `history` and `revert`. */
+import type { Db, KeyVersion, RevertOptions } from '../../client/index.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { CommandContext } from '../command/context.ts';
+import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-text.ts';
+import type { OutputRow } from '../terminal/output.ts';
+import { keyNotFoundError, toEntryJson } from './actions.ts';
+
+export interface HistoryFlags {
+  readonly limit: number;
+  readonly maxRevision?: number;
+}
+
+export async function printHistory(
+  { db, out, printNotice }: CommandContext,
+  key: string,
+  { limit, maxRevision }: HistoryFlags,
+): Promise<void> {
+  const { versions, more, compactRevision } = await db.history(key, { limit, maxRevision });
+  const oldest = versions.at(-1);
+  if (oldest === undefined) throw keyNotFoundError(key);
+  await out.printMany(
+    ['REVISION', 'CHANGE', 'VALUE'],
+    versions.map((version) => toVersionRow(key, version)),
+  );
+  if (more)
+    printNotice(`there are older versions: add --max-revision ${oldest.revision - 1}, or raise --limit`);
+  else if (compactRevision > 0) printNotice(`changes before revision ${compactRevision} were compacted`);
+}
+
+/** Without `revision`, undoes the last change of the key. */
+export async function revertKey(
+  { db, out }: CommandContext,
+  key: string,
+  revision: number | undefined,
+  options: RevertOptions,
+): Promise<void> {
+  const target = revision === undefined ? await beforeLastChange(db, key) : { revision, conditions: {} };
+  const result = await db.revert(key, target.revision, { ...target.conditions, ...options });
+  const done = result.type === 'put' ? 'the key has the value that it had' : 'the key is absent, as it was';
+  await out.printOne({
+    json: { ...result, revertedTo: target.revision },
+    raw: String(result.revision),
+    cells: [`${done} at revision ${target.revision} (revision ${result.revision})`],
+  });
+}
+
+async function beforeLastChange(
+  db: Db,
+  key: string,
+): Promise<{ readonly revision: number; readonly conditions: RevertOptions }> {
+  const [last, previous] = (await db.history(key, { limit: 2 })).versions;
+  if (last === undefined) throw keyNotFoundError(key);
+  if (previous === undefined) {
+    throw new QuorateError('NOT_FOUND', 'the store knows no earlier version of this key', {
+      details: { hint: 'quorate history lists the versions; quorate delete removes the key' },
+    });
+  }
+  return { revision: previous.revision, conditions: { ifRevision: last.entry?.modRevision ?? 0 } };
+}
+
+function toVersionRow(key: string, { type, revision, entry }: KeyVersion): OutputRow {
+  const value = entry?.value ?? new Uint8Array(0);
+  return {
+    json: {
+      revision,
+      type,
+      ...(entry === undefined ? { key: bytesToJson(Buffer.from(key)) } : toEntryJson(entry)),
+    },
+    raw: Buffer.concat([Buffer.from(`${revision}\t${type}\t`), value]),
+    cells: [String(revision), type, bytesToPrintableText(value)],
+  };
+}

@@ -1,0 +1,56 @@
+/** The actions of `locks` and `unlock`. */
+import type { Db, LockKind, LockSummary } from '../../client/index.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { CommandContext } from '../command/context.ts';
+import { allPages } from '../command/pages.ts';
+import { bytesToPrintableText } from '../terminal/bytes-text.ts';
+import type { OutputRow } from '../terminal/output.ts';
+
+export async function printLocks(
+  { db, out }: CommandContext,
+  prefix: string,
+  kinds: readonly LockKind[],
+): Promise<void> {
+  await out.printMany(
+    ['KIND', 'NAME', 'HOLDER', 'TOKEN', 'REMAINING', 'WAITING'],
+    lockRows(db, prefix, kinds),
+  );
+}
+
+export async function unlock(
+  { db, out }: CommandContext,
+  name: string,
+  token: number,
+  kind: LockKind,
+): Promise<void> {
+  if (!(await db.forceRelease(name, token, { kind }))) {
+    throw new QuorateError('CONFLICT', `token ${token} does not hold ${kind} "${name}"`, {
+      details: { hint: 'nothing was changed; quorate locks shows the kind and the token of each holder' },
+    });
+  }
+  await out.printOne({
+    json: { kind, name, token },
+    raw: String(token),
+    cells: [`took ${kind} "${name}" from token ${token}`],
+  });
+}
+
+async function* lockRows(db: Db, prefix: string, kinds: readonly LockKind[]): AsyncGenerator<OutputRow> {
+  for (const kind of kinds)
+    for await (const lock of allPages((after) => db.listLocks({ kind, prefix, after })))
+      yield toLockRow(lock);
+}
+
+function toLockRow(lock: LockSummary): OutputRow {
+  const { kind, name, holders, holderCount, waitingCount } = lock;
+  const more = holderCount > holders.length ? ` and ${holderCount - holders.length} more` : '';
+  const cells = [
+    kind,
+    name,
+    holders.map(({ who }) => who || '-').join(', ') + more,
+    holders.map(({ token }) => token).join(', '),
+    holders.map(({ remainingMs }) => (remainingMs === undefined ? '-' : `${remainingMs} ms`)).join(', '),
+    String(waitingCount),
+  ].map((cell) => bytesToPrintableText(Buffer.from(cell)));
+  return { json: lock, raw: cells.join('\t'), cells };
+}

@@ -1,0 +1,55 @@
+/** The actions of `queue …`. */
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { CommandContext } from '../command/context.ts';
+import { allPages } from '../command/pages.ts';
+import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-text.ts';
+import type { OutputRow } from '../terminal/output.ts';
+
+export async function printQueues({ db, out }: CommandContext, prefix: string): Promise<void> {
+  async function* rows(): AsyncGenerator<OutputRow> {
+    for await (const queue of allPages((after) => db.listQueues({ prefix, after })))
+      yield toRow(queue, [queue.name, queue.waiting, queue.delayed, queue.running, queue.dead]);
+  }
+  await out.printMany(['NAME', 'WAITING', 'DELAYED', 'RUNNING', 'DEAD'], rows());
+}
+
+export async function printDeadJobs({ db, out }: CommandContext, name: string): Promise<void> {
+  async function* rows(): AsyncGenerator<OutputRow> {
+    for await (const { id, type, attempts, error, value } of db.queue(name).deadJobs())
+      yield toRow({ id, type, attempts, error, value: bytesToJson(value) }, [
+        id,
+        type ?? '-',
+        attempts,
+        error,
+        value,
+      ]);
+  }
+  await out.printMany(['ID', 'TYPE', 'ATTEMPTS', 'ERROR', 'VALUE'], rows());
+}
+
+export async function changeDeadJobs(
+  { db, out }: CommandContext,
+  verb: 'retry' | 'remove',
+  name: string,
+  target: number | 'all',
+): Promise<void> {
+  const queue = db.queue(name);
+  let count = 0;
+  for await (const { id } of target === 'all' ? queue.deadJobs() : [{ id: target }])
+    if (await queue[verb](id)) count += 1;
+  if (count === 0 && target !== 'all')
+    throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead job ${target}`);
+  const done = verb === 'retry' ? 'retried' : 'removed';
+  await out.printOne({
+    json: { [done]: count },
+    raw: String(count),
+    cells: [`${done} ${count} ${count === 1 ? 'job' : 'jobs'}`],
+  });
+}
+
+function toRow(json: object, values: readonly (string | number | Uint8Array)[]): OutputRow {
+  const cells = values.map((each) =>
+    bytesToPrintableText(each instanceof Uint8Array ? each : Buffer.from(String(each))),
+  );
+  return { json, raw: cells.join('\t'), cells };
+}

@@ -1,0 +1,67 @@
+/** Defines `queues` and `queue …`. */
+import type { Command } from 'commander';
+import type { RunWithClient } from '../command/context.ts';
+import { flagWithoutEnv, integerParser, utf8Parser } from '../command/flags.ts';
+
+export function addQueueCommands(parent: Command, run: RunWithClient): readonly Command[] {
+  const defineList = (command: Command): Command =>
+    command
+      .description(
+        'List the queues that have jobs and whose names begin with PREFIX, with the number of jobs in each state.',
+      )
+      .argument('[PREFIX]', '', utf8Parser('name'), '')
+      .action(async (prefix: string) => {
+        const { printQueues } = await import('./actions.ts');
+        await run(command, (session) => printQueues(session, prefix));
+      });
+  const queues = defineList(parent.command('queues').summary('list the work queues; the same as queue list'));
+  const queue = parent
+    .command('queue')
+    .summary('list work queues, and retry or remove their dead jobs')
+    .addHelpText('after', QUEUE_EXAMPLES);
+  const list = defineList(queue.command('list').alias('ls').summary('list the queues with their counts'));
+  const dead = queue
+    .command('dead')
+    .summary('list the jobs that have no attempts left, with their last errors')
+    .argument('<NAME>', '', utf8Parser('name'))
+    .action(async (name: string) => {
+      const { printDeadJobs } = await import('./actions.ts');
+      await run(dead, (session) => printDeadJobs(session, name));
+    });
+  const defineChange = (verb: 'retry' | 'remove', summary: string): Command =>
+    queue
+      .command(verb)
+      .summary(summary)
+      .description(
+        `${summary.replace(/^./u, (first) => first.toUpperCase())}. Exit code 3 if no dead job has this id.`,
+      )
+      .argument('<NAME>', '', utf8Parser('name'))
+      .argument('[ID]', 'as quorate queue dead shows it', integerParser(1))
+      .addOption(flagWithoutEnv('--all', 'all dead jobs of the queue'))
+      .action(
+        async (
+          name: string,
+          id: number | undefined,
+          { all = false }: { all?: boolean },
+          command: Command,
+        ) => {
+          if (all !== (id === undefined)) command.error('error: give either ID or --all');
+          const { changeDeadJobs } = await import('./actions.ts');
+          await run(command, (session) => changeDeadJobs(session, verb, name, id ?? 'all'));
+        },
+      );
+  return [
+    queues,
+    list,
+    dead,
+    defineChange('retry', 'give a dead job all its attempts again'),
+    defineChange('remove', 'delete a dead job'),
+  ];
+}
+
+const QUEUE_EXAMPLES = `
+Examples:
+  quorate queue list
+  quorate queue dead mails
+  quorate queue retry mails 42
+  quorate queue remove mails --all`;

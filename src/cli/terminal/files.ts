@@ -1,0 +1,68 @@
+/** Reads and replaces the files that a command line names. */
+import { randomBytes } from 'node:crypto';
+import { createReadStream, createWriteStream } from 'node:fs';
+import { mkdtemp, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { deleteAtExit } from '../../server/backups/delete-at-exit.ts';
+import { QuorateError } from '../../server/cli-exports.ts';
+import type { Io } from './io.ts';
+
+/**
+ * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes are first
+ * copied to a temporary file that only this user can read.
+ */
+export async function withInputFile<Result>(
+  { stdin }: Io,
+  name: string,
+  signal: AbortSignal | null,
+  use: (file: string) => Promise<Result>,
+): Promise<Result> {
+  const found = name === '-' ? null : await stat(name).catch(() => null);
+  if (name !== '-' && found?.isFIFO() !== true) return await use(name);
+  if (name === '-' && stdin.isTTY === true)
+    throw new QuorateError('INVALID_ARGUMENT', 'standard input is a terminal; name a file, or use a pipe');
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-')).catch(throwCopyError);
+  using _ = deleteAtExit(folder);
+  try {
+    const copy = path.join(folder, 'input');
+    const source = name === '-' ? stdin : createReadStream(name);
+    await pipeline(source, createWriteStream(copy), signal === null ? {} : { signal }).catch(throwCopyError);
+    return await use(copy);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+function throwCopyError(cause: unknown): never {
+  throw fileError('IO_FAILED', `the input cannot be copied to ${tmpdir()}`, cause);
+}
+
+/** Writes a file that only its owner can read. A file of that name is replaced only once the new one is complete. */
+export async function replaceFile(name: string, content: string | AsyncIterable<string>): Promise<void> {
+  const file = await realpath(name).catch(() => name);
+  const found = await stat(file).catch(() => null);
+  if (found?.isFile() === false)
+    throw new QuorateError('INVALID_ARGUMENT', `${name} is not the name of a regular file`);
+  const temporary = `${file}.${randomBytes(4).toString('hex')}.new`;
+  using _ = deleteAtExit(temporary);
+  try {
+    await writeFile(temporary, content, { flag: 'wx', mode: 0o600, flush: true });
+    await rename(temporary, file);
+  } catch (cause) {
+    await rm(temporary, { force: true }).catch(() => {});
+    throw fileError('IO_FAILED', `${name} cannot be written`, cause);
+  }
+}
+
+/** Returns `cause` if it is a QuorateError, and else an error with this code. */
+export function fileError(
+  code: 'IO_FAILED' | 'INVALID_ARGUMENT',
+  what: string,
+  cause: unknown,
+): QuorateError {
+  if (QuorateError.is(cause)) return cause;
+  const why = cause instanceof Error ? cause.message : String(cause);
+  return new QuorateError(code, `${what}: ${why}`, { outcome: 'not-applied', cause });
+}

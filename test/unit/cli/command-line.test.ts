@@ -1,0 +1,186 @@
+/** @module-tag long */
+import { chmod, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { PassThrough } from 'node:stream';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { resolveConnection } from '../../../src/cli/command/resolve-connection.ts';
+import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
+import { buildProgram, runCli } from '../../../src/cli/program.ts';
+import type { Io } from '../../../src/cli/terminal/io.ts';
+import { connect, type Db } from '../../../src/client/index.ts';
+import { StoreNode } from '../client/store-node.ts';
+import { fakeIo } from './fake-io.ts';
+
+let store: StoreNode;
+let db: Db;
+let home: string;
+
+beforeEach(async () => {
+  store = await StoreNode.start();
+  db = await connect(store.node.url);
+  home = await mkdtemp(path.join(tmpdir(), 'quorate-home-'));
+});
+
+afterEach(async () => {
+  await db.close();
+  await store[Symbol.asyncDispose]();
+  await rm(home, { recursive: true });
+});
+
+async function quorate(line: string, input: string | Buffer = '') {
+  const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url, HOME: home }, input });
+  const code = await runCli(line.split(' '), io);
+  return { code, out: io.said.out(), err: io.said.err() };
+}
+
+async function contents(): Promise<unknown[]> {
+  const found = [];
+  for await (const { keyBytes, value, remainingMs } of db.scan({ prefix: '' }))
+    found.push([keyBytes, value, remainingMs !== undefined]);
+  return found;
+}
+
+test('options may stand before a command and between its words, and - is standard input', async () => {
+  expect(await quorate('-o json --if-absent set get -', 'x')).toMatchObject({ out: '{"revision":2}\n' });
+  expect(await quorate('--keys-only --limit 1 ls get')).toMatchObject({ code: 0, out: 'get\n' });
+  expect(await quorate('-oraw get get')).toMatchObject({ out: 'x' });
+  expect(await quorate('--timeout=9s lease --id 7 grant 10s')).toMatchObject({ out: '7\n' });
+  expect(await quorate('--prefix get del')).toMatchObject({ out: '1\n' });
+});
+
+test('endpoints that fail for the same reason share one message', async () => {
+  for (const command of ['get k', 'status']) {
+    const { err } = await quorate(`${command} --endpoints 127.0.0.1:1,127.0.0.1:2 --timeout 1s`);
+    expect(err).toMatch(/127\.0\.0\.1:[12], 127\.0\.0\.1:[12]/u);
+    expect(err.match(/ECONNREFUSED/gu)).toHaveLength(1);
+  }
+});
+
+test('history lists the versions, and revert undoes a change', async () => {
+  await db.put('k', 'one');
+  await db.put('k', 'two');
+  await db.delete('k');
+  expect((await quorate('history k')).out).toBe('4\tdelete\t\n3\tput\ttwo\n2\tput\tone\n');
+  await quorate('revert k');
+  expect((await db.get('k'))?.text()).toBe('two');
+  expect((await quorate('revert k 2 --if-revision 3')).code).toBe(4);
+  await quorate('revert k 2 --if-revision 5');
+  expect((await db.get('k'))?.text()).toBe('one');
+  expect((await quorate('history absent')).code).toBe(3);
+});
+
+test('a lock is listed and freed, and a dead job is listed and retried', async () => {
+  const { token } = await db.lock('nightly', { who: 'stuck' });
+  expect((await quorate('locks')).out).toMatch(
+    new RegExp(`^lock\tnightly\tstuck\t${token}\t\\d+ ms\t0\n$`, 'u'),
+  );
+  expect((await quorate(`unlock nightly ${token + 1}`)).code).toBe(4);
+  await quorate(`unlock nightly ${token}`);
+  expect(await quorate('locks')).toEqual({ code: 0, out: '', err: '' });
+  const queue = db.queue('mails', { maxAttempts: 1 });
+  const { id } = await queue.push('hello');
+  await (await queue.take()).fail(new Error('bounced'));
+  expect((await quorate('queue dead mails')).out).toBe(`${id}\t-\t1\tbounced\thello\n`);
+  expect((await quorate('queue retry mails --all')).out).toBe('1\n');
+  expect((await quorate('queues')).out).toBe('mails\t1\t0\t0\t0\n');
+  expect((await quorate(`queue remove mails ${id}`)).code).toBe(3);
+});
+
+test('bench leaves the keys as they were', async () => {
+  await db.put('quorate-bench/mine', 'x');
+  const before = await contents();
+  const { out } = await quorate('bench put --duration 100ms --keys 5 --concurrency 4 -o json');
+  expect(JSON.parse(out).requests).toBeGreaterThan(0);
+  expect(await contents()).toEqual(before);
+});
+
+describe('export and import', () => {
+  test('they keep every byte and every expiry, of one revision', async () => {
+    await Promise.all(Array.from({ length: 150 }, (_, at) => db.put(`k/${at}`, `\uFEFF${at}\n\u2028`)));
+    await db.put(Uint8Array.of(0xff, 0), Uint8Array.of(0x80, 10), { ttlMs: 600_000 });
+    const { revision } = await db.put('empty', '');
+    const before = await contents();
+    await db.put('later', '');
+    const file = path.join(home, 'keys.jsonl');
+    expect(await quorate(`export ${file} --revision ${revision}`)).toMatchObject({ code: 0, out: '152\n' });
+    await db.delete({ prefix: '' });
+    expect(await quorate('import -', await readFile(file))).toMatchObject({ code: 0, out: '152\n' });
+    expect(await contents()).toEqual(before);
+    await db.put('k/1', 'mine');
+    await db.delete('k/2');
+    expect((await quorate(`import keys ${file} --if-absent`)).out).toBe('1\n');
+    expect((await db.get('k/1'))?.text()).toBe('mine');
+  });
+
+  test('a lease becomes a time to live, and a lock is left out', async () => {
+    await db.put('leased', '', { lease: await db.lease({ ttlMs: 60_000 }) });
+    await db.lock('nightly');
+    const { out, err } = await quorate('export');
+    expect(out).toMatch(/^\{"format".*\n\{"key":"leased","value":"","remainingMs":\d+\}\n\{"end":true\}\n$/u);
+    expect(err).toContain('left out: 1');
+  });
+
+  test('a failed export leaves no file', async () => {
+    expect((await quorate(`export ${path.join(home, 'f')} --revision 99 --timeout 1s`)).code).not.toBe(0);
+    expect(await readdir(home)).toEqual([]);
+  });
+
+  test.each([
+    ['line 101: ', '{"key":"a"'],
+    ['valid base64', '{"key":"a","value":{"b64":"!"}}'],
+    ['unknown field "ttl"', '{"key":"a","value":"","ttl":1}'],
+    ['remainingMs must be', '{"key":"a","value":"","remainingMs":-1}'],
+    ['cannot be empty', '{"key":"","value":""}'],
+    ['is cut off', '{"format":"quorate-keys-1"}\n{"key":"a","value":""}'],
+    ['the limit of this cluster', `{"key":"a","value":"${'x'.repeat(2 ** 21)}"}`],
+  ])('an import that fails with "%s" writes nothing', async (message, last) => {
+    const { code, err } = await quorate('import -', '{"key":"good","value":""}\n'.repeat(100) + last);
+    expect(err).toContain(message);
+    expect([code, store.revision]).toEqual([2, 1]);
+  });
+});
+
+async function resolved(line: string, env: Record<string, string>, stdin?: Io['stdin']) {
+  const io = fakeIo({ env: { HOME: home, ...env } });
+  const command = addClientFlags(buildProgram(io, () => {}).createCommand());
+  await resolveConnection(command.parse(line.split(' ').filter(Boolean), { from: 'user' }), {
+    ...io,
+    ...(stdin && { stdin }),
+  });
+  const { endpoints, user, accessToken } = command.opts();
+  return [endpoints, user, accessToken].filter(Boolean).join(' ');
+}
+
+describe('contexts', () => {
+  test.each([
+    ['', {}, 'a:1 al:secret'],
+    ['', { QUORATE_CONTEXT: 'b' }, 'b:1 token'],
+    ['', { QUORATE_ACCESS_TOKEN: 'other' }, 'a:1 other'],
+    ['', { QUORATE_ENDPOINTS: 'c:1', QUORATE_CONTEXT: 'b' }, 'c:1'],
+    ['--endpoints c:1', {}, 'c:1'],
+    ['--context b', { QUORATE_ENDPOINTS: 'c:1', QUORATE_USER: 'x:y' }, 'b:1 token'],
+    ['--context b --endpoints c:1 --user x:y', {}, 'c:1 x:y'],
+  ])('the flags "%s" and the variables %j give %s', async (line, env, expected) => {
+    await quorate('context set a --endpoints a:1 --user al:secret');
+    await quorate('context set b --endpoints b:1 --access-token -', 'token\n');
+    await quorate('context use a');
+    expect(await resolved(line, env)).toBe(expected);
+  });
+
+  test('only its owner may have access to the file, and no secret is listed', async () => {
+    await quorate(`context set a --endpoints ${store.node.url} --user al:secret`);
+    const file = path.join(home, '.config/quorate/contexts.json');
+    expect((await stat(file)).mode & 0o777).toBe(0o600);
+    expect((await quorate('context ls -o json')).out).toMatch(/"login":"user al"\}\n$/u);
+    expect((await quorate('--context b get k')).err).toContain('the contexts are a');
+    await chmod(file, 0o644);
+    expect((await quorate('--context a get k')).err).toContain('chmod 600');
+  });
+
+  test('a user without a password is asked for it, but only on a terminal', async () => {
+    const terminal = Object.assign(new PassThrough().end('secret\n'), { isTTY: true });
+    expect(await resolved('--user al', {}, terminal)).toBe('al:secret');
+    await expect(resolved('--user al', {})).rejects.toThrow('NAME:PASSWORD');
+  });
+});

@@ -1,0 +1,60 @@
+/** Generates docs/commands.md from the table of commands: each section is the help of a command. */
+import type { Command, Option } from 'commander';
+import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
+import { buildProgram } from '../../../src/cli/program.ts';
+import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
+import { toFlagName } from '../../../src/server/config/flag-and-env-names.ts';
+import { fakeIo } from './fake-io.ts';
+
+const INTRODUCTION = `# Commands
+
+Every command, as \`quorate COMMAND --help\` describes it. [The command line](cli.md) explains contexts, output, export and completion.
+This page is generated: after a change, run \`npx vitest run test/unit/cli/commands-page.test.ts -u\`.`;
+
+export function commandsPage(): string {
+  const program = buildProgram(fakeIo(), () => {});
+  const shared = addClientFlags(program.createCommand()).options;
+  const rows = visibleCommands(program).map(
+    (command) => `| [\`${command.name()}\`](#${command.name()}) | ${command.summary()} |`,
+  );
+  const flags = shared.map(({ flags: name, description }) => `| \`${name}\` | ${description} |`);
+  return `${[
+    INTRODUCTION,
+    ['| command | does |', '|---|---|', ...rows].join('\n'),
+    '## Shared options',
+    'Each section names those that its command has. A variable is in brackets.',
+    ['| option | meaning |', '|---|---|', ...flags].join('\n'),
+    ...visibleCommands(program).flatMap((command) => sections(command, [command.name()], shared)),
+  ].join('\n\n')}\n`;
+}
+
+function visibleCommands(parent: Command): readonly Command[] {
+  return parent
+    .createHelp()
+    .visibleCommands(parent)
+    .filter((each) => each.name() !== 'help');
+}
+
+function sections(command: Command, path: readonly string[], shared: readonly Option[]): readonly string[] {
+  const common = command.options.filter((own) =>
+    shared.some(({ flags, description }) => flags === own.flags && description === own.description),
+  );
+  const all = SETTINGS.map(({ key }) => command.options.find(({ long }) => long === toFlagName(key)));
+  const settings = all.includes(undefined) ? [] : all;
+  let help = '';
+  command
+    .configureHelp({
+      visibleOptions: () => command.options.filter((each) => ![...common, ...settings].includes(each)),
+    })
+    .configureOutput({ writeOut: (text) => void (help += text) })
+    .outputHelp();
+  return [
+    `${'#'.repeat(path.length + 1)} ${path.join(' ')}`,
+    `\`\`\`text\n${help.trimEnd().replaceAll(/ +$/gmu, '')}\n\`\`\``,
+    ...(common.length === 0
+      ? []
+      : [`Shared options: ${common.map(({ long }) => `\`${long}\``).join(', ')}.`]),
+    ...(settings.length === 0 ? [] : ['It also has an option for each [setting](settings.md).']),
+    ...visibleCommands(command).flatMap((each) => sections(each, [...path, each.name()], shared)),
+  ];
+}
