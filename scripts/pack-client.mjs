@@ -17,7 +17,7 @@ import { bundle, licensesOf, ROOT } from './support/licensed-bundle.mjs';
 const NAME = 'quorate-client';
 /** As paths in `dist/client`, without their extension. */
 const ENTRIES = ['index', 'index.browser', 'msgpack/index'];
-const PAGES = ['docs/sdk.md', 'docs/runtimes.md', 'docs/errors.md'];
+const PAGES = ['docs/sdk.md', 'docs/redis.md', 'docs/runtimes.md', 'docs/errors.md'];
 const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };
 
 const destination = path.resolve(process.argv[2] ?? '.');

@@ -1,7 +1,6 @@
 import { callbackify } from 'node:util';
 
 import session from 'express-session';
-import { json } from 'quorate';
 
 /**
  * @typedef {import('express-session').SessionData} SessionData
@@ -10,7 +9,6 @@ import { json } from 'quorate';
 
 /** A store for express-session. A session is one key, which expires with the session's cookie. */
 export class SessionStore extends session.Store {
-  /** @type {import('quorate').Namespace<SessionData, SessionData>} */
   #sessions;
   #ttlMs;
 
@@ -20,7 +18,7 @@ export class SessionStore extends session.Store {
    */
   constructor(db, { prefix = 'sessions/', ttlMs = 24 * 3_600_000 } = {}) {
     super();
-    this.#sessions = db.namespace(prefix).withCodec(json());
+    this.#sessions = db.namespace(prefix);
     this.#ttlMs = ttlMs;
   }
 
@@ -29,13 +27,15 @@ export class SessionStore extends session.Store {
     callbackify(async () => {
       const entry = await this.#sessions.get(id);
       // A key without time left is readable until its expiry is committed.
-      return entry === undefined || entry.remainingMs === 0 ? null : entry.value;
+      return entry === undefined || entry.remainingMs === 0
+        ? null
+        : /** @type {SessionData} */ (entry.json());
     })(done);
   }
 
   /** @override @param {string} id @param {SessionData} data @param {Done} [done] */
   set(id, data, done = () => {}) {
-    callbackify(() => this.#sessions.put(id, data, { ttlMs: this.#ttlMsOf(data) }))(done);
+    callbackify(() => this.#sessions.put(id, JSON.stringify(data), { ttlMs: this.#ttlMsOf(data) }))(done);
   }
 
   /** @override @param {string} id @param {SessionData} data @param {Done} [done] */

@@ -3,7 +3,7 @@ import { checkInteger, checkOptionNames } from '../arguments/checked-options.ts'
 import type { Codec } from '../arguments/codec.ts';
 import { type KeyspaceView, WHOLE_STORE } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import type { Value } from '../arguments/values.ts';
+import type { Decoded, Value } from '../arguments/values.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 import type { CoordinationContext, LockOptions } from './lock-handle.ts';
 import { namedError, withNameInError } from './named-errors.ts';
@@ -26,7 +26,7 @@ const ONE_JOB: Capacity = { free: 1, isIdle: true };
  * for a growing delay, and after the last one it is kept as dead. `In` is the type of the payloads that `push` accepts,
  * and `Out` the type of `job.value`.
  */
-export class Queue<In = Value, Out = Uint8Array> {
+export class Queue<In = Value, Out = Decoded<In>> {
   readonly #calls: RequestSender;
   readonly #payloads: KeyspaceView<In, Out>;
   readonly #store: QueueStore<Out>;

@@ -20,7 +20,7 @@ import {
   checkInteger,
 } from '../arguments/checked-options.ts';
 import { checkCodec, type Codec, IDENTITY_CODEC } from '../arguments/codec.ts';
-import type { Value } from '../arguments/values.ts';
+import type { Decoded, Value } from '../arguments/values.ts';
 import { type LockNames, toFenceField, withFenceInError } from '../arguments/fence.ts';
 import type { ResponseMessage } from '../engine/state/request.ts';
 import type { Entry } from '../arguments/entry.ts';
@@ -72,7 +72,7 @@ const MAX_ATTEMPTS = 16;
  * Reads and writes the keys of the store, or of a namespace in it. `In` is the type of the values that writes accept,
  * and `Out` is the type of `entry.value`.
  */
-export class Keyspace<In = Value, Out = Uint8Array> {
+export class Keyspace<In = Value, Out = Decoded<In>> {
   readonly #calls: RequestSender;
   readonly #view: KeyspaceView<In, Out>;
   readonly #toPutResult = (response: ResponseMessage): PutResult<Out> =>

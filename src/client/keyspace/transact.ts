@@ -21,7 +21,7 @@ import { keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CounterTtlOption, LeaseOptions, TtlOptions } from '../arguments/options.ts';
 import type { DeleteStep, IncrementStep, PutStep, TxnCompare } from './txn-types.ts';
-import type { Value } from '../arguments/values.ts';
+import type { Decoded, Value } from '../arguments/values.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 
 /**
@@ -122,7 +122,7 @@ type BufferedWrite =
  * The argument of the function passed to `transact`, usable only while that function runs. All reads see one revision,
  * and all writes take effect atomically. The commit checks every key that was read, including absent keys.
  */
-export class Transaction<In = Value, Out = Uint8Array> {
+export class Transaction<In = Value, Out = Decoded<In>> {
   readonly #view: KeyspaceView<In, Out>;
   readonly #readAt: ReadAtRevision<Out>;
   readonly #read = new Map<string, number>();

@@ -135,6 +135,6 @@ function checkSubprotocol(headers: IncomingHttpHeaders, rules: HeaderRules): Htt
   return {
     status: 400,
     code: 'PROTOCOL_MISMATCH',
-    message: `this port needs the WebSocket subprotocol ${rules.subprotocol}`,
+    message: `this port needs the WebSocket subprotocol ${rules.subprotocol}; a node has one port for clients and another for the other nodes`,
   };
 }

@@ -24,6 +24,9 @@ export function hasTlsScheme(url: string): boolean {
 export function parseEndpoints(url: string): readonly Endpoint[] {
   const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));
   const list = scheme === undefined ? url : url.slice(scheme.length).replace(/\/$/, '');
+  const [other] = /^[a-z]+:\/\//u.exec(list) ?? [];
+  if (other !== undefined)
+    throw invalidArgumentError(`the URL begins with ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);
   return list.split(',').map((part) => {
     if (part.trim() === '') throw invalidArgumentError(`an address is missing in "${url}"`);
     const endpoint = parseEndpoint(part.trim());

@@ -186,6 +186,17 @@ test('a job that its worker has finished with a transaction is not tried again, 
   });
 });
 
+test('a namespace refuses to delete the key of a job, which it would not find', async () => {
+  await withStore(async (db) => {
+    const app = db.namespace('app/');
+    const queue: Queue<{ to: string }> = app.withCodec(json<{ to: string }>()).queue('mails');
+    await queue.push({ to: 'ada' });
+    const job = await queue.take();
+    const finishing = app.txn({ do: [{ delete: job.entry.key, fence: job }] });
+    await expect(finishing).rejects.toThrow('outside of every namespace');
+  });
+});
+
 test('a take that is aborted while it claims a job costs the job no attempt', async () => {
   await withStore(async (db, store) => {
     const queue = db.queue('mails');
