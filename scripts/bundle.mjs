@@ -80,7 +80,7 @@ const PAGE = 'src/dashboard';
 const PAGE_OUT = 'dist/dashboard';
 
 const page = await bundle({
-  entryPoints: { page: `${PAGE}/main.ts` },
+  entryPoints: { page: `${PAGE}/main.tsx` },
   outdir: PAGE_OUT,
   bundle: true,
   format: 'iife',
@@ -91,7 +91,7 @@ const page = await bundle({
 await mkdir(path.join(ROOT, PAGE_OUT), { recursive: true });
 for (const name of ['index.html', 'icon.svg'])
   await copyFile(path.join(ROOT, PAGE, name), path.join(ROOT, PAGE_OUT, name));
-const styles = ['node_modules/uplot/dist/uPlot.min.css', `${PAGE}/style.css`];
+const styles = ['node_modules/uplot/dist/uPlot.min.css', `${PAGE}/style.css`, `${PAGE}/pages.css`];
 const texts = await Promise.all(styles.map(async (name) => await readFile(path.join(ROOT, name), 'utf8')));
 await writeFile(path.join(ROOT, PAGE_OUT, 'style.css'), [...texts, await licenseComment(styles)].join('\n'));
 

@@ -1,4 +1,5 @@
 import { declaredKeyAccessesOf, rangeOf } from '../ops/touched-keys.ts';
+import type { RevisionPeriod } from './history/revision-times.ts';
 import { isWrite } from '../ops/index.ts';
 import type { AccessState } from './access/access-state.ts';
 import { runRead } from './records/reads.ts';
@@ -259,6 +260,10 @@ class KvStateMachine implements StateMachine {
       eventCount: events.next - events.front,
       revisionAt: (timeMs) => times.revisionAt(timeMs),
     };
+  }
+
+  periodOf(revision: number): RevisionPeriod | null {
+    return revision > this.#state.revision ? null : this.#state.times.periodOf(revision);
   }
 
   get hasCompactedEvents(): boolean {

@@ -1,4 +1,5 @@
 import type { AccessState } from './access/access-state.ts';
+import type { RevisionPeriod } from './history/revision-times.ts';
 import type { Logbook } from './logbook/logbook-table.ts';
 import type { Principal } from './contract/principal.ts';
 import type { ImportProgress } from './contract/state-row.ts';
@@ -120,6 +121,9 @@ export interface StateMachine {
    * due lease is always returned, even if it has too many keys.
    */
   leasesDue(clusterTimeMs: number, max: number): bigint[];
+
+  /** Returns when a revision was created; null if this node does not know. The answer is not replicated state. */
+  periodOf(revision: number): RevisionPeriod | null;
 
   /**
    * Returns at most `max` sessions whose deadline has passed at `clusterTimeMs`, which may be later than the last

@@ -64,3 +64,6 @@ export function negotiateVersion(own: VersionRange, other: VersionRange): number
   const highest = Math.min(own.max, other.max);
   return highest >= Math.max(own.min, other.min) ? highest : null;
 }
+
+/** The name that the console gives in its `hello`. Nodes record all writes of such a client in the audit trail. */
+export const CONSOLE_CLIENT_NAME = 'quorate-console';

@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { connect } from '../../src/client/index.ts';
+import { CLIENT_SUBPROTOCOL } from '../../src/wire/versions.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../support/cluster.ts';
 import { TestAuthority, writeKeys } from '../support/test-authority.ts';
@@ -32,28 +32,11 @@ async function open(url: string): Promise<{ readonly page: Page; readonly compla
   const complaints: string[] = [];
   page.on('pageerror', ({ message }) => complaints.push(message));
   page.on('console', (line) => {
-    if (line.type() === 'error' && !line.text().includes('ERR_CONNECTION')) complaints.push(line.text());
+    if (line.type() === 'error' && !/ERR_CONNECTION|WebSocket connection/u.test(line.text())) complaints.push(line.text());
   });
   await page.goto(url);
   return { page, complaints };
 }
-
-test('keys can be found with the keyboard, and a value with HTML is shown as text', async () => {
-  await using db = await connect(cluster.endpoints);
-  await db.put('page/<b>', '<img src=x onerror="document.title = 1">');
-  const node = `http://${cluster.nodes[0]?.client}/`;
-  // After this response the node has the key, and the page needs no other request.
-  await fetch(`${node}v1/kv/page`);
-  const { page, complaints } = await open(node);
-  await page.focus('#prefix');
-  await page.keyboard.type('page/');
-  await page.keyboard.press('Enter');
-  await page.locator('#keys button').focus();
-  await page.keyboard.press('Enter');
-  await reads(page, '<img src=x onerror="document.title = 1">', '#value pre');
-  expect(await page.locator('#value img').count()).toBe(0);
-  expect(complaints).toEqual([]);
-});
 
 test('charts show the values at the cursor, and a period can be selected by dragging', {
   tags: ['long'],
@@ -71,7 +54,7 @@ test('charts show the values at the cursor, and a period can be selected by drag
   const allOfIt = '[style*="left: 0%; width: 100%"]';
   await page.locator(`#leaders .period${allOfIt}`).waitFor();
   await chart.dblclick();
-  await page.locator(`#leaders .period:not(${allOfIt})`).waitFor();
+  await page.locator(`#leaders .period:not(${allOfIt})`).first().waitFor();
   expect(complaints).toEqual([]);
 });
 
@@ -87,9 +70,13 @@ test('a page of another origin cannot read from a node', async () => {
   await page.goto(`http://127.0.0.1:${port}/`);
   const status = `http://${cluster.nodes[0]?.client}/v1/status`;
   const told = await page.evaluate(`fetch(${JSON.stringify(status)}).then(() => 'told', () => 'rejected')`);
+  const socket = `new WebSocket('ws://${cluster.nodes[0]?.client}/', '${CLIENT_SUBPROTOCOL}')`;
+  const opened = await page.evaluate(
+    `new Promise((end) => Object.assign(${socket}, { onopen: () => end(true), onerror: () => end(false) }))`,
+  );
   await page.close();
   stranger.close();
-  expect(told).toBe('rejected');
+  expect([told, opened]).toEqual(['rejected', false]);
 });
 
 test('when the node that served the page is killed, the page shows the next leader, and the old node when it returns', async () => {
@@ -143,11 +130,11 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   const token = (await quorate(['access', 'token', 'add', 'reader', ...asClient])).out.trim();
   const page = await browser.newPage({ ignoreHTTPSErrors: true });
   await page.goto(`https://${nodes[0]?.client}/`);
-  await reads(page, 'This page needs an access token', '.headline');
+  await reads(page, 'Log in to Quorate');
   await page.fill('#token', token);
   await page.keyboard.press('Enter');
   await reads(page, 'Serves, and tolerates one more failure', '.headline');
-  expect(await page.isVisible('#identity')).toBe(false);
+  expect(await page.isVisible('#token')).toBe(false);
   await nodes[0]?.kill9();
   await reads(page, 'Serves, but tolerates no further failure', '.headline');
   await page.close();

@@ -57,7 +57,12 @@ export const IMPORT_RULES: Readonly<Record<string, Room>> = {
     },
   },
   health: { uses: ['wire'], knows: [], packages: ['valibot'], node: false },
-  dashboard: { uses: ['health'], knows: ['client', 'wire'], packages: ['uplot'], node: false },
+  dashboard: {
+    uses: ['health', 'client', 'wire'],
+    knows: [],
+    packages: ['preact', 'diff', 'uplot'],
+    node: false,
+  },
   api: { uses: ['wire'], knows: ['kv'], packages: [], node: false },
   etcd: { uses: ['wire', 'api'], knows: ['kv', 'transport'], packages: ['protobufjs'], node: true },
   server: {
@@ -157,7 +162,7 @@ function judge(file: SourceFile, roomName: string, rules: Room, each: Import): s
     const name = packageName(specifier);
     return rules.packages.includes(name) ? null : `${roomName} may not use the package ${name}`;
   }
-  if (!specifier.endsWith('.ts')) return `write the extension .ts: ${specifier}`;
+  if (!/\.tsx?$/u.test(specifier)) return `write the extension .ts: ${specifier}`;
   const target = path.posix.join(path.posix.dirname(file.path), specifier);
   const [top, targetRoom = ''] = target.split('/');
   if (top !== 'src') return `src may not reach out of itself (${specifier})`;

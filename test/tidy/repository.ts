@@ -24,7 +24,7 @@ export function textFiles(folder = ''): readonly SourceFile[] {
 
 /** All TypeScript and JavaScript files in `folder` and its subfolders. */
 export function codeFiles(folder = ''): readonly SourceFile[] {
-  return textFiles(folder).filter((file) => /\.(?:ts|mjs|js)$/u.test(file.path));
+  return textFiles(folder).filter((file) => /\.(?:tsx?|mjs|js)$/u.test(file.path));
 }
 
 /** The paths of all files in `folder` and its subfolders. */

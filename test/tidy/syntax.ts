@@ -27,7 +27,9 @@ const knownImports = new Map<string, readonly Import[]>();
 
 export function parse(file: SourceFile): SyntaxNode {
   if (lastParsed?.file === file) return lastParsed.tree;
-  const tree: unknown = parseAst(file.text, { lang: file.path.endsWith('.ts') ? 'ts' : 'js' });
+  const tree: unknown = parseAst(file.text, {
+    lang: file.path.endsWith('.tsx') ? 'tsx' : file.path.endsWith('.ts') ? 'ts' : 'js',
+  });
   if (!isNode(tree)) throw new Error(`${file.path} did not parse`);
   lastParsed = { file, tree };
   return tree;

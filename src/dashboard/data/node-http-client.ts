@@ -1,6 +1,7 @@
-/** Sends all HTTP requests of the page, with the access token if the user has entered one. */
+/** Sends all HTTP requests of the page, with the login if the user has entered one. */
 import type { PollFailure } from './cluster-tracker.ts';
-import { asObject } from './json.ts';
+import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
+import { asObject, asString } from './json.ts';
 
 export type FetchResult = { readonly json: unknown } | { readonly failure: PollFailure };
 
@@ -9,15 +10,28 @@ export type FetchResult = { readonly json: unknown } | { readonly failure: PollF
  * down.
  */
 const TIMEOUT_MS = 3_000;
-/** Error codes for which the page asks the user for another access token. */
+/** Error codes that mean that the login does not suffice. */
 const AUTH_ERROR_CODES: ReadonlySet<unknown> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
 
-export class NodeHttpClient {
-  /** The user's access token. It is kept only in memory, and lost when the page is closed. */
-  #token: string | null = null;
+export type Login = { readonly accessToken: string } | { readonly user: string; readonly password: string };
 
-  setToken(token: string): void {
-    this.#token = token;
+export class NodeHttpClient {
+  /** Kept only in memory, and lost when the page is closed. */
+  readonly #headers: Readonly<Record<string, string>>;
+  readonly #onRefused: () => void;
+
+  /** `onRefused` is called when the node that served the page does not accept the login. */
+  constructor(login: Login | null, onRefused: () => void = () => {}) {
+    this.#headers = login === null ? {} : { authorization: authorizationOf(login) };
+    this.#onRefused = onRefused;
+  }
+
+  /** Sends an administrative request, without a timeout. Rejects with the node's message if it refuses. */
+  async administer(address: string | null, method: 'GET' | 'POST', path: string): Promise<Response> {
+    const headers = { ...this.#headers, [ADMIN_REQUEST_HEADER]: '1' };
+    const response = await fetch(urlOf(address, path), { method, cache: 'no-store', headers });
+    if (response.ok) return response;
+    throw new Error(asString(asObject(await response.json())['message']));
   }
 
   /** Fetches JSON from a node. `address` is the node's HOST:PORT, or null for the node that served this page. */
@@ -26,10 +40,11 @@ export class NodeHttpClient {
       const response = await fetch(urlOf(address, path), {
         signal: AbortSignal.timeout(TIMEOUT_MS),
         cache: 'no-store',
-        headers: this.#token === null ? {} : { authorization: `Bearer ${this.#token}` },
+        headers: this.#headers,
       });
       const json: unknown = await response.json();
       if (response.ok) return { json };
+      if (response.status === 401 && address === null) this.#onRefused();
       return { failure: AUTH_ERROR_CODES.has(asObject(json)['code']) ? 'locked' : 'rejecting' };
     } catch (error) {
       if (error instanceof Error && error.name === 'TimeoutError') return { failure: 'late' };
@@ -62,4 +77,9 @@ async function isReachable(address: string | null): Promise<boolean> {
  */
 function urlOf(address: string | null, path: string): string {
   return address === null ? new URL(path, document.baseURI).href : `${location.protocol}//${address}/${path}`;
+}
+
+function authorizationOf(login: Login): string {
+  if ('accessToken' in login) return `Bearer ${login.accessToken}`;
+  return `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${login.user}:${login.password}`)))}`;
 }

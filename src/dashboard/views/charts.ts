@@ -1,6 +1,6 @@
 /** Charts of request rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
 import uPlot from 'uplot';
-import type { TimeSpan, TimelineData } from './timeline-view.ts';
+import type { TimeSpan, TimelineData } from './timeline-view.tsx';
 import { formatCount, formatMilliseconds, roundUpToAxisLimit } from '../data/format.ts';
 
 const HEIGHT = 130;
@@ -40,6 +40,7 @@ export class Charts {
   readonly #rates: uPlot;
   readonly #latencies: uPlot;
   readonly #changed: () => void;
+  readonly #resizes: ResizeObserver;
   #changes: readonly number[] = [];
   /** The part of the time axis that the user has zoomed into; null if the whole axis is shown. */
   #zoom: TimeSpan | null = null;
@@ -49,9 +50,15 @@ export class Charts {
     this.#changed = changed;
     this.#rates = this.#createChart(parent, RATES);
     this.#latencies = this.#createChart(parent, LATENCIES);
-    new ResizeObserver(() => {
+    this.#resizes = new ResizeObserver(() => {
       for (const chart of this.#allCharts) chart.setSize({ width: parent.clientWidth, height: HEIGHT });
-    }).observe(parent);
+    });
+    this.#resizes.observe(parent);
+  }
+
+  destroy(): void {
+    this.#resizes.disconnect();
+    for (const chart of this.#allCharts) chart.destroy();
   }
 
   /** Draws the timeline, and returns the part of the time axis that is visible. */

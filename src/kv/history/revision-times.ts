@@ -4,6 +4,8 @@
  *
  * One sample of (time, revision) is stored every ten seconds, if the revision has changed. When there are more than
  * 1,024 samples, every second sample is dropped and the interval doubles, so memory use is bounded.
+ *
+ * For people, who ask when a key changed, it also keeps finer periods of revisions, with a similar bound.
  */
 import type { Revision } from '../contract/operation-and-query-types.ts';
 
@@ -13,6 +15,20 @@ interface RevisionSample {
   readonly revision: Revision;
 }
 
+/** The cluster times between which some consecutive revisions were created. */
+export interface RevisionPeriod {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+interface OpenPeriod {
+  readonly firstRevision: Revision;
+  readonly fromMs: number;
+  untilMs: number;
+}
+
+const PERIOD_MS = 1_000;
+const MAX_PERIODS = 4_096;
 const STEP_MS = 10_000;
 const MAX_SAMPLES = 1_024;
 
@@ -20,9 +36,16 @@ export class RevisionTimes {
   #samples: RevisionSample[] = [];
   #stepMs = STEP_MS;
   #nextMs = 0;
+  #periods: OpenPeriod[] = [];
+  /** The revision before the latest entry, and the time of that entry. No revision has a time before the first entry. */
+  #latestRevision = Number.POSITIVE_INFINITY;
+  #latestMs = 0;
 
   /** Records that the store is at `revision` when cluster time reaches `clusterTimeMs`. */
   record(clusterTimeMs: number, revision: Revision): void {
+    if (revision > this.#latestRevision) this.#addToPeriod(this.#latestRevision + 1, this.#latestMs);
+    this.#latestRevision = revision;
+    this.#latestMs = clusterTimeMs;
     if (clusterTimeMs < this.#nextMs || this.#samples.at(-1)?.revision === revision) return;
     this.#samples.push({ clusterTimeMs, revision });
     if (this.#samples.length > MAX_SAMPLES) {
@@ -30,6 +53,24 @@ export class RevisionTimes {
       this.#stepMs *= 2;
     }
     this.#nextMs = clusterTimeMs + this.#stepMs;
+  }
+
+  #addToPeriod(firstRevision: Revision, timeMs: number): void {
+    const last = this.#periods.at(-1);
+    if (last !== undefined && timeMs < last.fromMs + PERIOD_MS) last.untilMs = timeMs;
+    else this.#periods.push({ firstRevision, fromMs: timeMs, untilMs: timeMs });
+    if (this.#periods.length <= MAX_PERIODS) return;
+    // Merge the older half in pairs, so that recent revisions keep their precision.
+    this.#periods = this.#periods.flatMap((period, index, all) => {
+      if (index >= MAX_PERIODS / 2) return period;
+      return index % 2 === 0 ? { ...period, untilMs: all[index + 1]?.untilMs ?? period.untilMs } : [];
+    });
+  }
+
+  /** Returns when an existing revision was created; null if it came to this node in a snapshot. */
+  periodOf(revision: Revision): RevisionPeriod | null {
+    if (revision > this.#latestRevision) return { fromMs: this.#latestMs, untilMs: this.#latestMs };
+    return this.#periods.findLast(({ firstRevision }) => firstRevision <= revision) ?? null;
   }
 
   /** Returns the revision of the last sample taken at or before `clusterTimeMs`; 0 if there is no such sample. */

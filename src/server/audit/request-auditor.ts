@@ -1,7 +1,7 @@
 /**
  * Selects the client requests that belong in the audit trail, and records them. A write is recorded when it is
  * answered, because only then is its outcome known. If the setting `auditWrites` selects no keys, ordinary writes are
- * skipped by their operation kind, without being decoded.
+ * skipped by their operation kind, without being decoded. The writes of the console are always recorded.
  */
 import { decodeChanges } from '../../kv/access/change-codec.ts';
 import { isSameOwner } from '../../kv/contract/principal.ts';
@@ -21,6 +21,7 @@ import type { ErrorCode, Outcome } from '../../wire/errors.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { nameOfOperation, peekOperationSpec } from '../../wire/operations/header.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
+import { CONSOLE_CLIENT_NAME } from '../../wire/versions.ts';
 import type { KeyRangeSet } from '../../kv/access/key-ranges.ts';
 import { type AccessRight, requiredRights, requiredRightsForQuery } from '../../kv/access/required-rights.ts';
 import { describeChanges } from '../authorization/change-descriptions.ts';
@@ -31,7 +32,13 @@ import type { ClientRequest, WriteRequest } from '../requests/request-table.ts';
 /** The sender of a request. `address` is missing if the node itself sent the request. */
 export interface AuditedSender extends Pick<AuditRecord, 'address'> {
   readonly principal: WriteRequest['principal'];
+  /** The name that the client gave in its `hello`. */
+  readonly name?: string;
 }
+
+type SelectedKeys = Pick<KeyRangeSet, 'overlaps'>;
+
+const ALL_KEYS: SelectedKeys = { overlaps: () => true };
 
 /** The part of a write's audit record that is known before the write is answered. */
 interface PendingAuditRecord extends Omit<AuditRecord, 'outcome'> {
@@ -143,10 +150,11 @@ export class RequestAuditor {
    * Starts to track a write if it must be audited. Call it before the write can enter the log. Returns false if the
    * write must be refused, because it is administrative and the trail cannot buffer its record.
    */
-  trackWrite(request: WriteRequest, { address }: AuditedSender): boolean {
-    if (this.#writes === null && this.#reads === null && !isAdminOrEndsLeases(request)) return true;
+  trackWrite(request: WriteRequest, { address, name }: AuditedSender): boolean {
+    const writes = name === CONSOLE_CLIENT_NAME ? ALL_KEYS : this.#writes;
+    if (writes === null && this.#reads === null && !isAdminOrEndsLeases(request)) return true;
     const operation = decodeWrite(request);
-    const subject = this.#subjectOf(operation, request);
+    const subject = this.#subjectOf(operation, request, writes);
     if (subject === null) return true;
     const { adminWaitingBytes } = this.#trail;
     if (subject.audit === 'admin' && adminWaitingBytes !== null) {
@@ -214,21 +222,21 @@ export class RequestAuditor {
   }
 
   /** Returns the category and target of the operation's audit record, or null if the operation is not audited. */
-  #subjectOf(operation: Operation, request: WriteRequest): AuditSubject | null {
-    if (operation.type === 'leaseRevoke') return this.#revocationSubjectOf(operation.id, request);
+  #subjectOf(operation: Operation, request: WriteRequest, writes: SelectedKeys | null): AuditSubject | null {
+    if (operation.type === 'leaseRevoke') return this.#revocationSubjectOf(operation.id, request, writes);
     if (operation.type === 'logbookWrite' && request.principal === 'node') return null;
     const { permission } = OPS[operation.type];
     if (permission === 'admin') return { audit: 'admin', ...adminTargetOf(operation) };
-    return permission === 'keys' ? this.#writeSubjectOf(operation) : null;
+    return permission === 'keys' ? this.#writeSubjectOf(operation, writes) : null;
   }
 
   /**
    * Returns the audit category and the audited keys of a write: the written keys that `auditWrites` selects, and the
    * revealed keys that `auditReads` selects. Returns null if there are none. Both branches of a transaction count.
    */
-  #writeSubjectOf(operation: Operation): AuditSubject | null {
+  #writeSubjectOf(operation: Operation, writes: SelectedKeys | null): AuditSubject | null {
     const rights = requiredRights(operation);
-    const [written, read] = [keysFor('write', rights, this.#writes), keysFor('read', rights, this.#reads)];
+    const [written, read] = [keysFor('write', rights, writes), keysFor('read', rights, this.#reads)];
     const audited = new Map([...written, ...read].map((keys) => [JSON.stringify(keys), keys]));
     if (audited.size === 0) return null;
     return { audit: written.length > 0 ? 'write' : 'read', ...formatRecordKeys([...audited.values()]) };
@@ -241,19 +249,19 @@ export class RequestAuditor {
    *   another principal's lease     `admin`, or `recordRejection` if the access rules confine the principal to its own leases
    *   a lease unknown here       `admin`. The lease has expired, or this node has not applied its grant yet
    */
-  #revocationSubjectOf(id: bigint, request: WriteRequest): AuditSubject | null {
+  #revocationSubjectOf(id: bigint, request: WriteRequest, writes: SelectedKeys | null): AuditSubject | null {
     const { principal } = request;
     const isConfined = this.#machine.access.rightsOf(request) !== null;
     const owner = this.#machine.leaseOwner(id);
     if (owner === null) {
       // If the access rules let the principal revoke only its own leases (`isConfined`), the revocation counts as an
       // ordinary write. Ordinary writes are audited only if the setting `auditWrites` selects some keys.
-      if (isConfined && this.#writes === null) return null;
+      if (isConfined && writes === null) return null;
       return { audit: isConfined ? 'write' : 'admin', target: `lease ${id}`, isLeaseUnknown: true };
     }
     const isOwn = isConfined ? principal === owner : isSameOwner(principal, owner);
     if (!isOwn) return { audit: isConfined ? 'rejected' : 'admin', target: `lease ${id} of ${owner}` };
-    return this.#writes === null ? null : { audit: 'write', target: `lease ${id}` };
+    return writes === null ? null : { audit: 'write', target: `lease ${id}` };
   }
 }
 
@@ -271,7 +279,7 @@ function decodeWrite({ operation }: WriteRequest): Operation {
 function keysFor(
   right: 'read' | 'write',
   needed: readonly AccessRight[],
-  selected: KeyRangeSet | null,
+  selected: SelectedKeys | null,
 ): readonly TextRange[] {
   return needed.flatMap((need) =>
     need.right === right && selected?.overlaps(need.keys) === true ? [need.keys] : [],

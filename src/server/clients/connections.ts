@@ -20,6 +20,7 @@ import { RequestAuditor } from '../audit/request-auditor.ts';
 import { requiredRightsForQuery, requiredRightsForWatch } from '../../kv/access/required-rights.ts';
 import { AdmissionControl } from './admission.ts';
 import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
+import type { ClientUsage } from './client-usage.ts';
 import { respondToHello, notMemberRejection } from './handshake.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { ClientConnectionsParts } from './connections-parts.ts';
@@ -55,6 +56,9 @@ const AUDIT_BACKLOG_MESSAGE =
 interface ConnectedClient extends RequestOrigin {
   lastReceivedAt: Millis;
   isHandshakeDone: boolean;
+  name: string;
+  reads: number;
+  writes: number;
   readonly address: string | undefined;
   /** True for a client in the same process. It sends no `hello`, and is never disconnected for being idle. */
   readonly isLocal: boolean;
@@ -135,6 +139,20 @@ export class ClientConnections {
     return this.#clients.size;
   }
 
+  /** Returns what each open connection uses. */
+  usage(): readonly ClientUsage[] {
+    return Array.from(
+      this.#clients.values(),
+      ({ connection, principal, address = '', name, reads, writes }) => {
+        const [watches, openRequests] = [
+          this.watches.countOf(connection),
+          this.#requests.inFlight(connection),
+        ];
+        return { principal, address, name, connections: 1, watches, openRequests, reads, writes };
+      },
+    );
+  }
+
   /** Sets the time by which the latency of the requests that end in this turn is measured. */
   beginTurn(now: Millis): void {
     this.#requests.now = now;
@@ -158,6 +176,9 @@ export class ClientConnections {
       isLocal,
       lastReceivedAt: now,
       isHandshakeDone: false,
+      name: '',
+      reads: 0,
+      writes: 0,
     });
     this.#requests.openConnection(connection);
     this.#idleTimer.runBy(now + IDLE_TIMEOUT_MS);
@@ -233,11 +254,14 @@ export class ClientConnections {
         case 'hello':
           if (!this.#handleHello(connection, message)) return;
           client.isHandshakeDone = true;
+          client.name = message.client;
           break;
         case 'write':
+          client.writes += 1;
           this.#handleWrite(client, message, leaderless, now);
           break;
         case 'read':
+          client.reads += 1;
           this.#handleRead(client, message, leaderless, now);
           break;
         case 'invalid':

@@ -1,5 +1,5 @@
 /**
- * Decides which cross-origin web pages may read from this node. Only the dashboards that other members serve are
+ * Decides which cross-origin web pages may use this node. Only the dashboards that other members serve are
  * allowed, so that an open dashboard keeps working when the node that served it fails. Such a page is recognized by its
  * `Origin` header, which must be the client address of a member.
  */
@@ -18,6 +18,15 @@ export class DashboardOrigins {
   /** Allows the dashboard of a member. `client` is the client address that the member reports, as `host:port`. */
   addMember(member: string, client: string): void {
     this.#origins.set(member, originsOf(`${this.#scheme}://${client}`));
+  }
+
+  /**
+   * Whether a page is the console of this node or of a current member, and so may also write. A page is this node's own
+   * if its origin has the request's `Host`, as behind a tunnel or a proxy. The listener has checked that name.
+   */
+  isConsole(origin: string, host: string | undefined, isMember: (id: string) => boolean): boolean {
+    if (host !== undefined && [`${this.#scheme}://${host}`, `https://${host}`].includes(origin)) return true;
+    return [...this.#origins].some(([member, origins]) => origins.includes(origin) && isMember(member));
   }
 
   isAllowed(origin: string): boolean {

@@ -89,6 +89,8 @@ export interface ListenerHandlers {
   readonly onHttp2?: (socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null) => void;
   /** Returns true if web pages of this origin may read over HTTP. This allows neither writes nor WebSockets. */
   isOriginAllowed(origin: string): boolean;
+  /** Returns true for the console of a member, whose page may do all that its user may. */
+  readonly isConsole?: (origin: string, host: string | undefined) => boolean;
 }
 
 /** Adds what the etcd and HTTP adapters use. The simulator, which has no HTTP server, runs the adapters on it. */

@@ -32,7 +32,7 @@ import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
 import type { EventsResponse, RecentEvents } from '../events/recent-events.ts';
 import type { HttpNode } from './http-node.ts';
 
-interface HttpCore extends Pick<RunningCore, 'post' | 'meters'> {
+interface HttpCore extends Pick<RunningCore, 'post' | 'meters'>, Pick<HttpNode, 'clientUsage' | 'ageOf'> {
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot>;
   readonly readLog: HttpNode['readLog'];
 }
@@ -52,7 +52,7 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
   status(): NodeStatus;
   /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
   condition(): NodeCondition;
-  readonly events: Pick<RecentEvents, 'since' | 'log' | 'problems'>;
+  readonly events: Pick<RecentEvents, 'since' | 'log' | 'problems' | 'dashboardOrigins'>;
   /** The rules that the node last applied (access/node-access.ts). */
   readonly access: {
     readonly state: AccessState | null;
@@ -81,6 +81,8 @@ export class HttpBackend
       | 'client'
       | 'takeSnapshot'
       | 'readLog'
+      | 'clientUsage'
+      | 'ageOf'
       | 'recordArchivedIndex'
       | 'changeMembers'
     >
@@ -127,6 +129,9 @@ export class HttpBackend
       statusForProbe: () => this.statusForProbe(),
       eventsSince: (sinceMs) => this.eventsSince(sinceMs),
       metrics: () => this.metrics(),
+      clientUsage: () => this.#owner.core()?.clientUsage() ?? [],
+      ageOf: (revision) => this.#owner.core()?.ageOf(revision) ?? null,
+      isConsole: (origin, host) => this.isConsole(origin, host),
       client: (response) => this.#clientFor({ principal, credential, address, protocol: 'http' }, response),
       init: (options) => this.#owner.init(options),
       recover: (request) => this.#owner.recover(request),
@@ -183,6 +188,11 @@ export class HttpBackend
 
   eventsSince(sinceMs: number): EventsResponse {
     return this.#owner.events.since(sinceMs);
+  }
+
+  isConsole(origin: string, host: string | undefined): boolean {
+    const isMember = (member: string): boolean => this.status().members.some(({ id }) => id === member);
+    return this.#owner.events.dashboardOrigins.isConsole(origin, host, isMember);
   }
 
   metrics(): string {

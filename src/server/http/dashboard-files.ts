@@ -39,7 +39,7 @@ const CONTENT_SECURITY_POLICY = [
   "script-src 'self'",
   "style-src 'self'",
   "img-src 'self'",
-  'connect-src http: https:',
+  'connect-src http: https: ws: wss:',
   "require-trusted-types-for 'script'",
   "base-uri 'none'",
   "form-action 'none'",

@@ -9,6 +9,7 @@ import type { LogPage } from '../archive/log-page.ts';
 import type { Logbook } from '../../kv/logbook/logbook-table.ts';
 import type { AccessRight } from '../../kv/access/required-rights.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
+import type { ClientUsage } from '../clients/client-usage.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { AuditRecord } from '../host/audit.ts';
@@ -23,6 +24,12 @@ import type { HttpBodies } from './bodies.ts';
 export interface CommittedEntries extends Pick<LogPage, 'after' | 'entries'> {
   /** The last entry that the node could have read. */
   readonly lastIndex: LogIndex;
+}
+
+/** How long ago a revision was created, at least and at most. Time without a leader does not count. */
+export interface RevisionAge {
+  readonly minMs: number;
+  readonly maxMs: number;
 }
 
 export interface HttpNode {
@@ -53,6 +60,12 @@ export interface HttpNode {
   statusForProbe(): Promise<NodeStatus>;
   /** Returns the events since this time, in milliseconds since the node was started. */
   eventsSince(sinceMs: number): EventsResponse;
+  /** Returns what each open connection of this node uses. */
+  clientUsage(): readonly ClientUsage[];
+  /** Returns null if this node does not know when the revision was created. */
+  ageOf(revision: Revision): RevisionAge | null;
+  /** Whether a request with these `Origin` and `Host` headers comes from the console of a member. */
+  isConsole(origin: string, host: string | undefined): boolean;
   /** Returns the node's metrics in the Prometheus text format. */
   metrics(): string;
   /** Returns the principal's interface for reads and writes. A request is abandoned if `response` closes first. */

@@ -44,6 +44,8 @@ export const PARAM_NAMES = {
   memberList: ['timeoutMs'],
   logbook: ['drill', 'timeoutMs'],
   events: ['sinceMs'],
+  clients: [],
+  ages: ['revisions'],
 } as const;
 
 export type ParamName = (typeof PARAM_NAMES)[keyof typeof PARAM_NAMES][number];

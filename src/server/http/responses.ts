@@ -1,6 +1,7 @@
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
+import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
 import type { ResponseBody, HttpBodies } from './bodies.ts';
 
 /** Bodies up to this size are sent in one piece. */
@@ -47,10 +48,11 @@ export function sendBody(
 }
 
 /** Answers a browser's CORS preflight request. Allows the page to send GET requests with an `authorization` header. */
-export function sendPreflightResponse(response: ServerResponse): void {
+export function sendPreflightResponse(response: ServerResponse, page: 'console' | 'other'): void {
   response.writeHead(204, {
     'access-control-allow-methods': 'GET',
-    'access-control-allow-headers': 'authorization',
+    'access-control-allow-headers':
+      page === 'console' ? `authorization, ${ADMIN_REQUEST_HEADER}` : 'authorization',
     'access-control-max-age': '600',
   });
   response.end();

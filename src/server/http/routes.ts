@@ -9,6 +9,7 @@ import type { AccessRight } from '../../kv/access/required-rights.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
 import { isError } from '../../wire/thrown.ts';
+import { sumUsage } from '../clients/client-usage.ts';
 import type { DrillRequest, Drills } from '../drills/drills.ts';
 import { FAULT_MS, FAULTS } from '../host/faults.ts';
 import { readBody } from './bodies.ts';
@@ -46,7 +47,11 @@ async function dispatch(request: IncomingMessage, response: ServerResponse, node
     // Allow the calling web page to read the response (CORS). The listener has already checked the page's origin.
     const { origin } = request.headers;
     if (origin !== undefined) response.setHeader('access-control-allow-origin', origin);
-    if (origin !== undefined && request.method === 'OPTIONS') return sendPreflightResponse(response);
+    if (origin !== undefined && request.method === 'OPTIONS') {
+      // The console asks the leader for a transfer, and any member for a backup.
+      const isConsole = CONSOLE_PATHS.has(url.path) && node.isConsole(origin, request.headers.host);
+      return sendPreflightResponse(response, isConsole ? 'console' : 'other');
+    }
     if (url.path.startsWith('/v1/kv/')) return await serveKey(request, response, url, node);
     if (url.path === '/v1/members' && request.method === 'GET') return await listMembers(response, url, node);
     if (url.path === '/v1/logbook' && request.method === 'GET') return await sendLogbook(response, url, node);
@@ -83,7 +88,9 @@ interface AdminRoute {
 }
 
 /** The paths that require the right `observe`, because they reveal more than whether the node is ready. */
-const OBSERVE_PATHS: ReadonlySet<string> = new Set(['/metrics', '/v1/status', '/v1/events']);
+const OBSERVE_PATHS: ReadonlySet<string> = new Set(['/metrics', '/v1/status', '/v1/events', '/v1/clients']);
+
+const CONSOLE_PATHS: ReadonlySet<string> = new Set(['/v1/transfer', '/v1/snapshot']);
 
 const ALL: AccessRight = { right: 'all' };
 
@@ -212,8 +219,8 @@ async function serveAdminRoute(
  * refused.
  *
  * The header prevents cross-site request forgery. A web page can make a browser send GET and POST requests to any
- * address. A custom header, however, needs the node's permission in a CORS preflight, and the node never grants it for
- * this header. Checking the browser's own headers is not enough: browsers omit `Origin` for a GET, and omit
+ * address. A custom header, however, needs the node's permission in a CORS preflight, and the node grants it only to
+ * the consoles of its members. Checking the browser's own headers is not enough: browsers omit `Origin` for a GET, and omit
  * `Sec-Fetch-Site` for plain HTTP addresses other than localhost.
  */
 function rejectUnsafeAdminRequest(
@@ -264,9 +271,21 @@ function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode):
     case '/v1/events':
       checkParamNames('events', url);
       return sendJson(response, 200, node.eventsSince(integerParam(url, 'sinceMs', 0) ?? 0));
+    case '/v1/clients':
+      checkParamNames('clients', url);
+      return sendJson(response, 200, sumUsage(node.clientUsage()));
+    case '/v1/ages':
+      return sendJson(response, 200, { ages: revisionsParam(url).map((revision) => node.ageOf(revision)) });
     default:
       return sendText(response, 404, `unknown path ${url.path}; GET / lists all paths\n`);
   }
+}
+
+function revisionsParam(url: HttpTarget): readonly number[] {
+  checkParamNames('ages', url);
+  const list = url.searchParams.get('revisions') ?? '';
+  if (/^\d{1,15}(?:,\d{1,15}){0,99}$/u.test(list)) return list.split(',').map(Number);
+  throw invalidArgumentError('revisions must be 1 to 100 revisions with commas between them');
 }
 
 function sendProbeResult(response: ServerResponse, rejection: string | null): void {

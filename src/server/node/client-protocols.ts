@@ -72,6 +72,7 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
       if (isGatewayRequest(request)) etcd.handleRequest(request, response, caller);
       else void serveHttp(request, response, http.forCaller(caller));
     },
+    isConsole: (origin, name) => http.isConsole(origin, name),
     onHttp2: (...connection) => etcd.serve(...connection),
     connect,
     httpClient: (caller, response) => http.forCaller(caller).client(response),

@@ -190,6 +190,7 @@ function clientPortOptions(
     maxConnections: limits.maxConnections,
     limits: { maxPendingConnections: MAX_CLIENT_HANDSHAKES },
     mayRead: (origin) => handlers.isOriginAllowed(origin),
+    isConsole: (origin, host) => handlers.isConsole?.(origin, host) ?? false,
   };
 }
 

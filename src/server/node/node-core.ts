@@ -18,6 +18,8 @@ import {
   SNAPSHOT_WRITE_RATE,
 } from '../snapshots/background-rate-limiter.ts';
 import { coreTuning, stallTimeoutMs } from '../config/core-tuning.ts';
+import type { ClientUsage } from '../clients/client-usage.ts';
+import type { RevisionAge } from '../http/http-node.ts';
 import type { RunningCore } from '../loop/running-core.ts';
 import { Deferred } from '../host/deferred.ts';
 import { toLoopError, createBugLogger } from './node-errors.ts';
@@ -164,6 +166,17 @@ export class NodeCore implements RunningCore {
     if (event.type === 'peerDown') this.#snapshots.peerDown(event.peer);
     this.#driver.post(event);
   };
+
+  clientUsage(): readonly ClientUsage[] {
+    return this.loop.clients.usage();
+  }
+
+  ageOf(revision: number): RevisionAge | null {
+    const period = this.machine.periodOf(revision);
+    if (period === null) return null;
+    const nowMs = Math.max(this.raft.clusterTimeMs, this.machine.clusterTimeMs);
+    return { minMs: nowMs - period.untilMs, maxMs: nowMs - period.fromMs };
+  }
 
   /** The last entry in the newest snapshot on disk; 0 without one. */
   get snapshotIndex(): LogIndex {

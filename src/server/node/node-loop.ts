@@ -74,7 +74,7 @@ export class NodeLoop {
   readonly #clock: ClusterClock;
   readonly #writes: WritePath;
   readonly #reads: ReadPath;
-  readonly #clients: ClientConnections;
+  readonly clients: ClientConnections;
   readonly #transfers: TransferRequests;
   readonly #compactor: AutoCompactor;
   readonly #expirer: Expirer;
@@ -116,8 +116,8 @@ export class NodeLoop {
       now,
     });
     const responses: WriteResponses = {
-      respond: (request, term, response) => this.#clients.respondToWrite(request, term, response),
-      failed: (...failure) => this.#clients.fail(...failure),
+      respond: (request, term, response) => this.clients.respondToWrite(request, term, response),
+      failed: (...failure) => this.clients.fail(...failure),
     };
     this.space = new ShortageTracker({
       raft,
@@ -151,7 +151,7 @@ export class NodeLoop {
       view: this.#view,
       ports,
       machine,
-      responses: createReadResponses(() => this.#clients, machine, raft, options),
+      responses: createReadResponses(() => this.clients, machine, raft, options),
       timers,
       options,
     });
@@ -164,7 +164,7 @@ export class NodeLoop {
       space: this.space,
       newestAccess: this.#newestAccess,
     };
-    this.#clients = new ClientConnections({
+    this.clients = new ClientConnections({
       view: this.#view,
       machine,
       ports,
@@ -184,7 +184,7 @@ export class NodeLoop {
         timers,
         writes: this.#writes,
         reads: this.#reads,
-        clients: this.#clients,
+        clients: this.clients,
         afterMs: 2 * options.maxElectionTimeoutMs,
       },
       now,
@@ -209,7 +209,7 @@ export class NodeLoop {
         },
         timers,
         propose: (operation) => this.#writes.proposeInternal(operation),
-        firstUnsent: () => this.#clients.watches.firstUnsent,
+        firstUnsent: () => this.clients.watches.firstUnsent,
       },
       now,
     );
@@ -278,7 +278,7 @@ export class NodeLoop {
   }
 
   get openRequests(): number {
-    return this.#clients.openRequests;
+    return this.clients.openRequests;
   }
 
   /**
@@ -297,22 +297,22 @@ export class NodeLoop {
         this.#outages.excludeProcessPause(event.forMs, now);
         return this.#raft.step(event, now);
       case 'clientOpened':
-        return this.#clients.onOpened(event, now);
+        return this.clients.onOpened(event, now);
       case 'clientMessages':
         this.#compactor.scheduleCleanUpIfFragmented();
-        return this.#clients.receive(event.connection, event.messages, this.leaderless.rejection(now), now);
+        return this.clients.receive(event.connection, event.messages, this.leaderless.rejection(now), now);
       case 'clientClosed':
-        return this.#clients.onClosed(event.connection);
+        return this.clients.onClosed(event.connection);
       case 'allClientsClosed':
-        return this.#clients.onAllClosed();
+        return this.clients.onAllClosed();
       case 'clientSlow':
-        return this.#clients.setSlow(event.connection, event.isSlow, now);
+        return this.clients.setSlow(event.connection, event.isSlow, now);
       case 'responseMemoryFreed':
         return this.#ports.scheduler.memoryFreed();
       case 'peerUp':
         this.#view.linkUp(event.peer);
         this.#steadiness.linkUp(event.peer, now);
-        if (this.#clients.members.setAddress(event.peer, event.client)) this.#clients.publishTopology();
+        if (this.clients.members.setAddress(event.peer, event.client)) this.clients.publishTopology();
         this.#raft.step({ type: 'link', peer: event.peer, up: true }, now);
         return this.#writes.routeWaiting();
       case 'peerDown':
@@ -336,7 +336,7 @@ export class NodeLoop {
           {
             transfers: this.#transfers,
             view: this.#view,
-            clients: this.#clients,
+            clients: this.clients,
             ports: this.#ports,
             timers: this.timers,
           },
@@ -353,7 +353,7 @@ export class NodeLoop {
   /** Called when the loop has stopped permanently. Writes the audit records of writes that are still unanswered. */
   onHalted(): void {
     this.#ports.scheduler.dropLoopTasks();
-    this.#clients.onHalted();
+    this.clients.onHalted();
   }
 
   /**
@@ -367,7 +367,7 @@ export class NodeLoop {
     this.#pausedMs = 0;
     this.#outages.excludeQuorumLoss(now);
     if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
-    this.#clients.beginTurn(now);
+    this.clients.beginTurn(now);
     scheduler.beginTurn(now);
     if (this.#applier.isBehind)
       this.#apply([], now, () => this.#serveReadsAndWatches(now, { hasApplied: true }));
@@ -425,7 +425,7 @@ export class NodeLoop {
     this.#steadiness.onMembersChanged(members.membership, now);
     this.#placement.onMembersChanged(now);
     this.#reads.bounded.measureAge({ isOn: mayHaveReplicas(members.membership) });
-    if (this.#clients.members.applyMembership(members)) this.#clients.publishTopology();
+    if (this.clients.members.applyMembership(members)) this.clients.publishTopology();
   }
 
   #leadershipChanged(leadership: LeadershipStatus, now: Millis): void {
@@ -447,7 +447,7 @@ export class NodeLoop {
     this.#writes.routeWaiting();
     // Notify clients of the leadership change. Skip the message if there was no leader before and there is still none:
     // sending it to thousands of clients would delay the election.
-    if (leader !== null || this.#view.leader !== null) this.#clients.publishTopology();
+    if (leader !== null || this.#view.leader !== null) this.clients.publishTopology();
   }
 
   #onRaftResult(settled: RaftResult, now: Millis): void {
@@ -470,8 +470,8 @@ export class NodeLoop {
    * backlog of transactions every turn ends in the middle of an entry, so it also runs between two entries.
    */
   #serveReadsAndWatches(now: Millis, { hasApplied }: { readonly hasApplied: boolean }): void {
-    const { watches } = this.#clients;
-    if (hasApplied) this.#clients.onApplied();
+    const { watches } = this.clients;
+    if (hasApplied) this.clients.onApplied();
     if (this.#ports.scheduler.runStateTasks()) watches.resetSendBudget();
     if (hasApplied) this.#compactor.onApplied(now, this.#applier.bytes);
   }

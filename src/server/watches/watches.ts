@@ -85,6 +85,10 @@ export class Watches {
     return this.#table.count;
   }
 
+  countOf(connection: ConnectionId): number {
+    return this.#table.countOf(connection);
+  }
+
   get #clusterTimeMs(): Millis {
     return Math.max(this.#machine.clusterTimeMs, this.#parts.clusterTimeMs?.() ?? 0);
   }

@@ -23,6 +23,8 @@ export interface HeaderRules {
   readonly isOwnHost?: (host: string) => boolean;
   /** Whether web pages from `origin` get read-only access: they may send GET requests, but cannot open a WebSocket. */
   readonly mayRead?: (origin: string) => boolean;
+  /** Whether a page was served by the cluster itself. It is accepted like one of `allowedOrigins`. */
+  readonly isConsole?: (origin: string, host: string | undefined) => boolean;
 }
 
 export interface HttpRejection {
@@ -97,14 +99,16 @@ function hostOf(header: string): string | null {
 
 function checkOrigin(
   headers: IncomingHttpHeaders,
-  { allowedOrigins }: HeaderRules,
+  { allowedOrigins, isConsole = () => false }: HeaderRules,
   mayRead: HeaderRules['mayRead'] = () => false,
 ): HttpRejection | null {
   // Clients of WebSocket version 8, which ws still supports, send `Sec-WebSocket-Origin` instead of `Origin`.
   const { origin: plain, 'sec-websocket-origin': old } = headers;
   if (plain === undefined && old === undefined) return null;
   const origins = [plain, old].flat().filter((each) => each !== undefined);
-  if (origins.every((origin) => allowedOrigins.includes(origin) || mayRead(origin))) return null;
+  const isAccepted = (origin: string): boolean =>
+    allowedOrigins.includes(origin) || mayRead(origin) || isConsole(origin, headers.host);
+  if (origins.every(isAccepted)) return null;
   return {
     status: 403,
     code: 'INVALID_ARGUMENT',

@@ -135,7 +135,7 @@ test('a page asks for an access token at first, and again after its token has be
   expect(cluster.needsToken).toBe(true);
   for (const id of ['n2', 'n3']) cluster.recordFailure(id, 'locked', 2_000);
   expect(summarizeHealth(cluster)).toMatchObject({
-    headline: expect.stringContaining('access token'),
+    headline: expect.stringContaining('needs a login'),
     findings: [],
   });
 });

@@ -1,7 +1,7 @@
+import { type ComponentChildren, toChildArray } from 'preact';
 import { expect, test } from 'vitest';
-import { connectionMatrixView, nodesView } from '../../../src/dashboard/views/nodes-view.ts';
-import { minutesShown, timelineOf } from '../../../src/dashboard/views/timeline-view.ts';
-import { textContentOf } from '../../../src/dashboard/views/virtual-dom.ts';
+import { LinksTable, NodesTable } from '../../../src/dashboard/views/nodes-view.tsx';
+import { minutesShown, timelineOf } from '../../../src/dashboard/views/timeline-view.tsx';
 import {
   formatBytes,
   formatDuration,
@@ -11,9 +11,15 @@ import {
 } from '../../../src/dashboard/data/format.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
+function textOf(tree: ComponentChildren): string {
+  return toChildArray(tree)
+    .map((node) => (typeof node === 'object' ? textOf(node.props.children) : node))
+    .join(' ');
+}
+
 test('a stopped node is shown as such, without its old figures', () => {
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
-  const text = nodesView(members, 'n1', 13_000).map(textContentOf).join(' ').replaceAll(/\s+/gu, ' ');
+  const text = textOf(NodesTable({ members, leader: 'n1', now: 13_000 })).replaceAll(/\s+/gu, ' ');
   expect(text).toContain('n1 Leader');
   expect(text).toContain('n3 Down for 12 s – – – – – – n3.example:7400');
 });
@@ -21,20 +27,17 @@ test('a stopped node is shown as such, without its old figures', () => {
 test('a new node is shown as a learner, and never as stopped', () => {
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
   const learning = members.map((each) => (each.id === 'n3' ? { ...each, role: 'learner' } : each));
-  const text = nodesView(learning, 'n1', 13_000).map(textContentOf).join(' ').replaceAll(/\s+/gu, ' ');
+  const text = textOf(NodesTable({ members: learning, leader: 'n1', now: 13_000 })).replaceAll(/\s+/gu, ' ');
   expect(text).toContain('n3 Learner –');
   expect(text).not.toContain('Down');
 });
 
 test('the table of links explains its symbols in words, and shows nothing for nodes that do not answer', () => {
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
-  const rows = connectionMatrixView(members)
-    .map(textContentOf)
-    .join(' ')
-    .split(/(?=n\d {2}|n\d · )/u);
-  expect(rows.join('')).toContain('✕ not connected');
-  expect(rows.join('')).toContain('✓ linked');
-  expect(rows.join('')).toContain('· unknown');
+  const text = textOf(LinksTable({ members }));
+  expect(text).toContain('✕ not connected');
+  expect(text).toContain('✓ linked');
+  expect(text).toContain('· unknown');
 });
 
 test('the timeline spans one to five minutes depending on the age of the cluster, and one minute without events', () => {

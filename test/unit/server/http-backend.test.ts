@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { NodeAccess } from '../../../src/server/access/node-access.ts';
+import { DashboardOrigins } from '../../../src/server/events/dashboard-origins.ts';
 import { HttpBackend } from '../../../src/server/http/backend.ts';
 import type { LoopEvent } from '../../../src/server/loop/loop-types.ts';
 import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
@@ -36,6 +37,8 @@ function requests(
       core: () => ({
         post,
         readLog: () => expect.unreachable(),
+        clientUsage: () => [],
+        ageOf: () => null,
         takeSnapshot: () => Promise.reject(new Error('nobody asks for one')),
         meters: new NodeMetrics(),
         raft: { status: () => ({ peers: [] }) },
@@ -55,6 +58,7 @@ function requests(
         since: () => ({ uptimeMs: 0, events: [], load: [], bucketsMs: [] }),
         log: { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} },
         problems: new Map(),
+        dashboardOrigins: new DashboardOrigins(false),
       },
     },
     DEFAULT_LIMITS,

@@ -62,6 +62,9 @@ const node: HttpNode = {
   principal: 'user:ci',
   credential: '',
   readAccess: unasked,
+  clientUsage: () => [],
+  ageOf: () => null,
+  isConsole: () => false,
   readLogbook: unasked,
   recordBackupTime: () => Promise.resolve(),
 };

@@ -56,6 +56,8 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/metrics': READ,
   '/v1/status': READ,
   '/v1/events': READ,
+  '/v1/clients': READ,
+  '/v1/ages': READ,
   '/v1/snapshot': ['GET'],
   '/v1/log': ['GET'],
   '/v1/kv/': KEYS,
@@ -178,6 +180,9 @@ const node: HttpNode = {
   principal: 'user:app',
   credential: 'certificate:1F',
   readAccess: unavailable,
+  clientUsage: () => [],
+  ageOf: () => null,
+  isConsole: () => false,
   readLogbook: unavailable,
   recordBackupTime: () => Promise.resolve(),
 };

@@ -41,10 +41,11 @@ const RULES = {
   allowedOrigins: [],
   allowedHosts: [],
   mayRead: (origin: string) => pages.isAllowed(origin),
+  isConsole: (origin: string, host: string | undefined) => pages.isConsole(origin, host, (id) => id === 'n3'),
 };
 const FROM_A_MEMBER = { host: '10.0.0.3:7400', origin: 'http://10.0.0.1:7400' };
 
-test('a page of another member can read, but not write or open a WebSocket', () => {
+test('a page of a removed member can read, but not write or open a WebSocket', () => {
   expect(checkRequestHeaders(FROM_A_MEMBER, RULES, 'GET')).toBeNull();
   expect(checkRequestHeaders(FROM_A_MEMBER, RULES, 'OPTIONS')).toBeNull();
   for (const method of ['PUT', 'POST', 'DELETE', 'PATCH']) {
@@ -58,4 +59,18 @@ test('a request with a foreign host header reads nothing, whatever page it claim
   expect(checkRequestHeaders({ ...FROM_A_MEMBER, host: 'rebound.example.org' }, RULES, 'GET')).toMatchObject({
     status: 403,
   });
+});
+
+test.each([
+  ['http://127.0.0.1:7420', '10.0.0.3:7400', true],
+  ['http://localhost:9000', 'localhost:9000', true],
+  ['http://localhost:9001', 'localhost:9000', false],
+  ['http://rebound.example.org', 'rebound.example.org', false],
+])('a page from %s may open a WebSocket to %s: %s', (origin, host, may) => {
+  const upgrade = { origin, host, 'sec-websocket-protocol': 'quorate.client.v1' };
+  expect(checkUpgradeHeaders(upgrade, RULES) === null).toBe(may);
+});
+
+test('a page without TLS is not the console of a node with TLS, even under its name', () => {
+  expect(new DashboardOrigins(true).isConsole('http://n1:7400', 'n1:7400', () => true)).toBe(false);
 });

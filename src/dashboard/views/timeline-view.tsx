@@ -3,7 +3,7 @@ import { toLoadSeries } from '../data/load-series.ts';
 import type { EventHistory } from '../data/event-history.ts';
 import type { ClusterEvent } from '../data/events.ts';
 import type { LeaderPeriod } from '../data/leader-periods.ts';
-import { el, type VirtualNode, type VirtualElement } from './virtual-dom.ts';
+import type { VNode } from 'preact';
 
 const STEPS = 150;
 /**
@@ -66,20 +66,32 @@ export function timelineOf(
   };
 }
 
-export function leadersView(periods: readonly LeaderPeriod[], now: number, span: TimeSpan): VirtualElement {
+interface LeadersProps {
+  readonly periods: readonly LeaderPeriod[];
+  readonly now: number;
+  readonly span: TimeSpan;
+}
+
+export function Leaders({ periods, now, span }: LeadersProps): VNode {
   const blocks = periods.flatMap(({ leader, term, from, to }, index) => {
     const next = periods[index + 1]?.from ?? now;
-    const name = [`${leader} `, el('small', {}, `term ${term}`)];
-    const bar = timelineBar('period', { from, to: to ?? next }, span, `${leader} led, term ${term}`, ...name);
+    const name = (
+      <>
+        {leader} <small>term {term}</small>
+      </>
+    );
+    const bar = timelineBar('period', { from, to: to ?? next }, span, `${leader} led, term ${term}`, name);
     return to === null || to >= next
       ? [bar]
       : [bar, timelineBar('gap', { from: to, to: next }, span, 'no leader')];
   });
-  return el(
-    'figure',
-    {},
-    el('figcaption', {}, el('span', { class: 'title' }, 'Leader')),
-    el('ol', { class: 'plot lane' }, ...blocks.filter((each) => each !== null)),
+  return (
+    <figure id="leaders">
+      <figcaption>
+        <span class="title">Leader</span>
+      </figcaption>
+      <ol class="plot lane">{blocks}</ol>
+    </figure>
   );
 }
 
@@ -89,25 +101,35 @@ function timelineBar(
   { from, to }: TimeSpan,
   drawn: TimeSpan,
   title: string,
-  ...children: readonly VirtualNode[]
-): VirtualElement | null {
+  label?: VNode,
+): VNode | null {
   const start = Math.max(from, drawn.from);
   const end = Math.min(to, drawn.to);
   if (end <= start) return null;
   const part = (ms: number): string => `${((100 * ms) / (drawn.to - drawn.from)).toFixed(2)}%`;
-  return el(
-    'li',
-    { class: kind, title, style: `left: ${part(start - drawn.from)}; width: ${part(end - start)}` },
-    ...children,
+  return (
+    <li class={kind} title={title} style={{ left: part(start - drawn.from), width: part(end - start) }}>
+      {label}
+    </li>
   );
 }
 
-/** Returns the list items for events. `clock` formats a time in the user's time zone. */
-export function eventsView(
-  events: readonly ClusterEvent[],
-  clock: (at: number) => string,
-): readonly VirtualNode[] {
-  return events.map(({ at, level, text }) =>
-    el('li', { class: level }, el('time', {}, clock(at)), el('span', {}, text)),
+export function Events({
+  events,
+  now,
+}: {
+  readonly events: readonly ClusterEvent[];
+  readonly now: number;
+}): VNode {
+  const clock = (at: number): string => new Date(Date.now() - (now - at)).toLocaleTimeString();
+  return (
+    <ol id="events" tabindex={0} aria-label="What happened, newest first">
+      {events.map(({ at, level, text }) => (
+        <li class={level}>
+          <time>{clock(at)}</time>
+          <span>{text}</span>
+        </li>
+      ))}
+    </ol>
   );
 }

@@ -2,7 +2,7 @@ import { formatDuration as formatAge } from '../../health/format.ts';
 import { isLastingRole } from '../../health/report.ts';
 import { isLinked, type ParsedStatus } from '../../health/status.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
-import { el, type VirtualNode, type VirtualElement } from './virtual-dom.ts';
+import type { VNode } from 'preact';
 import { formatBytes, formatCount, formatDuration } from '../data/format.ts';
 
 const COLUMNS = [
@@ -17,19 +17,31 @@ const COLUMNS = [
   'Clients at',
 ] as const;
 
-export function nodesView(
-  members: readonly MemberView[],
-  leader: string | null,
-  now: number,
-): readonly VirtualNode[] {
-  const heads = COLUMNS.map((name) => el('th', { scope: 'col', role: 'columnheader' }, name));
-  return [
-    el('thead', { role: 'rowgroup' }, el('tr', { role: 'row' }, ...heads)),
-    el('tbody', { role: 'rowgroup' }, ...members.map((member) => nodeRow(member, leader, now))),
-  ];
+interface NodesProps {
+  readonly members: readonly MemberView[];
+  readonly leader: string | null;
+  readonly now: number;
 }
 
-function nodeRow(member: MemberView, leader: string | null, now: number): VirtualElement {
+/** The roles are explicit, because browsers drop those of a table that is shown as cards. */
+export function NodesTable({ members, leader, now }: NodesProps): VNode {
+  return (
+    <table id="nodes" role="table" aria-label="Nodes">
+      <thead role="rowgroup">
+        <tr role="row">
+          {COLUMNS.map((name) => (
+            <th scope="col" role="columnheader">
+              {name}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody role="rowgroup">{members.map((member) => nodeRow(member, leader, now))}</tbody>
+    </table>
+  );
+}
+
+function nodeRow(member: MemberView, leader: string | null, now: number): VNode {
   const { id, report, address, condition } = member;
   // A forked or retired node keeps its data, but has not loaded it. Its zeros would make it look empty.
   const isLoaded = report?.phase !== 'forked' && report?.phase !== 'retired';
@@ -43,22 +55,24 @@ function nodeRow(member: MemberView, leader: string | null, now: number): Virtua
     current === null || current.freeBytes === null ? '–' : formatBytes(current.freeBytes),
   ];
   const state = stateBadgeOf(member, leader);
-  return el(
-    'tr',
-    { role: 'row', class: isLastingRole(member.role) ? condition : member.role },
-    el('th', { scope: 'row', role: 'rowheader' }, id, ...zoneLabel(member)),
-    cell('State', el('span', { class: `state ${state.kind}` }, state.name), ` ${uptimeText(member, now)}`),
-    ...cells.map((text, index) => cell(COLUMNS[index + 2] ?? '', text)),
-    cell('Clients at', address === '' ? '–' : el('a', { href: `//${address}/` }, address)),
+  return (
+    <tr key={id} role="row" class={isLastingRole(member.role) ? condition : member.role}>
+      <th scope="row" role="rowheader">
+        {id} {member.zone !== null && <small>in {member.zone}</small>}
+      </th>
+      <td role="cell" data-label="State">
+        <span class={`state ${state.kind}`}>{state.name}</span> {uptimeText(member, now)}
+      </td>
+      {cells.map((text, index) => (
+        <td role="cell" data-label={COLUMNS[index + 2]}>
+          {text}
+        </td>
+      ))}
+      <td role="cell" data-label="Clients at">
+        {address === '' ? '–' : <a href={`//${address}/`}>{address}</a>}
+      </td>
+    </tr>
   );
-}
-
-function zoneLabel({ zone }: MemberView): readonly VirtualNode[] {
-  return zone === null ? [] : [' ', el('small', {}, `in ${zone}`)];
-}
-
-function cell(label: string, ...children: readonly VirtualNode[]): VirtualElement {
-  return el('td', { role: 'cell', 'data-label': label }, ...children);
 }
 
 /** Returns the age of a replica's state, and for other members the number of entries that they lack. */
@@ -98,32 +112,41 @@ function capitalised(word: string): string {
 }
 
 /** Returns the connection matrix: each row shows to which other nodes one node reports a connection. */
-export function connectionMatrixView(members: readonly MemberView[]): readonly VirtualNode[] {
-  const heads = members.map(({ id }) => el('th', { scope: 'col' }, id));
-  return [
-    el('thead', {}, el('tr', {}, el('td', {}), ...heads)),
-    el(
-      'tbody',
-      {},
-      ...members.map((from) =>
-        el('tr', {}, el('th', { scope: 'row' }, from.id), ...members.map((to) => linkCell(from, to))),
-      ),
-    ),
-  ];
+export function LinksTable({ members }: Pick<NodesProps, 'members'>): VNode {
+  return (
+    <table id="links" aria-label="Links">
+      <thead>
+        <tr>
+          <td />
+          {members.map(({ id }) => (
+            <th scope="col">{id}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {members.map((from) => (
+          <tr>
+            <th scope="row">{from.id}</th>
+            {members.map((to) => linkCell(from, to))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
 }
 
-function linkCell(from: MemberView, to: MemberView): VirtualElement {
-  if (from.id === to.id) return el('td', { class: 'self' });
+function linkCell(from: MemberView, to: MemberView): VNode {
+  if (from.id === to.id) return <td class="self" />;
   const [kind, sign, words] =
     from.condition !== 'responding' || from.report === null
       ? ['unknown', '·', 'unknown']
       : isLinked(from.report, to.id)
         ? ['up', '✓', 'linked']
         : ['broken', '✕', 'not connected'];
-  return el(
-    'td',
-    { class: kind },
-    el('span', { 'aria-hidden': 'true' }, sign),
-    el('span', { class: 'spoken' }, words),
+  return (
+    <td class={kind}>
+      <span aria-hidden="true">{sign}</span>
+      <span class="spoken">{words}</span>
+    </td>
   );
 }

@@ -1,0 +1,72 @@
+/** Who is connected, and what each principal uses. */
+import type { VNode } from 'preact';
+import { formatCount } from '../data/format.ts';
+import { Loaded } from '../parts/feedback.tsx';
+import { useLive, useSession } from '../parts/live.ts';
+import { Table } from '../parts/table.tsx';
+import { Name } from '../parts/text.tsx';
+import { readUsage } from '../store/usage.ts';
+
+const ROWS_SHOWN = 200;
+
+export function ClientsPage(): VNode {
+  const session = useSession();
+  const live = useLive((signal) => readUsage(session, signal), 'poll', [session.health.responding().length]);
+  return (
+    <Loaded live={live}>
+      {({ principals, clients, gaps }) => (
+        <>
+          {gaps.length > 0 && <p class="notice warn">{gaps.join(' ')}</p>}
+          <section>
+            <h2>Principals</h2>
+            <Table
+              label="Principals"
+              rows={principals.slice(0, ROWS_SHOWN)}
+              idOf={({ principal }) => principal}
+              empty="No client uses the cluster."
+              columns={{
+                Principal: ({ principal }) => (
+                  <strong>
+                    <Name text={principal} />
+                  </strong>
+                ),
+                Connections: ({ connections }) => formatCount(connections),
+                Watches: ({ watches }) => formatCount(watches),
+                Sessions: ({ sessions }) => formatCount(sessions),
+                Leases: ({ leases }) => formatCount(leases),
+                'Keys on leases': ({ leasedKeys }) => formatCount(leasedKeys),
+                Reads: ({ reads }) => formatCount(reads),
+                Writes: ({ writes }) => formatCount(writes),
+              }}
+            />
+          </section>
+          <section>
+            <h2>Connected now</h2>
+            <Table
+              label="Connected now"
+              rows={clients.slice(0, ROWS_SHOWN)}
+              idOf={({ node, principal, address, name }) => [node, principal, address, name].join('\n')}
+              empty="No client is connected."
+              columns={{
+                Client: ({ name }) => (name === '' ? <em>HTTP or etcd</em> : <Name text={name} />),
+                Principal: ({ principal }) => <Name text={principal} />,
+                From: ({ address }) => <Name text={address} />,
+                Node: ({ node }) => node,
+                Connections: ({ connections }) => formatCount(connections),
+                Watches: ({ watches }) => formatCount(watches),
+                'Open requests': ({ openRequests }) => formatCount(openRequests),
+                Reads: ({ reads }) => formatCount(reads),
+                Writes: ({ writes }) => formatCount(writes),
+              }}
+            />
+            <p class="quiet">
+              Reads and writes are those of the connections that are open now.
+              {Math.max(clients.length, principals.length) > ROWS_SHOWN &&
+                ` Each table has the ${ROWS_SHOWN} busiest.`}
+            </p>
+          </section>
+        </>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,166 @@
+/** The first page: the health of the cluster, its last minutes, and the buttons for a transfer and a backup. */
+import type { VNode } from 'preact';
+import { useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
+import type { MemberView } from '../data/cluster-tracker.ts';
+import { mergeEvents } from '../data/events.ts';
+import { formatBytes } from '../data/format.ts';
+import { type HealthSummary, summarizeHealth } from '../data/health-summary.ts';
+import { asObject, asString } from '../data/json.ts';
+import { type LeaderPeriod, toLeaderPeriods } from '../data/leader-periods.ts';
+import { useFeedback } from '../parts/feedback.tsx';
+import { useSession } from '../parts/live.ts';
+import { download } from '../parts/value.tsx';
+import { Charts } from '../views/charts.ts';
+import { LinksTable, NodesTable } from '../views/nodes-view.tsx';
+import { Findings, Summary } from '../views/summary-view.tsx';
+import { Events, Leaders, minutesShown, timelineOf } from '../views/timeline-view.tsx';
+import { ZonesTable } from '../views/zones-view.tsx';
+
+const EVENTS_SHOWN = 40;
+
+export function HealthPage(): VNode {
+  const { cluster, history } = useSession().health;
+  const now = performance.now();
+  const { members } = cluster;
+  const summary = summarizeHealth(cluster);
+  const { leader, term, zones, findings } = summary;
+  const since = leaderSince(members, summary, now);
+  const present = leader === null || since === null ? null : { leader, term, from: since };
+  const top = <Summary summary={summary} members={members} leaderSince={since} now={now} />;
+  if (cluster.needsToken) return top;
+  return (
+    <>
+      {top}
+      <Findings findings={findings} />
+      {zones.length > 0 && (
+        <section class="wide">
+          <h2>Zones</h2>
+          <ZonesTable zones={zones} />
+        </section>
+      )}
+      <div class="beside">
+        <section class="wide">
+          <div class="row heading">
+            <h2>Nodes</h2>
+            <TransferButton leader={leader} />
+            <BackupButton />
+          </div>
+          <NodesTable members={members} leader={leader} now={now} />
+        </section>
+        <section>
+          <h2>Links</h2>
+          <LinksTable members={members} />
+        </section>
+      </div>
+      <div class="beside past">
+        <Timeline periods={toLeaderPeriods(history.events, present)} now={now} />
+        <section>
+          <h2>What happened</h2>
+          <Events events={mergeEvents(history.events).slice(0, EVENTS_SHOWN)} now={now} />
+        </section>
+      </div>
+    </>
+  );
+}
+
+/** Returns when the leader took over, as a `performance.now()` time; null if there is none or the time is unknown. */
+function leaderSince(
+  members: readonly MemberView[],
+  { leader, term }: HealthSummary,
+  now: number,
+): number | null {
+  const knowing = members.find(
+    ({ condition, report }) =>
+      condition === 'responding' && report?.term === term && report.leader === leader && report.ledForMs >= 0,
+  );
+  return knowing?.report ? now - knowing.report.ledForMs : null;
+}
+
+function Timeline({
+  periods,
+  now,
+}: {
+  readonly periods: readonly LeaderPeriod[];
+  readonly now: number;
+}): VNode {
+  const { history } = useSession().health;
+  const parent = useRef<HTMLDivElement>(null);
+  const [charts, setCharts] = useState<Charts | null>(null);
+  const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
+  useLayoutEffect(() => {
+    const created = parent.current && new Charts(parent.current, () => redraw());
+    setCharts(created);
+    return () => created?.destroy();
+  }, []);
+  const timeline = timelineOf(history, periods, now);
+  const minutes = minutesShown(history.knownSince, now);
+  return (
+    <section>
+      <h2>The last {minutes === 1 ? 'minute' : `${minutes} minutes`}</h2>
+      <Leaders periods={periods} now={now} span={charts?.drawTimeline(timeline) ?? timeline.span} />
+      <div ref={parent} />
+    </section>
+  );
+}
+
+function TransferButton({ leader }: { readonly leader: string | null }): VNode {
+  const { nodes, health } = useSession();
+  const { ask } = useFeedback();
+  const node = health.responding().find(({ id }) => id === leader);
+  const voters = health.cluster.members.filter(
+    ({ id, role, condition }) => id !== leader && role === 'voter' && condition !== 'down',
+  );
+  const onClick = (): void => {
+    let query = '';
+    ask({
+      title: 'Transfer the leadership?',
+      body: (
+        <div class="fields">
+          <p>{leader} hands over to another node. Requests wait for a moment.</p>
+          <label>
+            New leader
+            <select onChange={(event) => (query = event.currentTarget.value)}>
+              <option value="">The most suitable node</option>
+              {voters.map(({ id }) => (
+                <option value={`?to=${encodeURIComponent(id)}`}>{id}</option>
+              ))}
+            </select>
+          </label>
+        </div>
+      ),
+      verb: 'Transfer',
+      act: async () => {
+        const response = await nodes.administer(node?.address ?? null, 'POST', `v1/transfer${query}`);
+        return `${asString(asObject(await response.json())['leader'])} leads now.`;
+      },
+    });
+  };
+  return (
+    <button type="button" disabled={node === undefined || voters.length === 0} onClick={onClick}>
+      Transfer leadership
+    </button>
+  );
+}
+
+function BackupButton(): VNode {
+  const { nodes, health } = useSession();
+  const { ask } = useFeedback();
+  const act = async (): Promise<string> => {
+    const response = await nodes.administer(health.responding()[0]?.address ?? null, 'GET', 'v1/snapshot');
+    const backup = await response.blob();
+    const name = `quorate-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}Z.snapshot`;
+    download(backup, name);
+    return `Downloaded ${name} (${formatBytes(backup.size)}).`;
+  };
+  const body = (
+    <p>
+      The file has all keys, and the hashes of passwords and tokens. Check it with{' '}
+      <code>quorate snapshot verify</code>.
+    </p>
+  );
+  return (
+    <button type="button" onClick={() => ask({ title: 'Download a backup?', body, verb: 'Download', act })}>
+      Back up
+    </button>
+  );
+}

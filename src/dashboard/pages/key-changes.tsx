@@ -1,0 +1,66 @@
+/** The latest changes below a prefix. They lead to keys that were deleted, or whose names the user does not know. */
+import type { VNode } from 'preact';
+import { formatCount } from '../data/format.ts';
+import { Loaded } from '../parts/feedback.tsx';
+import { useLive, useSession } from '../parts/live.ts';
+import { Pager, Table } from '../parts/table.tsx';
+import { Name } from '../parts/text.tsx';
+import { useTimes } from '../parts/times.ts';
+import { type Address, linkTo } from '../store/address.ts';
+import { type RecentChange, readRecentChanges } from '../store/recent-changes.ts';
+
+export function KeyChanges({ params }: Pick<Address, 'params'>): VNode {
+  const { db } = useSession();
+  const { prefix = '' } = params;
+  const until = Number(params['until'] ?? 0);
+  const live = useLive((signal) => readRecentChanges(db, { prefix, until }, signal), { watch: { prefix } }, [
+    prefix,
+    until,
+  ]);
+  return (
+    <>
+      <h2>Recent changes</h2>
+      <Loaded live={live}>
+        {({ changes, from, hasOlder }) => (
+          <>
+            <Changes changes={changes} prefix={prefix} />
+            <p class="quiet">
+              From revision {formatCount(from)} on. Of a write to very many keys, only some are listed.
+            </p>
+            <Pager
+              first={until > 0 ? linkTo('keys', { ...params, until: undefined }) : null}
+              next={hasOlder ? linkTo('keys', { ...params, until: String(from - 1) }) : null}
+            />
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Changes({
+  changes,
+  prefix,
+}: {
+  readonly changes: readonly RecentChange[];
+  readonly prefix: string;
+}): VNode {
+  const times = useTimes(changes.map(({ revision }) => revision));
+  return (
+    <Table
+      label="Recent changes"
+      rows={changes.map((change, index) => ({ ...change, time: times[index] }))}
+      idOf={({ revision, key }) => `${revision} ${key}`}
+      empty="No key here has changed in these revisions."
+      columns={{
+        Key: ({ key }) => (
+          <a href={linkTo('keys', { prefix, key, tab: 'history' })}>
+            <Name text={key} />
+          </a>
+        ),
+        Change: ({ type }) => type,
+        When: ({ time }) => <span class="quiet">{time}</span>,
+      }}
+    />
+  );
+}

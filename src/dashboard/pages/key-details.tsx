@@ -1,0 +1,235 @@
+/** One key: its value, its history, and what can be done with it. */
+import type { VNode } from 'preact';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import type { Entry, KeyHistory, KeyVersion } from '../../client/exports.ts';
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
+import { formatCount, formatDuration } from '../data/format.ts';
+import { Loaded, useFeedback } from '../parts/feedback.tsx';
+import { useLive, useSession } from '../parts/live.ts';
+import { Pager } from '../parts/table.tsx';
+import { Name } from '../parts/text.tsx';
+import { useTimes } from '../parts/times.ts';
+import { Diff, Value } from '../parts/value.tsx';
+import { type Address, linkTo } from '../store/address.ts';
+import { readOptions } from '../store/session.ts';
+import { KeyEditor } from './key-editor.tsx';
+
+type Props = Pick<Address, 'params'> & { readonly name: string };
+
+const PAGE_VERSIONS = 10;
+/** Versions larger than this are compared only on request. */
+const COMPARED_AT_ONCE_BYTES = 16 * 1_024;
+
+export function KeyDetails({ name, params }: Props): VNode {
+  const { db } = useSession();
+  const { ask } = useFeedback();
+  const { prefix, q, from, tab } = params;
+  const list = { prefix, q, from };
+  const link = (to?: string): string => linkTo('keys', { ...list, key: name, tab: to });
+  const live = useLive(
+    async (signal) => ({ entry: await db.get(name, readOptions(db, signal)) }),
+    { watch: name },
+    [name],
+  );
+  const shown = live.value?.entry;
+  const owner = parseWaitQueue(name);
+  const heading = useRef<HTMLHeadingElement>(null);
+  useEffect(() => heading.current?.focus(), []);
+  const remove = ({ modRevision }: Entry): void =>
+    ask({
+      title: (
+        <>
+          Delete <Name text={name} />?
+        </>
+      ),
+      body: <p>Its history can bring it back, until that is compacted.</p>,
+      verb: 'Delete',
+      isDestructive: true,
+      act: async () => {
+        await db.delete(name, { ifRevision: modRevision });
+        return 'The key was deleted.';
+      },
+    });
+  return (
+    <>
+      <div class="row heading">
+        <h2 ref={heading} tabindex={-1}>
+          <Name text={name} limit={4_096} />
+        </h2>
+        {shown !== undefined && tab !== 'edit' && (
+          <>
+            <a class="button" href={link('edit')}>
+              Edit
+            </a>
+            <button type="button" class="danger" onClick={() => remove(shown)}>
+              Delete
+            </button>
+          </>
+        )}
+      </div>
+      {owner !== null && (
+        <p class="notice warn">
+          This key belongs to the {owner.kind} <Name text={owner.name} />. A change here can break it.
+        </p>
+      )}
+      <nav class="tabs" aria-label="Views of the key">
+        <a href={link()} aria-current={tab === 'history' ? undefined : 'page'}>
+          Value
+        </a>
+        <a href={link('history')} aria-current={tab === 'history' ? 'page' : undefined}>
+          History
+        </a>
+      </nav>
+      <Loaded live={live}>
+        {({ entry }) => {
+          if (tab === 'history') return <History name={name} params={params} current={entry} />;
+          if (tab === 'edit') return <KeyEditor name={name} entry={entry} list={list} />;
+          if (entry !== undefined)
+            return (
+              <>
+                <Facts entry={entry} />
+                <Value bytes={entry.valueBytes} />
+              </>
+            );
+          return (
+            <p class="empty">
+              This key does not exist. See its <a href={link('history')}>history</a>, or{' '}
+              <a href={link('edit')}>create it</a>.
+            </p>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}
+
+function Facts({ entry }: { readonly entry: Entry }): VNode {
+  const { modRevision, version, lease, remainingMs } = entry;
+  const [changed] = useTimes([modRevision]);
+  const readAt = useMemo(() => performance.now(), [entry]);
+  return (
+    <dl class="facts">
+      <div>
+        <dt>Changed</dt>
+        <dd>{changed}</dd>
+      </div>
+      <div>
+        <dt>Revision</dt>
+        <dd>{formatCount(modRevision)}</dd>
+      </div>
+      <div>
+        <dt>Version</dt>
+        <dd>{formatCount(version)}</dd>
+      </div>
+      {remainingMs !== undefined && (
+        <div>
+          <dt>Expires in</dt>
+          <dd>{formatDuration(remainingMs - (performance.now() - readAt))}</dd>
+        </div>
+      )}
+      {lease !== 0n && (
+        <div>
+          <dt>Lease</dt>
+          <dd>
+            <a href={linkTo('leases', { id: String(lease) })}>{String(lease)}</a>
+          </dd>
+        </div>
+      )}
+    </dl>
+  );
+}
+
+type HistoryProps = Props & { readonly current: Entry | undefined };
+
+function History(props: HistoryProps): VNode {
+  const { db } = useSession();
+  const { name, params } = props;
+  const until = Number(params['until'] ?? 0);
+  // The last version of the page is compared with one more.
+  const options = { limit: PAGE_VERSIONS + 1, maxRevision: until > 0 ? until : undefined };
+  const live = useLive((signal) => db.history(name, { ...options, signal }), { watch: name }, [name, until]);
+  return <Loaded live={live}>{(history) => <Versions {...props} history={history} />}</Loaded>;
+}
+
+function Versions({
+  name,
+  params,
+  current,
+  history,
+}: HistoryProps & { readonly history: KeyHistory }): VNode {
+  const { db } = useSession();
+  const { ask } = useFeedback();
+  const { versions, compactRevision } = history;
+  const page = versions.slice(0, PAGE_VERSIONS);
+  const older = versions[PAGE_VERSIONS];
+  const times = useTimes(page.map(({ revision }) => revision));
+  const revert = ({ revision, entry }: KeyVersion): void =>
+    ask({
+      title: (
+        <>
+          Revert <Name text={name} /> to revision {formatCount(revision)}?
+        </>
+      ),
+      body: (
+        <>
+          <p>This makes the following change, as a new version.</p>
+          <Diff before={current?.valueBytes} after={entry?.valueBytes} />
+        </>
+      ),
+      verb: 'Revert',
+      act: async () => {
+        await db.revert(name, revision, { ifRevision: current?.modRevision ?? 0 });
+        return `The key has the value of revision ${formatCount(revision)} again.`;
+      },
+    });
+  return (
+    <>
+      {page.length === 0 && <p class="empty">The cluster knows no version of this key.</p>}
+      <ol class="versions">
+        {page.map((version, index) => {
+          const { revision, entry } = version;
+          return (
+            <li key={revision}>
+              <div class="row heading">
+                <h3>
+                  {entry === undefined ? 'Deleted' : entry.version === 1 ? 'Created' : 'Changed'}{' '}
+                  <span class="quiet">
+                    {times[index]} · revision {formatCount(revision)}
+                  </span>
+                </h3>
+                {revision === current?.modRevision ? (
+                  <span class="state">Current</span>
+                ) : (
+                  entry !== undefined && (
+                    <button type="button" onClick={() => revert(version)}>
+                      Revert to this
+                    </button>
+                  )
+                )}
+              </div>
+              <Change before={versions[index + 1]?.entry} after={entry} />
+            </li>
+          );
+        })}
+      </ol>
+      <Pager
+        first={params['until'] === undefined ? null : linkTo('keys', { ...params, until: undefined })}
+        next={older === undefined ? null : linkTo('keys', { ...params, until: String(older.revision) })}
+      />
+      {older === undefined && compactRevision > 1 && (
+        <p class="quiet">Changes before revision {formatCount(compactRevision)} were compacted.</p>
+      )}
+    </>
+  );
+}
+
+function Change({ before, after }: Readonly<Record<'before' | 'after', Entry | undefined>>): VNode {
+  const isSmall = [before, after].every((entry) => (entry?.valueBytes.length ?? 0) <= COMPARED_AT_ONCE_BYTES);
+  const [isShown, setShown] = useState(isSmall);
+  if (isShown) return <Diff before={before?.valueBytes} after={after?.valueBytes} />;
+  return (
+    <button type="button" class="link" onClick={() => setShown(true)}>
+      Show the change of this large value
+    </button>
+  );
+}

@@ -1,0 +1,132 @@
+/** Creates a key, or changes it if it is still as it was when the editor opened. */
+import type { VNode } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { Entry, PutOptions } from '../../client/exports.ts';
+import { formatBytes } from '../data/format.ts';
+import { Problem, useAction, useFeedback } from '../parts/feedback.tsx';
+import { useSession } from '../parts/live.ts';
+import { Diff } from '../parts/value.tsx';
+import { type Address, linkTo } from '../store/address.ts';
+import { bytesOf, type Draft, draftOf, isJson } from '../store/values.ts';
+
+interface EditorProps {
+  readonly name: string;
+  /** The key as it is now; undefined if it does not exist. */
+  readonly entry: Entry | undefined;
+  /** The parameters of the list beside the editor. */
+  readonly list: Address['params'];
+}
+
+export function KeyEditor({ name, entry, list }: EditorProps): VNode {
+  const { db } = useSession();
+  const { tell } = useFeedback();
+  const [base, setBase] = useState(entry);
+  const [key, setKey] = useState(name);
+  const [seconds, setSeconds] = useState('');
+  const [draft, setDraft] = useState(() => draftOf(entry?.valueBytes ?? new Uint8Array()));
+  const form = useRef<HTMLFormElement>(null);
+  useEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
+  const { submit, isRunning, error } = useAction(async () => {
+    await db.put(key, bytesOf(draft), optionsFor(base, seconds));
+    tell('The key was saved.');
+    location.hash = linkTo('keys', { ...list, key });
+  });
+  const load = async (file: File | undefined): Promise<void> => {
+    if (file !== undefined) setDraft(draftOf(new Uint8Array(await file.arrayBuffer())));
+  };
+  return (
+    <form ref={form} class="fields" onSubmit={submit}>
+      {base === undefined && (
+        <label>
+          Key
+          <input
+            required
+            autocapitalize="off"
+            value={key}
+            onInput={(event) => setKey(event.currentTarget.value)}
+          />
+        </label>
+      )}
+      <DraftField draft={draft} setDraft={setDraft} />
+      <div class="row">
+        <label>
+          Or take the value from a file
+          <input type="file" onChange={(event) => void load(event.currentTarget.files?.[0])} />
+        </label>
+        {(base?.lease ?? 0n) === 0n && (
+          <label>
+            Expires after (seconds)
+            <input
+              type="number"
+              min={1}
+              step={1}
+              placeholder={base?.remainingMs === undefined ? 'never' : 'as before'}
+              onInput={(event) => setSeconds(event.currentTarget.value)}
+            />
+          </label>
+        )}
+      </div>
+      {!isRunning && entry?.modRevision !== base?.modRevision && (
+        <div class="notice warn" role="alert">
+          <p>Another client has changed this key since you began:</p>
+          <Diff before={base?.valueBytes} after={entry?.valueBytes} />
+          <button type="button" onClick={() => setBase(entry)}>
+            Let my value replace that change
+          </button>
+        </div>
+      )}
+      <Problem error={error} />
+      <div class="row">
+        <button type="submit" class="filled" aria-busy={isRunning}>
+          Save
+        </button>
+        <a class="button" href={linkTo('keys', { ...list, key: base?.key })}>
+          Cancel
+        </a>
+      </div>
+    </form>
+  );
+}
+
+/** An edit keeps the key's lease, and its expiry unless the user gives a new one. */
+function optionsFor(base: Entry | undefined, seconds: string): PutOptions {
+  const ttlMs = seconds === '' ? undefined : 1_000 * Number(seconds);
+  if (base === undefined) return { ifAbsent: true, ttlMs };
+  const ifRevision = base.modRevision;
+  if (base.lease !== 0n) return { ifRevision, keepLease: true };
+  return ttlMs === undefined ? { ifRevision, keepTtl: true } : { ifRevision, ttlMs };
+}
+
+function DraftField({
+  draft,
+  setDraft,
+}: {
+  readonly draft: Draft;
+  readonly setDraft: (draft: Draft) => void;
+}): VNode {
+  if (draft.format === 'file')
+    return (
+      <p class="notice">
+        This value of {formatBytes(draft.bytes.length)} is too large to type in. A file can replace it.
+      </p>
+    );
+  const { format, text } = draft;
+  return (
+    <>
+      <label>
+        {format === 'text' ? 'Value' : 'Value, in Base64'}
+        <textarea
+          rows={10}
+          spellcheck={false}
+          value={text}
+          onInput={(event) => setDraft({ format, text: event.currentTarget.value })}
+        />
+      </label>
+      {/^\s*[[{]/u.test(text) && (
+        <p class="quiet">
+          {isJson(text) ? '✓ Valid JSON' : '✕ This is not valid JSON. It would be saved as it is.'}
+        </p>
+      )}
+    </>
+  );
+}

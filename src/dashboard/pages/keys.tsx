@@ -1,0 +1,248 @@
+/** The page of keys: the tree or the results of a search on one side, and the chosen key on the other. */
+import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { formatCount } from '../data/format.ts';
+import { Loaded } from '../parts/feedback.tsx';
+import { useLive, useSession } from '../parts/live.ts';
+import { Pager } from '../parts/table.tsx';
+import { Name } from '../parts/text.tsx';
+import { type Address, linkTo } from '../store/address.ts';
+import { listFolder, SEARCHED_KEYS, searchKeys } from '../store/key-listing.ts';
+import { readOptions } from '../store/session.ts';
+import { KeyChanges } from './key-changes.tsx';
+import { KeyDetails } from './key-details.tsx';
+import { KeyEditor } from './key-editor.tsx';
+
+type Props = Pick<Address, 'params'>;
+
+export function KeysPage({ params }: Props): VNode {
+  const { prefix = '', q = '', from, key, tab } = params;
+  const list = { prefix, q, from };
+  const isOpen = key !== undefined || tab === 'new' || tab === 'changes';
+  return (
+    <div class={isOpen ? 'keys open' : 'keys'}>
+      <section class="browser" aria-label="Keys">
+        <div class="row heading">
+          <h2>
+            Keys <KeyCount prefix={prefix} />
+          </h2>
+          <a class="button" href={linkTo('keys', { ...list, tab: 'changes' })}>
+            Recent changes
+          </a>
+          <a class="button filled" href={linkTo('keys', { ...list, tab: 'new' })}>
+            New key
+          </a>
+        </div>
+        <SearchForm params={params} />
+        <div class="tree" onKeyDown={moveFocus}>
+          {q === '' ? (
+            <Folder key={`${prefix}\n${from}`} prefix={prefix} params={params} />
+          ) : (
+            <Matches params={params} />
+          )}
+        </div>
+      </section>
+      <section class="details" aria-label="The chosen key">
+        {isOpen && (
+          <a class="back" href={linkTo('keys', list)}>
+            ‹ All keys
+          </a>
+        )}
+        {tab === 'new' ? (
+          <>
+            <h2>New key</h2>
+            <KeyEditor name={prefix} entry={undefined} list={list} />
+          </>
+        ) : tab === 'changes' ? (
+          <KeyChanges params={params} />
+        ) : key === undefined ? (
+          <p class="empty">
+            Choose a key to see its value and its history.
+            <br />A deleted key is under Recent changes, or search for its full name.
+          </p>
+        ) : (
+          <KeyDetails key={key} name={key} params={params} />
+        )}
+      </section>
+    </div>
+  );
+}
+
+function KeyCount({ prefix }: { readonly prefix: string }): VNode {
+  const { db } = useSession();
+  const { value } = useLive(
+    (signal) => db.count({ prefix }, readOptions(db, signal)),
+    { watch: { prefix } },
+    [prefix],
+  );
+  return <span class="quiet">{value !== undefined && formatCount(value)}</span>;
+}
+
+function SearchForm({ params }: Props): VNode {
+  const [q, setQ] = useState(params['q'] ?? '');
+  const [prefix, setPrefix] = useState(params['prefix'] ?? '');
+  useEffect(() => {
+    setQ(params['q'] ?? '');
+    setPrefix(params['prefix'] ?? '');
+  }, [params['q'], params['prefix']]);
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    location.hash = linkTo('keys', { prefix, q });
+  };
+  return (
+    <form class="row search" role="search" onSubmit={submit}>
+      <input
+        id="search"
+        type="search"
+        aria-label="Part of a key"
+        placeholder="Part of a key"
+        autocapitalize="off"
+        value={q}
+        onInput={(event) => setQ(event.currentTarget.value)}
+      />
+      <input
+        id="prefix"
+        aria-label="Prefix"
+        placeholder="Prefix"
+        autocapitalize="off"
+        value={prefix}
+        onInput={(event) => setPrefix(event.currentTarget.value)}
+      />
+      <button type="submit">Search</button>
+    </form>
+  );
+}
+
+/** Lets the arrow keys move through the tree, and open and close its folders. */
+function moveFocus(event: KeyboardEvent): void {
+  const { currentTarget: tree, target, key } = event;
+  if (!(tree instanceof HTMLElement && target instanceof HTMLElement) || event.altKey) return;
+  const rows = [...tree.querySelectorAll<HTMLElement>('a, button')];
+  if (key === 'ArrowDown' || key === 'ArrowUp')
+    rows[rows.indexOf(target) + (key === 'ArrowUp' ? -1 : 1)]?.focus();
+  else if (key === 'ArrowRight' && target.ariaExpanded === 'false') target.click();
+  else if (key === 'ArrowLeft' && target.ariaExpanded === 'true') target.click();
+  else return;
+  event.preventDefault();
+}
+
+/** One page of a folder. The next page of an inner folder makes that folder the root, so that it has an address. */
+function Folder({ prefix, params }: Props & { readonly prefix: string }): VNode {
+  const { db } = useSession();
+  const isRoot = prefix === (params['prefix'] ?? '');
+  const from = isRoot ? (params['from'] ?? '') : '';
+  const live = useLive(
+    (signal) => listFolder(db, { prefix, from }, readOptions(db, signal)),
+    { watch: { prefix } },
+    [prefix, from],
+  );
+  const nameAt = prefix.lastIndexOf('/') + 1;
+  const parent = prefix.slice(0, prefix.slice(0, -1).lastIndexOf('/') + 1);
+  return (
+    <>
+      {isRoot && prefix !== '' && (
+        <a class="item" href={linkTo('keys', { prefix: parent })}>
+          ↑ Up to {parent === '' ? 'all keys' : <Name text={parent} />}
+        </a>
+      )}
+      <Loaded live={live}>
+        {({ items, next }) => (
+          <>
+            {items.length === 0 && <p class="empty">There are no keys here.</p>}
+            <ul>
+              {items.map(({ type, path }) =>
+                type === 'key' ? (
+                  <KeyRow key={path} path={path} label={path.slice(nameAt) || path} params={params} />
+                ) : (
+                  <FolderRow key={path} path={path} label={path.slice(nameAt)} params={params} />
+                ),
+              )}
+            </ul>
+            <Pager
+              first={from === '' ? null : linkTo('keys', { prefix })}
+              next={next && linkTo('keys', { prefix, from: next })}
+            />
+          </>
+        )}
+      </Loaded>
+      {isRoot && live.error !== undefined && live.value === undefined && (
+        <p class="quiet">If your login may read only some keys, enter their prefix above.</p>
+      )}
+    </>
+  );
+}
+
+type RowProps = Props & Readonly<Record<'path' | 'label', string>>;
+
+/** Folders open by themselves down to the chosen key, but no deeper than this: each needs a watch. */
+const MAX_OPENED_DEPTH = 12;
+
+function FolderRow({ path, label, params }: RowProps): VNode {
+  const hasChosen = params['key']?.startsWith(path) === true && path.split('/').length <= MAX_OPENED_DEPTH;
+  const [isOpen, setOpen] = useState(hasChosen);
+  useEffect(() => setOpen((old) => old || hasChosen), [hasChosen]);
+  return (
+    <li>
+      <button type="button" class="item folder" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        <Name text={label} />
+      </button>
+      {isOpen && (
+        <div class="inner">
+          <Folder prefix={path} params={params} />
+        </div>
+      )}
+    </li>
+  );
+}
+
+function KeyRow({ path, label, params }: RowProps): VNode {
+  const { prefix, q, from, key } = params;
+  return (
+    <li>
+      <a class="item key" href={linkTo('keys', { prefix, q, from, key: path })} aria-current={key === path}>
+        <Name text={label} />
+      </a>
+    </li>
+  );
+}
+
+function Matches({ params }: Props): VNode {
+  const { db } = useSession();
+  const { prefix = '', q = '', from = '' } = params;
+  const live = useLive(
+    (signal) => searchKeys(db, { prefix, from }, q, readOptions(db, signal)),
+    { watch: { prefix } },
+    [prefix, from, q],
+  );
+  return (
+    <Loaded live={live}>
+      {({ items, next }) => (
+        <>
+          {items.length === 0 && (
+            <p class="empty">
+              {next === null
+                ? 'No key matches.'
+                : `None of these ${formatCount(SEARCHED_KEYS)} keys matches. The next page searches further.`}
+            </p>
+          )}
+          <ul>
+            {items.map(({ path }) => (
+              <KeyRow key={path} path={path} label={path} params={params} />
+            ))}
+          </ul>
+          <Pager
+            first={from === '' ? null : linkTo('keys', { prefix, q })}
+            next={next && linkTo('keys', { prefix, q, from: next })}
+          />
+          {!items.some(({ path }) => path === q) && (
+            <p class="pager">
+              <a href={linkTo('keys', { prefix, q, key: q, tab: 'history' })}>
+                History of a deleted key named <Name text={q} />
+              </a>
+            </p>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}

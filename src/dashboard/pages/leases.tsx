@@ -1,0 +1,119 @@
+/** The list of leases, and the keys of one lease. */
+import type { VNode } from 'preact';
+import type { LeaseState } from '../../client/exports.ts';
+import { formatCount, formatDuration } from '../data/format.ts';
+import { Loaded, useFeedback } from '../parts/feedback.tsx';
+import { useLive, useSession } from '../parts/live.ts';
+import { Pager, Table } from '../parts/table.tsx';
+import { Name } from '../parts/text.tsx';
+import { type Address, linkTo } from '../store/address.ts';
+import { firstOf } from '../store/key-listing.ts';
+
+const PAGE_LEASES = 100;
+const KEYS_SHOWN = 100;
+
+export function LeasesPage({ params: { id, skip } }: Pick<Address, 'params'>): VNode {
+  return id === undefined ? (
+    <AllLeases skip={Math.max(0, Math.floor(Number(skip)) || 0)} />
+  ) : (
+    <OneLease id={id} />
+  );
+}
+
+function AllLeases({ skip }: { readonly skip: number }): VNode {
+  const { db } = useSession();
+  const live = useLive((signal) => firstOf(db.leases.list({ signal }), skip + PAGE_LEASES), 'poll', [skip]);
+  return (
+    <section>
+      <h2>Leases</h2>
+      <Loaded live={live}>
+        {({ items, more }) => (
+          <>
+            <LeaseTable leases={items.slice(skip)} />
+            <Pager
+              first={skip === 0 ? null : linkTo('leases')}
+              next={more ? linkTo('leases', { skip: String(skip + PAGE_LEASES) }) : null}
+            />
+          </>
+        )}
+      </Loaded>
+    </section>
+  );
+}
+
+function OneLease({ id }: { readonly id: string }): VNode {
+  const { db } = useSession();
+  const live = useLive(async (signal) => (await db.leases.get(BigInt(id), { signal })) ?? null, 'poll', [id]);
+  return (
+    <section>
+      <h2>
+        Lease <Name text={id} />
+      </h2>
+      <Loaded live={live}>
+        {(lease) =>
+          lease === null ? (
+            <p class="empty">This lease has ended, or your login may not see it.</p>
+          ) : (
+            <>
+              <LeaseTable leases={[lease]} />
+              <h3>{lease.keyCount > KEYS_SHOWN ? 'Its first keys' : 'Its keys'}</h3>
+              <ul>
+                {lease.keys.slice(0, KEYS_SHOWN).map((key) => (
+                  <li key={key}>
+                    <a href={linkTo('keys', { key })}>
+                      <Name text={key} />
+                    </a>
+                  </li>
+                ))}
+              </ul>
+            </>
+          )
+        }
+      </Loaded>
+    </section>
+  );
+}
+
+function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNode {
+  const { db } = useSession();
+  const { ask } = useFeedback();
+  const revoke = ({ id, keyCount }: LeaseState): void =>
+    ask({
+      title: `Revoke lease ${id}?`,
+      body: (
+        <p>
+          This deletes its keys (now {formatCount(keyCount)}), and releases the locks that are held with it.
+        </p>
+      ),
+      verb: 'Revoke',
+      isDestructive: true,
+      act: async () => {
+        await db.leases.revoke(id);
+        return 'The lease was revoked.';
+      },
+    });
+  return (
+    <Table
+      label="Leases"
+      rows={leases}
+      idOf={({ id }) => String(id)}
+      empty="There are no leases."
+      columns={{
+        Lease: ({ id }) => <a href={linkTo('leases', { id: String(id) })}>{String(id)}</a>,
+        Owner: ({ principal }) => <Name text={principal} />,
+        'Time left': ({ remainingMs, ttlMs }) => (
+          <>
+            <progress value={remainingMs} max={ttlMs} aria-hidden="true" /> {formatDuration(remainingMs)} of{' '}
+            {formatDuration(ttlMs)}
+          </>
+        ),
+        Keys: ({ keyCount }) => formatCount(keyCount),
+        Action: (lease) => (
+          <button type="button" class="danger" onClick={() => revoke(lease)}>
+            Revoke
+          </button>
+        ),
+      }}
+    />
+  );
+}

@@ -1,0 +1,144 @@
+/** Locks, elections and semaphores: who holds each, and who waits for it. */
+import type { VNode } from 'preact';
+import type { Db } from '../../client/exports.ts';
+import { formatCount, formatDuration } from '../data/format.ts';
+import { Loaded, useFeedback } from '../parts/feedback.tsx';
+import { useLive, useSession } from '../parts/live.ts';
+import { Pager, PrefixForm, Table } from '../parts/table.tsx';
+import { Name } from '../parts/text.tsx';
+import { type Address, linkTo } from '../store/address.ts';
+
+type Lock = Awaited<ReturnType<Db['listLocks']>>['items'][number];
+type Holder = Lock['holders'][number];
+
+const KINDS = [
+  { kind: 'lock', title: 'Locks' },
+  { kind: 'election', title: 'Elections' },
+  { kind: 'semaphore', title: 'Semaphores' },
+] as const;
+const PAGE_LOCKS = 50;
+const WAITERS_SHOWN = 5;
+
+export function LocksPage({ params }: Pick<Address, 'params'>): VNode {
+  const { prefix = '' } = params;
+  return (
+    <>
+      <PrefixForm page="locks" prefix={prefix} />
+      {KINDS.map(({ kind, title }) => (
+        <LocksOfKind kind={kind} title={title} prefix={prefix} after={params[kind]} />
+      ))}
+    </>
+  );
+}
+
+interface KindProps {
+  readonly kind: Lock['kind'];
+  readonly title: string;
+  readonly prefix: string;
+  readonly after: string | undefined;
+}
+
+function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
+  const { db } = useSession();
+  const { ask } = useFeedback();
+  const live = useLive((signal) => db.listLocks({ kind, prefix, after, limit: PAGE_LOCKS, signal }), 'poll', [
+    kind,
+    prefix,
+    after ?? '',
+  ]);
+  const release = ({ name, waiting }: Lock, { who, token }: Holder): void =>
+    ask({
+      title: (
+        <>
+          Release the {kind} <Name text={name} />?
+        </>
+      ),
+      body: (
+        <>
+          <p>
+            <Who who={who} /> loses it, and{' '}
+            {waiting[0] === undefined ? (
+              'it becomes free'
+            ) : (
+              <>
+                <Who who={waiting[0].who} /> gets it
+              </>
+            )}
+            .
+          </p>
+          <p>
+            The cluster then refuses writes that are fenced with token {token}. If the holder still runs, its
+            other work may go on.
+          </p>
+        </>
+      ),
+      verb: 'Release',
+      isDestructive: true,
+      act: async () => {
+        if (await db.forceRelease(name, token, { kind })) return `The ${kind} was released.`;
+        throw new Error(`token ${token} no longer holds the ${kind}, so nothing was changed`);
+      },
+    });
+  return (
+    <section>
+      <h2>{title}</h2>
+      <Loaded live={live}>
+        {({ items, next }) => (
+          <>
+            <Table
+              label={title}
+              rows={items.flatMap((lock) => lock.holders.map((holder) => ({ lock, holder })))}
+              idOf={({ lock, holder }) => `${holder.token} ${lock.name}`}
+              empty={`No ${kind} is in use.`}
+              columns={{
+                Name: ({ lock }) => (
+                  <strong>
+                    <Name text={lock.name} />
+                  </strong>
+                ),
+                [kind === 'election' ? 'Leader' : 'Holder']: ({ holder }) => <Who who={holder.who} />,
+                Token: ({ holder }) => holder.token,
+                'Time left': ({ holder: { lease, remainingMs } }) =>
+                  remainingMs === undefined ? (
+                    '–'
+                  ) : (
+                    <a href={linkTo('leases', { id: String(lease) })}>{formatDuration(remainingMs)}</a>
+                  ),
+                Waiting: ({ lock }) => <Waiters lock={lock} />,
+                Action: ({ lock, holder }) => (
+                  <button type="button" class="danger" onClick={() => release(lock, holder)}>
+                    Release
+                  </button>
+                ),
+              }}
+            />
+            <Pager
+              first={after === undefined ? null : linkTo('locks', { prefix })}
+              next={next === undefined ? null : linkTo('locks', { prefix, [kind]: next })}
+            />
+          </>
+        )}
+      </Loaded>
+    </section>
+  );
+}
+
+function Who({ who }: { readonly who: string }): VNode {
+  return who === '' ? <em>an unnamed client</em> : <Name text={who} limit={100} />;
+}
+
+function Waiters({ lock: { waiting, waitingCount } }: { readonly lock: Lock }): VNode {
+  if (waitingCount === 0) return <>–</>;
+  return (
+    <>
+      <ol>
+        {waiting.slice(0, WAITERS_SHOWN).map(({ who }) => (
+          <li>
+            <Who who={who} />
+          </li>
+        ))}
+      </ol>
+      {waitingCount > WAITERS_SHOWN && `and ${formatCount(waitingCount - WAITERS_SHOWN)} more`}
+    </>
+  );
+}

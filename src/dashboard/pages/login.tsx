@@ -1,0 +1,70 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Login } from '../data/node-http-client.ts';
+import { Problem, useAction } from '../parts/feedback.tsx';
+
+/** `logIn` resolves with whether the node has accepted the login. */
+export function LoginForm({ logIn }: { readonly logIn: (login: Login) => Promise<boolean> }): VNode {
+  const [user, setUser] = useState('');
+  const [password, setPassword] = useState('');
+  const [token, setToken] = useState('');
+  const [isRefused, setRefused] = useState(false);
+  const accessToken = token.trim();
+  const { submit, isRunning, error } = useAction(async () => {
+    setRefused(false);
+    setRefused(!(await logIn(accessToken === '' ? { user, password } : { accessToken })));
+  });
+  return (
+    <main class="login">
+      <section>
+        <form class="fields" onSubmit={submit}>
+          <h1>
+            <img src="dashboard/icon.svg" alt="" width={28} height={28} />
+            Log in to Quorate
+          </h1>
+          <label>
+            User
+            <input
+              autofocus
+              autocomplete="username"
+              autocapitalize="off"
+              required={accessToken === ''}
+              onInput={(event) => setUser(event.currentTarget.value)}
+            />
+          </label>
+          <label>
+            Password
+            <input
+              type="password"
+              autocomplete="current-password"
+              required={accessToken === ''}
+              onInput={(event) => setPassword(event.currentTarget.value)}
+            />
+          </label>
+          {location.protocol === 'https:' ? (
+            <label>
+              Or an access token
+              <input
+                id="token"
+                type="password"
+                autocomplete="off"
+                onInput={(event) => setToken(event.currentTarget.value)}
+              />
+            </label>
+          ) : (
+            <p class="quiet">This cluster has no TLS, so the password is sent unencrypted.</p>
+          )}
+          {isRefused && (
+            <p class="notice bad" role="alert">
+              The cluster does not accept this login.
+            </p>
+          )}
+          <Problem error={error} />
+          <button type="submit" class="filled" aria-busy={isRunning}>
+            Log in
+          </button>
+        </form>
+      </section>
+    </main>
+  );
+}

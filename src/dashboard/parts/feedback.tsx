@@ -1,0 +1,149 @@
+/** Shows the progress and the failure of reads and of actions. */
+import { type ComponentChildren, createContext, type VNode } from 'preact';
+import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { QuorateError } from '../../client/exports.ts';
+import type { Live } from './live.ts';
+import { Name } from './text.tsx';
+
+export function Problem({ error }: { readonly error: unknown }): VNode | null {
+  if (error === undefined) return null;
+  return (
+    <p class="notice bad" role="alert">
+      <Name text={describe(error)} limit={1_000} />
+    </p>
+  );
+}
+
+function describe(error: unknown): string {
+  const message = error instanceof Error ? error.message : 'unknown error';
+  if (!QuorateError.is(error)) return `This failed: ${message}`;
+  if (error.code === 'CONFLICT')
+    return 'Nothing was written, because another client has changed or created the key meanwhile.';
+  if (error.code === 'PERMISSION_DENIED') return `Your login may not do this: ${message}`;
+  return error.outcome === 'unknown'
+    ? `It is unknown whether this took effect: ${message}`
+    : `This failed: ${message}`;
+}
+
+/** Renders the value once it is loaded. If a later load fails, the old value stays below the error. */
+export function Loaded<T>({
+  live,
+  children,
+}: {
+  readonly live: Live<T>;
+  readonly children: (value: T) => ComponentChildren;
+}): VNode {
+  return (
+    <>
+      <Problem error={live.error} />
+      {live.value === undefined
+        ? live.error === undefined && <p class="empty">Loading…</p>
+        : children(live.value)}
+    </>
+  );
+}
+
+interface Action {
+  readonly isRunning: boolean;
+  readonly error: unknown;
+  /** Handles the submission of a form. */
+  readonly submit: (event: Event) => void;
+}
+
+export function useAction(act: () => Promise<void>): Action {
+  const [state, setState] = useState<Omit<Action, 'submit'>>({ isRunning: false, error: undefined });
+  const { tell } = useFeedback();
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    if (state.isRunning) return;
+    // The report of an earlier success could be taken for that of this action.
+    tell('');
+    setState({ isRunning: true, error: undefined });
+    act().then(
+      () => setState({ isRunning: false, error: undefined }),
+      (error: unknown) => setState({ isRunning: false, error }),
+    );
+  };
+  return { ...state, submit };
+}
+
+/** An action that the user must confirm. It keeps the data that was shown when the user chose it. */
+export interface Question {
+  readonly title: ComponentChildren;
+  readonly body: ComponentChildren;
+  readonly verb: string;
+  readonly isDestructive?: boolean;
+  /** Resolves with the sentence that reports the success. */
+  readonly act: () => Promise<string>;
+}
+
+interface Feedback {
+  readonly ask: (question: Question) => void;
+  readonly tell: (sentence: string) => void;
+}
+
+const FeedbackContext = createContext<Feedback>({ ask: () => {}, tell: () => {} });
+
+export function useFeedback(): Feedback {
+  return useContext(FeedbackContext);
+}
+
+/** Gives its children the dialog for questions, and the line that reports a success. */
+export function FeedbackArea({ children }: { readonly children: ComponentChildren }): VNode {
+  const [question, ask] = useState<Question | null>(null);
+  const [told, setTold] = useState({ sentence: '', count: 0 });
+  const [feedback] = useState<Feedback>({
+    ask,
+    tell: (sentence) => setTold(({ count }) => ({ sentence, count: count + 1 })),
+  });
+  return (
+    <FeedbackContext.Provider value={feedback}>
+      {children}
+      {question !== null && <Confirmation question={question} onClose={() => ask(null)} />}
+      <div role="status">
+        {told.sentence !== '' && (
+          <p key={told.count} class="toast">
+            {told.sentence}
+          </p>
+        )}
+      </div>
+    </FeedbackContext.Provider>
+  );
+}
+
+function Confirmation({
+  question,
+  onClose,
+}: {
+  readonly question: Question;
+  readonly onClose: () => void;
+}): VNode {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const { tell } = useFeedback();
+  const { submit, isRunning, error } = useAction(async () => {
+    tell(await question.act());
+    dialog.current?.close();
+  });
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  return (
+    <dialog ref={dialog} onClose={onClose} aria-labelledby="question">
+      <form onSubmit={submit}>
+        <h2 id="question">{question.title}</h2>
+        <div>{question.body}</div>
+        <Problem error={error} />
+        <div class="row end">
+          <button type="button" autofocus onClick={() => dialog.current?.close()}>
+            Cancel
+          </button>
+          <button
+            type="submit"
+            class={question.isDestructive === true ? 'danger filled' : 'filled'}
+            aria-busy={isRunning}
+          >
+            {question.verb}
+          </button>
+        </div>
+      </form>
+    </dialog>
+  );
+}

@@ -1,0 +1,104 @@
+/** Keeps the data of a view current. */
+import { createContext } from 'preact';
+import { useContext, useEffect, useState } from 'preact/hooks';
+import { type Db, QuorateError, type Range } from '../../client/exports.ts';
+import type { Session } from '../store/session.ts';
+
+export const SessionContext = createContext<Session | null>(null);
+
+export function useSession(): Session {
+  const session = useContext(SessionContext);
+  if (session === null) throw new Error('a view was rendered without a session');
+  return session;
+}
+
+/** The latest result, and the error of the latest attempt. Both are missing until the first attempt has ended. */
+export interface Live<T> {
+  readonly value?: T;
+  readonly error?: unknown;
+}
+
+/** When to load again: after a change of these keys, or every two seconds. */
+type Trigger = { readonly watch: string | Range } | 'poll';
+
+const POLL_MS = 2_000;
+const MIN_PAUSE_MS = 300;
+/** After a load, a view pauses this many times as long as the load took. That bounds its share of a node's time. */
+const PAUSE_FACTOR = 4;
+
+/** Loads a value now and after each trigger. `inputs` are the values that `load` and `trigger` depend on. */
+export function useLive<T>(
+  load: (signal: AbortSignal) => Promise<T>,
+  trigger: Trigger,
+  inputs: readonly (string | number)[],
+): Live<T> {
+  const { db } = useSession();
+  const id = JSON.stringify(inputs);
+  const [state, setState] = useState<Live<T> & { readonly id: string }>({ id });
+  useEffect(() => {
+    const stop = new AbortController();
+    const report = (live: Live<T>): void => {
+      if (!stop.signal.aborted)
+        setState((old) => ({ ...(old.id === id ? old : {}), error: undefined, ...live, id }));
+    };
+    void follow(db, { load, trigger, report }, stop.signal);
+    return () => stop.abort();
+  }, [db, id]);
+  return state.id === id ? state : {};
+}
+
+interface Follower<T> {
+  readonly load: (signal: AbortSignal) => Promise<T>;
+  readonly trigger: Trigger;
+  readonly report: (live: Live<T>) => void;
+}
+
+async function follow<T>(db: Db, { load, trigger, report }: Follower<T>, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    const round = new AbortController();
+    // The watch begins before the load, so that no change is missed.
+    const { changed } =
+      trigger === 'poll'
+        ? { changed: pause(POLL_MS) }
+        : await nextChange(db, trigger.watch, AbortSignal.any([signal, round.signal]));
+    const beganMs = performance.now();
+    try {
+      report({ value: await load(signal) });
+      await Promise.all([
+        changed,
+        pause(Math.max(MIN_PAUSE_MS, PAUSE_FACTOR * (performance.now() - beganMs))),
+      ]);
+    } catch (error) {
+      round.abort();
+      report({ error });
+      // Each further refusal would be recorded in the audit trail.
+      if (QuorateError.is(error) && error.code === 'PERMISSION_DENIED') return;
+      await pause(POLL_MS);
+    }
+    while (document.hidden && !signal.aborted) await pause(MIN_PAUSE_MS);
+  }
+}
+
+/**
+ * Starts a watch that ends at its first change, so that a busy range does not flood the page. Where no watch is
+ * possible, as without a leader, `changed` resolves after a pause.
+ */
+async function nextChange(
+  db: Db,
+  keys: string | Range,
+  signal: AbortSignal,
+): Promise<{ readonly changed: Promise<unknown> }> {
+  try {
+    // Without a leader the watch cannot start, and the view must not wait long for that.
+    const watch = db.watch(keys, { signal, timeoutMs: db.status().available ? POLL_MS : MIN_PAUSE_MS });
+    await watch.started();
+    const first = watch[Symbol.asyncIterator]().next();
+    return { changed: first.catch(() => pause(POLL_MS)).finally(() => watch.close()) };
+  } catch {
+    return { changed: pause(POLL_MS) };
+  }
+}
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}

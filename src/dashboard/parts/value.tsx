@@ -1,0 +1,111 @@
+/** Shows a value, and the difference between two values. */
+import { diffLines } from 'diff';
+import type { VNode } from 'preact';
+import { useMemo } from 'preact/hooks';
+import { formatBytes } from '../data/format.ts';
+import { SHOWN_CHARACTERS, showValue } from '../store/values.ts';
+import { reveal } from './text.tsx';
+
+/** The limits of a comparison: the characters of each value, the time, and the lines that are shown. */
+const DIFF = { characters: 2_000_000, timeoutMs: 200, lines: 400, lineCharacters: 1_000, context: 3 };
+const JSON_TOKEN = /("(?:[^"\\\n]|\\.)*":?|-?\d[\d.e+-]*|true|false|null)/iu;
+
+export function Value({ bytes }: { readonly bytes: Uint8Array }): VNode {
+  return useMemo(() => {
+    const { kind, text, isCut } = showValue(bytes);
+    return (
+      <>
+        <pre class={`value ${kind.toLowerCase()}`} tabindex={0} aria-label="Value">
+          {kind === 'JSON' ? highlight(text) : reveal(text)}
+        </pre>
+        <p class="quiet">
+          {kind}, {formatBytes(bytes.length)}
+          {isCut && `. Only the first ${SHOWN_CHARACTERS.toLocaleString('en')} characters are shown`} ·{' '}
+          <button type="button" class="link" onClick={() => download(new Blob([bytes.slice()]), 'value')}>
+            Download
+          </button>
+        </p>
+      </>
+    );
+  }, [bytes]);
+}
+
+function highlight(json: string): readonly VNode[] {
+  return json.split(JSON_TOKEN).map((part, index) => {
+    if (index % 2 === 0) return <>{reveal(part)}</>;
+    return (
+      <span class={part.endsWith(':') ? 'field' : part.startsWith('"') ? 'string' : 'literal'}>
+        {reveal(part)}
+      </span>
+    );
+  });
+}
+
+export function download(content: Blob, name: string): void {
+  const href = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));
+  Object.assign(document.createElement('a'), { href, download: name }).click();
+  URL.revokeObjectURL(href);
+}
+
+interface DiffLine {
+  readonly kind: 'added' | 'removed' | 'same' | 'skipped';
+  readonly text: string;
+}
+
+const SIGNS = { added: '+', removed: '−', same: ' ', skipped: '⋯' } as const;
+
+/** Shows the changed lines. An undefined value means that the key does not exist. */
+export function Diff({ before, after }: Readonly<Record<'before' | 'after', Uint8Array | undefined>>): VNode {
+  return useMemo(
+    () => (
+      <div class="diff" tabindex={0} role="group" aria-label="Difference">
+        {compare(before, after).map(({ kind, text }) => (
+          <div class={kind}>
+            <b>{SIGNS[kind]}</b>
+            <span>
+              {reveal(text.slice(0, DIFF.lineCharacters))}
+              {text.length > DIFF.lineCharacters && <mark>…</mark>}
+            </span>
+          </div>
+        ))}
+      </div>
+    ),
+    [before, after],
+  );
+}
+
+function compare(before: Uint8Array | undefined, after: Uint8Array | undefined): readonly DiffLine[] {
+  const [old = '', next = ''] = [before, after].map((bytes) =>
+    bytes === undefined ? '' : `${showValue(bytes, DIFF.characters).text}\n`,
+  );
+  if (old === next) {
+    const isSame =
+      before?.length === after?.length && before?.every((byte, at) => byte === after?.[at]) !== false;
+    return [
+      note(
+        isSame
+          ? 'The value is the same.'
+          : 'The values differ only in white space, or beyond the part that is compared.',
+      ),
+    ];
+  }
+  const changes = diffLines(old, next, { timeout: DIFF.timeoutMs });
+  if (changes === undefined) return [note('The values differ in too many lines to compare them here.')];
+  const lines = changes.flatMap(({ value, added, removed }) => {
+    const kind = added ? 'added' : removed ? 'removed' : 'same';
+    const all = value
+      .slice(0, -1)
+      .split('\n')
+      .map((text): DiffLine => ({ kind, text }));
+    const skipped = all.length - 2 * DIFF.context;
+    if (kind !== 'same' || skipped < 2) return all;
+    return [...all.slice(0, DIFF.context), note(`${skipped} unchanged lines`), ...all.slice(-DIFF.context)];
+  });
+  return lines.length > DIFF.lines
+    ? [...lines.slice(0, DIFF.lines), note(`${lines.length - DIFF.lines} more lines`)]
+    : lines;
+}
+
+function note(text: string): DiffLine {
+  return { kind: 'skipped', text };
+}

@@ -1,0 +1,94 @@
+/** Lists and searches keys in bounded steps, so that neither depends on the size of the store. */
+import { rangeBoundBytes } from '../../client/arguments/keys.ts';
+import type { Db, ReadOptions } from '../../client/exports.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
+
+/** A key, or a folder: the common prefix of some keys, up to a slash. */
+export interface TreeItem {
+  readonly type: 'key' | 'folder';
+  readonly path: string;
+}
+
+export interface Listing {
+  readonly items: readonly TreeItem[];
+  /** The key at which the next page begins; null on the last page. */
+  readonly next: string | null;
+}
+
+export interface ListingStart {
+  readonly prefix: string;
+  /** The `next` of the previous page; empty for the first page. */
+  readonly from: string;
+}
+
+type Store = Pick<Db, 'scan'>;
+
+const PAGE_ITEMS = 100;
+/** The keys that are read after a jump over a folder, because the next folder is probably large, too. */
+const KEYS_AFTER_JUMP = 8;
+/** The keys that one search looks at. */
+export const SEARCHED_KEYS = 200_000;
+
+/** Returns one page of the keys and folders directly below a prefix. It jumps over the contents of folders. */
+export async function listFolder(
+  store: Store,
+  { prefix, from }: ListingStart,
+  options: ReadOptions,
+): Promise<Listing> {
+  const items: TreeItem[] = [];
+  const end = endOf(prefix);
+  let start = rangeBoundBytes(from.startsWith(prefix) ? from : prefix);
+  for (let limit = PAGE_ITEMS + 1; ; ) {
+    let count = 0;
+    for await (const { key } of store.scan({ start, end }, { ...options, limit, keysOnly: true })) {
+      count += 1;
+      const slash = key.indexOf('/', prefix.length);
+      const path = slash === -1 ? key : key.slice(0, slash + 1);
+      if (items.at(-1)?.path === path) continue;
+      if (items.length === PAGE_ITEMS) return { items, next: path };
+      items.push({ type: slash === -1 ? 'key' : 'folder', path });
+    }
+    const last = items.at(-1);
+    if (count < limit || last === undefined) return { items, next: null };
+    start = last.type === 'folder' ? endOf(last.path) : Uint8Array.of(...rangeBoundBytes(last.path), 0);
+    limit = last.type === 'folder' ? KEYS_AFTER_JUMP : PAGE_ITEMS + 1;
+  }
+}
+
+/** Returns one page of the keys that contain `text`, in upper or lower case. */
+export async function searchKeys(
+  store: Store,
+  { prefix, from }: ListingStart,
+  text: string,
+  options: ReadOptions,
+): Promise<Listing> {
+  const items: TreeItem[] = [];
+  const wanted = text.toLowerCase();
+  const range = { start: from.startsWith(prefix) ? from : prefix, end: endOf(prefix) };
+  let count = 0;
+  for await (const { key } of store.scan(range, { ...options, limit: SEARCHED_KEYS + 1, keysOnly: true })) {
+    if (count === SEARCHED_KEYS) return { items, next: key };
+    count += 1;
+    if (!key.toLowerCase().includes(wanted)) continue;
+    if (items.length === PAGE_ITEMS) return { items, next: key };
+    items.push({ type: 'key', path: key });
+  }
+  return { items, next: null };
+}
+
+function endOf(prefix: string): Uint8Array {
+  return prefixRange(rangeBoundBytes(prefix)).end ?? new Uint8Array();
+}
+
+/** Returns the first items of a list that may be very long, and whether there are more. */
+export async function firstOf<T>(
+  all: AsyncIterable<T>,
+  limit: number,
+): Promise<{ readonly items: readonly T[]; readonly more: boolean }> {
+  const items: T[] = [];
+  for await (const item of all) {
+    if (items.length === limit) return { items, more: true };
+    items.push(item);
+  }
+  return { items, more: false };
+}

@@ -1,0 +1,31 @@
+/** The connections of the page to the cluster, for one login. */
+import { connect, type Db, type ReadOptions } from '../../client/index.browser.ts';
+import { CONSOLE_CLIENT_NAME } from '../../wire/versions.ts';
+import { HealthMonitor } from '../data/health-monitor.ts';
+import { type Login, NodeHttpClient } from '../data/node-http-client.ts';
+
+export interface Session {
+  /** Null if the cluster needs no login, or the browser has a certificate. */
+  readonly login: Login | null;
+  readonly db: Db;
+  readonly nodes: NodeHttpClient;
+  readonly health: HealthMonitor;
+}
+
+/** Returns null if the node refuses the login. Calls `onEnded` if it does so later, for example after a revocation. */
+export async function openSession(login: Login | null, onEnded: () => void): Promise<Session | null> {
+  const first = { isRefused: false };
+  // Every login may make this request, whatever its rights.
+  await new NodeHttpClient(login, () => (first.isRefused = true)).fetchJson(null, 'v1/ages?revisions=0');
+  if (first.isRefused) return null;
+  const [scheme, port] = location.protocol === 'https:' ? ['quorates', '443'] : ['quorate', '80'];
+  const url = `${scheme}://${location.hostname}:${location.port || port}`;
+  const db = await connect(url, { ...login, lazy: true, clientName: CONSOLE_CLIENT_NAME });
+  const nodes = new NodeHttpClient(login, onEnded);
+  return { login, db, nodes, health: new HealthMonitor(nodes) };
+}
+
+/** Returns the options of a read of keys. While the cluster has no leader, one node answers from its own state. */
+export function readOptions(db: Db, signal: AbortSignal): ReadOptions {
+  return { signal, level: db.status().available ? 'linearizable' : 'local' };
+}

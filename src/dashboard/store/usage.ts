@@ -1,0 +1,78 @@
+/** Collects who is connected to each node, and sums up what each principal uses. */
+import { asArray, asNumber, asObject, asString } from '../data/json.ts';
+import { firstOf } from './key-listing.ts';
+import type { Session } from './session.ts';
+
+type Figures = Record<'connections' | 'watches' | 'openRequests' | 'reads' | 'writes', number>;
+
+export type ConnectedClient = Readonly<Figures & Record<'node' | 'principal' | 'address' | 'name', string>>;
+export type PrincipalUsage = Figures &
+  Record<'leases' | 'leasedKeys' | 'sessions', number> & { readonly principal: string };
+
+export interface Usage {
+  readonly clients: readonly ConnectedClient[];
+  readonly principals: readonly PrincipalUsage[];
+  /** Sentences that say what the figures leave out. */
+  readonly gaps: readonly string[];
+}
+
+const FIGURES = ['connections', 'watches', 'openRequests', 'reads', 'writes'] as const;
+const NONE: Figures = { connections: 0, watches: 0, openRequests: 0, reads: 0, writes: 0 };
+const MAX_COUNTED = 10_000;
+
+export async function readUsage({ db, nodes, health }: Session, signal: AbortSignal): Promise<Usage> {
+  const responding = health.responding();
+  const [leases, sessions, answers] = await Promise.all([
+    firstOf(db.leases.list({ signal }), MAX_COUNTED),
+    firstOf(db.sessions.list({ signal }), MAX_COUNTED),
+    Promise.all(
+      responding.map(async ({ id, address }) => ({
+        id,
+        response: await nodes.fetchJson(address, 'v1/clients'),
+      })),
+    ),
+  ]);
+  const gaps =
+    leases.more || sessions.more ? [`Only the first ${MAX_COUNTED} leases and sessions are counted.`] : [];
+  const clients = health.cluster.members.flatMap(({ id: node }) => {
+    const response = answers.find(({ id }) => id === node)?.response;
+    const answer = asObject(response !== undefined && 'json' in response ? response.json : null);
+    if (answer['omitted'] !== 0) gaps.push(`Clients of ${node} may be missing.`);
+    return asArray(answer['clients']).map((json) => parseClient(node, json));
+  });
+  const principals = new Map<string, PrincipalUsage>();
+  const rowOf = (principal: string): PrincipalUsage => {
+    const row = principals.get(principal) ?? { principal, ...NONE, leases: 0, leasedKeys: 0, sessions: 0 };
+    principals.set(principal, row);
+    return row;
+  };
+  for (const client of clients)
+    for (const figure of FIGURES) rowOf(client.principal)[figure] += client[figure];
+  for (const { principal } of sessions.items) rowOf(principal).sessions += 1;
+  for (const { principal, keyCount } of leases.items) {
+    rowOf(principal).leases += 1;
+    rowOf(principal).leasedKeys += keyCount;
+  }
+  return {
+    clients: clients.toSorted(busiestFirst),
+    principals: [...principals.values()].toSorted(busiestFirst),
+    gaps,
+  };
+}
+
+function busiestFirst(a: Figures, b: Figures): number {
+  return b.reads + b.writes - a.reads - a.writes;
+}
+
+function parseClient(node: string, json: unknown): ConnectedClient {
+  const fields = asObject(json);
+  const figures = { ...NONE };
+  for (const figure of FIGURES) figures[figure] = asNumber(fields[figure]) ?? 0;
+  return {
+    ...figures,
+    node,
+    principal: asString(fields['principal']),
+    address: asString(fields['address']),
+    name: asString(fields['name']),
+  };
+}

@@ -1,0 +1,81 @@
+import { CAUSES, type Finding, needsAction, type Severity } from '../../health/finding-causes.ts';
+import type { MemberView } from '../data/cluster-tracker.ts';
+import type { VNode } from 'preact';
+import type { StatusTone, HealthSummary } from '../data/health-summary.ts';
+import { formatDuration } from '../data/format.ts';
+
+/** The symbol for each severity, so that severity is not shown by colour alone. */
+const SIGNS: Readonly<Record<StatusTone | 'note', string>> = { good: '✓', warn: '!', bad: '✕', note: 'i' };
+const STYLES: Readonly<Record<Severity, StatusTone | 'note'>> = {
+  critical: 'bad',
+  warning: 'warn',
+  note: 'note',
+};
+
+interface SummaryProps {
+  readonly summary: HealthSummary;
+  readonly members: readonly MemberView[];
+  /** When the leader took over; null if that is unknown. */
+  readonly leaderSince: number | null;
+  readonly now: number;
+}
+
+/** The symbol of a tone. Screen readers skip it, because the words beside it say the same. */
+export function Sign({ tone }: { readonly tone: StatusTone | 'note' }): VNode {
+  return (
+    <span class={`sign ${tone}`} aria-hidden="true">
+      {SIGNS[tone]}
+    </span>
+  );
+}
+
+export function Summary({ summary, members, leaderSince, now }: SummaryProps): VNode {
+  const { tone, headline, leader, term } = summary;
+  const since = leaderSince === null ? 'leads' : `has led for ${formatDuration(now - leaderSince)}`;
+  const leads = `${leader === null ? 'No leader' : `${leader} ${since}`} · term ${term}`;
+  return (
+    <section id="summary" class={tone} aria-label="State of the cluster">
+      <Sign tone={tone} />
+      <div>
+        <p class="headline" role="status">
+          {headline}
+        </p>
+        <p class="leads">{term === 0 ? '' : leads}</p>
+      </div>
+      {/* Screen readers skip the badges, because the table of nodes has the same information. */}
+      <ul class="badges" aria-hidden="true">
+        {members.map((member) => nodeBadge(member, summary))}
+      </ul>
+    </section>
+  );
+}
+
+function nodeBadge({ id, role, condition }: MemberView, { leader, findings }: HealthSummary): VNode {
+  const isTroubled = findings.some((finding) => finding.nodes.includes(id) && needsAction(finding));
+  const isWorse = condition === 'responding' && isTroubled;
+  // Draw non-voting members in a pale colour, by reusing the CSS class `unknown`.
+  const state = role === 'voter' || (role === 'replica' && condition === 'down') ? condition : 'unknown';
+  return <li class={id === leader ? 'leader' : isWorse ? 'troubled' : state}>{id}</li>;
+}
+
+export function Findings({ findings }: { readonly findings: readonly Finding[] }): VNode {
+  const items = findings.map(({ cause, what, command }, index) => {
+    const style = STYLES[CAUSES[cause].level];
+    // Consecutive findings with the same command show it only once, below the last of them.
+    const hasRemedy = command !== null && findings[index + 1]?.command !== command;
+    return (
+      <li class={style} data-cause={cause}>
+        <Sign tone={style} />
+        <span>
+          {what}
+          {hasRemedy && <code>{command}</code>}
+        </span>
+      </li>
+    );
+  });
+  return (
+    <ul id="findings" aria-label="What is wrong">
+      {items}
+    </ul>
+  );
+}

@@ -1,0 +1,50 @@
+import { formatLoadIfLost, formatWorkingCount, type ZoneHealth } from '../../health/zones.ts';
+import type { VNode } from 'preact';
+
+const COLUMNS = [
+  'Zone',
+  'State',
+  'Nodes',
+  'Voters',
+  'Replicas',
+  'If the zone is lost',
+  'The load then',
+] as const;
+const STATE_NAMES: Readonly<Record<ZoneHealth['state'], string>> = {
+  up: 'Up',
+  down: 'Down',
+  'cut off': 'Cut off',
+};
+
+/** Returns the table that says for each zone what its loss would mean now. */
+export function ZonesTable({ zones }: { readonly zones: readonly ZoneHealth[] }): VNode {
+  return (
+    <table id="zones" aria-label="Zones">
+      <thead>
+        <tr>
+          {COLUMNS.map((name) => (
+            <th scope="col">{name}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>{zones.map(zoneRow)}</tbody>
+    </table>
+  );
+}
+
+function zoneRow(health: ZoneHealth): VNode {
+  const { zone, state, nodes, voters, replicas, missingShare, ifLost } = health;
+  return (
+    <tr>
+      <th scope="row">{zone}</th>
+      <td>
+        <span class={`state ${state === 'up' ? 'plain' : 'bad'}`}>{STATE_NAMES[state]}</span>
+      </td>
+      <td>{nodes.join(', ')}</td>
+      <td>{formatWorkingCount(voters)}</td>
+      <td>{formatWorkingCount(replicas)}</td>
+      <td class={missingShare === 'minority' ? 'outcome' : 'outcome warn'}>{ifLost}</td>
+      <td>{formatLoadIfLost(health)}</td>
+    </tr>
+  );
+}
