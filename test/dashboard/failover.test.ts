@@ -32,7 +32,8 @@ async function open(url: string): Promise<{ readonly page: Page; readonly compla
   const complaints: string[] = [];
   page.on('pageerror', ({ message }) => complaints.push(message));
   page.on('console', (line) => {
-    if (line.type() === 'error' && !/ERR_CONNECTION|WebSocket connection/u.test(line.text())) complaints.push(line.text());
+    if (line.type() === 'error' && !/ERR_CONNECTION|WebSocket connection/u.test(line.text()))
+      complaints.push(line.text());
   });
   await page.goto(url);
   return { page, complaints };

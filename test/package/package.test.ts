@@ -17,7 +17,7 @@ const SHIPPED = [
   /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md|SECURITY\.md)$/u,
   /^dist\/[\w./-]+\.(?:m?js|d\.ts|cjs|d\.cts|html|css|svg)$/u,
   /^dist\/(?:licenses\.txt|bin\/package\.json)$/u,
-  /^docs\/[\w./-]+\.(?:md|svg)$/u,
+  /^docs\/[\w./-]+\.(?:md|svg|png)$/u,
   /^(?:cluster|examples)\/[\w./-]+$/u,
 ];
 

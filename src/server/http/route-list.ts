@@ -6,8 +6,8 @@ export interface RouteDescription {
   /** The method and the path. A word in capitals stands for a part that the client chooses. */
   readonly request: `${'GET' | 'PUT' | 'POST' | 'DELETE'} /${string}`;
   readonly group: 'Health' | 'Keys' | 'Observe' | 'Administer';
-  /** The right that the route needs. With `none`, it needs no login either. */
-  readonly right: 'none' | 'read' | 'write' | 'observe' | 'snapshot' | 'all';
+  /** The right that the route needs. With `any`, every login may use it; with `none`, it needs no login. */
+  readonly right: 'none' | 'any' | 'read' | 'write' | 'observe' | 'snapshot' | 'all';
   readonly params: readonly (ParamName | ProbeParamName)[];
   readonly about: string;
 }
@@ -50,7 +50,7 @@ const OBSERVE: readonly Row[] = [
   ['GET /v1/status', 'observe', [], 'what this node knows, as JSON'],
   ['GET /v1/events', 'observe', PARAM_NAMES.events, 'recent events and load of this node'],
   ['GET /v1/clients', 'observe', PARAM_NAMES.clients, 'the clients of this node, and what they use'],
-  ['GET /v1/ages', 'login', PARAM_NAMES.ages, 'how long ago up to 100 revisions were created'],
+  ['GET /v1/ages', 'any', PARAM_NAMES.ages, 'how long ago up to 100 revisions were created'],
   ['GET /v1/members', 'observe', PARAM_NAMES.memberList, 'the members, with every change that was answered'],
   ['GET /v1/logbook', 'observe', PARAM_NAMES.memberList, 'the records of failovers, drills and backups'],
 ];
@@ -110,7 +110,7 @@ export function routeIndex(): string {
   return `Quorate node. A browser shows the dashboard here. docs/http.md explains the parameters.
 ${lines.join('\n')}
 
-The routes of the last group need this header, which web pages cannot add:
+The routes of the last group need this header, which foreign web pages cannot add:
 curl -H '${ADMIN_REQUEST_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
 }

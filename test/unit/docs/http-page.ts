@@ -144,6 +144,8 @@ const PARAMS: Readonly<Record<RouteDescription['params'][number], string>> = {
   clear: 'removes the placement',
   drill: '`=ATMS`: the start time of the recorded drill',
   sinceMs: '`=N`: the `uptimeMs` of the previous answer',
+  revisions:
+    '`=N,N`: the revisions. Each gets `minMs` and `maxMs`, or null if this node does not know. Time without a leader does not count',
   maxLagMs: "`=N`: fails if the node's state is older",
   verbose: 'lists the checks',
   exclude: '`=CHECK`: leaves this check out. For `/health`, the alarm `NOSPACE` or `CORRUPT`',
