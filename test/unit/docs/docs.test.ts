@@ -22,7 +22,8 @@ test('docs/http.md has every route, parameter and status', async () => {
 });
 
 test('the list of routes has the paths that routes.ts serves, and says which need no login', () => {
-  const served: readonly string[] = readText('src/server/http/routes.ts').match(/(?<=')\/[\w/]+(?=')/gu) ?? [];
+  const served: readonly string[] =
+    readText('src/server/http/routes.ts').match(/(?<=')\/[\w/]+(?=')/gu) ?? [];
   const routes = ROUTE_LIST.map(({ request, right }) => ({
     path: request.replace(/^\w+ /u, '').replace('KEY', '').replace('CHECK', 'linearizable_read'),
     right,

@@ -32,6 +32,12 @@ function unknownWords(words: readonly string[], command: Command): readonly stri
   const [first = '', ...rest] = words;
   const inner = command.commands.find((each) => each.name() === first || each.aliases().includes(first));
   if (inner !== undefined) return unknownWords(rest, inner);
+  // Commander has no public way to ask for the subcommand that may be left out.
+  const implied = command.commands.find(
+    (each) => each.name() === Reflect.get(command, '_defaultCommandName'),
+  );
+  if (implied !== undefined && (first.startsWith('-') || implied.registeredArguments.length > 0))
+    return unknownWords(words, implied);
   const needsSubcommand = command.commands.length > 0 && command.registeredArguments.length === 0;
   if (needsSubcommand && /^[a-z-]+$/u.test(first) && !first.startsWith('-') && first !== 'help')
     return [first];
