@@ -1,5 +1,5 @@
 /**
- * examples/stores has dependencies of its own, so the type check of the repository leaves it out. This test installs
+ * examples/stores has dependencies of its own, so the type check and lint of the repository leave it out. This test installs
  * them beside the packed package.
  * @module-tag long
  */
