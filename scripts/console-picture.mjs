@@ -10,8 +10,11 @@ import { findProgram } from './engine/system-packages.mjs';
 import { Cluster } from './harness/cluster.mjs';
 
 const FOLDER = fileURLToPath(new URL('../docs/images/', import.meta.url));
-const KILL_AFTER_MS = 50_000;
-const PICTURE_AFTER_MS = 20_000;
+/** Together less than a minute, so that the charts show one minute. */
+const KILL_AFTER_MS = 36_000;
+const PICTURE_AFTER_MS = 14_000;
+/** Keeps the file below 150 KB. A README shows it smaller still. */
+const SCALE = 0.75;
 
 const cluster = await Cluster.start();
 const browser = await chromium.launch({
@@ -28,7 +31,7 @@ const load = Array.from({ length: 4 }, async (_, worker) => {
 });
 try {
   const leader = await cluster.leader();
-  const page = await browser.newPage({ viewport: { width: 1_280, height: 800 } });
+  const page = await browser.newPage({ viewport: { width: 1_280, height: 800 }, deviceScaleFactor: SCALE });
   await page.goto(`http://${leader.client}/`);
   await page.getByText('has led for').waitFor();
   await setTimeout(KILL_AFTER_MS);
