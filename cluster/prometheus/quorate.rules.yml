@@ -178,12 +178,16 @@ groups:
           summary: "the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           runbook: docs/operations.md#a-certificate-ends
 
+      # Three intervals of the backup job, or 8 days if the cluster knows of no job.
       - alert: QuorateBackupOverdue
-        expr: time() - max by (job) (quorate_last_backup_timestamp_seconds) > 8 * 86400
-        for: 1h
+        expr: >-
+          time() - max by (job) (quorate_last_backup_timestamp_seconds) > 3 * max by (job) (quorate_backup_interval_seconds > 0)
+          or (time() - max by (job) (quorate_last_backup_timestamp_seconds) > 8 * 86400
+          unless max by (job) (quorate_backup_interval_seconds > 0))
+        for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} has no backup from the last 8 days"
+          summary: "{{ $labels.job }} has had no backup for three intervals of its backup job, or for 8 days"
           runbook: docs/operations.md#a-backup-is-overdue
 
       # A node forgets the index when it restarts, so Prometheus remembers it. A cluster without an archive has no such index.

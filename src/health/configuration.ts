@@ -64,16 +64,22 @@ export function checkInsecureAccess({ responding }: ClusterFacts): readonly Find
 }
 
 /**
- * Reports an overdue backup. If a node has recorded no backup, its uptime is used as the time since the last backup.
+ * Reports a backup job that has stopped or, if no job is known, an overdue backup.
+ * If a node has recorded no backup, its uptime is used as the time since the last backup.
  */
 export function checkBackups({ responding, unreachable }: ClusterFacts): readonly Finding[] {
   const ages = responding.map(({ status }) => status.backupMsAgo ?? status.uptimeMs);
   const ageMs = Math.min(...ages);
+  const command = 'quorate snapshot save "$(date +%F).snapshot"';
+  const everyMs = responding.find(({ status }) => status.backupMsAgo === ageMs)?.status.backupEveryMs ?? null;
+  if (everyMs !== null) {
+    if (ageMs <= threshold('missedBackups') * everyMs) return [];
+    const what = `backups were made every ${formatDuration(everyMs)}, but none for ${formatDuration(ageMs)}: check the job that makes them, and save one now`;
+    return [{ cause: 'backup-stopped', nodes: [], what, command }];
+  }
   if (unreachable.length > 0 || ageMs < threshold('backupMs')) return [];
   const what = `no snapshot was saved for ${formatDuration(ageMs)}`;
-  return [
-    { cause: 'backup-overdue', nodes: [], what, command: 'quorate snapshot save "$(date +%F).snapshot"' },
-  ];
+  return [{ cause: 'backup-overdue', nodes: [], what, command }];
 }
 
 /** The last day of security fixes for each major version (https://github.com/nodejs/release). */

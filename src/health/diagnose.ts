@@ -13,6 +13,7 @@ import {
   checkSettingsMatch,
   checkVersions,
 } from './configuration.ts';
+import { checkCommits } from './commits.ts';
 import { checkImport } from './import.ts';
 import { checkLinks } from './links.ts';
 import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies } from './resources.ts';
@@ -45,6 +46,7 @@ export interface ClusterHealth extends Pick<ClusterFacts, 'leader' | 'size' | 'n
 const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkForkedHistories,
   checkQuorum,
+  checkCommits,
   checkUnreachableNodes,
   checkRespondingNodes,
   checkImport,

@@ -47,6 +47,11 @@ const TABLE = {
     check: 'fails',
     meaning: 'A majority of the nodes is available, but there is no leader.',
   },
+  'writes-stalled': {
+    level: 'critical',
+    check: 'fails',
+    meaning: 'There is a leader, but no majority stores its entries or answers it, so writes wait.',
+  },
   'state-undecided': {
     level: 'critical',
     check: 'fails',
@@ -156,6 +161,7 @@ const TABLE = {
     level: 'warning',
     meaning: 'Writes without a fencing token are refused, because their prefix is bound to a lock.',
   },
+  'backup-stopped': { level: 'warning', meaning: 'The job that makes backups has missed several runs.' },
   'clock-off': { level: 'warning', meaning: 'The time of day of a node differs from that of the others.' },
   'settings-differ': { level: 'warning', meaning: 'A setting that should be the same on all nodes differs.' },
   'one-machine': {

@@ -55,6 +55,7 @@ const statusSchema = v.looseObject({
   term: v.number(),
   leader: v.nullable(v.string()),
   ledForMs: v.optional(v.number(), -1),
+  commitWaitMs: numberOrNull,
   stateAgeMs: numberOrNull,
   commitIndex: v.number(),
   appliedIndex: v.number(),
@@ -115,6 +116,7 @@ const statusSchema = v.looseObject({
   certificateValidMs: numberOrNull,
   uptimeMs: v.optional(v.number(), 0),
   backupMsAgo: numberOrNull,
+  backupEveryMs: numberOrNull,
   wallClock: v.nullish(v.looseObject({ nowMs: v.number(), adjustedByMs: v.number() }), null),
 });
 

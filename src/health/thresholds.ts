@@ -26,6 +26,12 @@ const THRESHOLDS = {
     unit: 'ms',
     why: 'Opening a gigabyte of data takes a few seconds.',
   },
+  commitWaitMs: {
+    what: 'writes are stalled',
+    value: 2_000,
+    unit: 'ms',
+    why: 'A commit takes milliseconds, and less than half a second with a slow disk or between continents.',
+  },
   behindEntries: {
     what: 'a node is behind',
     value: 10_000,
@@ -104,8 +110,14 @@ const THRESHOLDS = {
     unit: 'ms',
     why: 'Enough time to notice it and to copy new certificates to all machines.',
   },
+  missedBackups: {
+    what: 'a backup job has stopped',
+    value: 3,
+    unit: 'intervals',
+    why: 'A job retries a failed run, and a single run may take long.',
+  },
   backupMs: {
-    what: 'a backup is overdue',
+    what: 'a backup is overdue, if no job is known',
     value: 8 * 24 * 3_600_000,
     unit: 'ms',
     why: 'With one backup a week, one was missed. Copies that were made by other means do not count.',

@@ -214,6 +214,14 @@ export class Raft {
     return role.kind === 'leader' ? lastQuorumContactAt(this.#core, role, now) : now;
   }
 
+  /** Returns how long this leader has waited for a quorum to store an entry or to answer; null if it does not lead. */
+  commitWaitMs(now: Millis): Millis | null {
+    const { role, options } = this.#core;
+    if (role.kind !== 'leader') return null;
+    const askedAt = this.quorumContactAt(now) + options.heartbeatMs;
+    return now - Math.min(role.uncommitted.oldestSince ?? now, askedAt);
+  }
+
   /**
    * Returns this node's Raft state as text, so that the simulator can recognize states that it has already explored.
    */

@@ -9,6 +9,7 @@ import { openBackup } from '../../src/server/backups/read-backup.ts';
 import { loadBackupState } from '../../src/server/backups/new-cluster.ts';
 import { WITHOUT_VALUES } from '../../src/server/inspection/offline-state.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../src/storage/index.ts';
+import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
 import { startCluster } from '../support/cluster.ts';
 import { lostPuts, PutLoad } from '../support/put-load.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../support/record-load.ts';
@@ -128,6 +129,22 @@ test('a node knows the age of the last backup, also after a restart', { tags: ['
   });
   await cluster.restart(node);
   expect((await node.status()).backupMsAgo).toBeGreaterThanOrEqual(Number(backupMsAgo));
+});
+
+test('doctor warns when a backup job has missed three runs', { tags: ['long'] }, async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const { client } = await cluster.leader();
+  const response = await fetch(`http://${client}/v1/snapshot?everyMs=200`, {
+    headers: { [ADMIN_REQUEST_HEADER]: '1' },
+  });
+  expect((await response.arrayBuffer()).byteLength).toBeGreaterThan(0);
+  await waitFor('the finding', async () => {
+    const { out } = await quorate(['doctor', '-o', 'json', '--endpoints', cluster.endpoints]);
+    return out.includes('backup-stopped') ? out : undefined;
+  });
+  expect(await (await fetch(`http://${client}/metrics`)).text()).toContain(
+    'quorate_backup_interval_seconds 0.2',
+  );
 });
 
 test('each flipped bit of a backup is refused with the number of the chunk, and no files are left behind', {

@@ -1,4 +1,5 @@
 /** @module-tag long */
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
@@ -30,13 +31,47 @@ test('the report contains each lost leader, and no transfers', async () => {
   // The first election of a cluster is not a failover either.
   expect(failovers.filter(({ fromTerm }) => fromTerm === 0)).toEqual([]);
   for (const { noticedMs, electedMs, servedMs } of failovers) {
-    expect(noticedMs).toBeLessThanOrEqual(electedMs);
-    expect(electedMs).toBeLessThanOrEqual(servedMs);
+    expect(noticedMs).toBeLessThanOrEqual(electedMs ?? NaN);
+    expect(electedMs).toBeLessThanOrEqual(servedMs ?? NaN);
   }
   const count = failovers.length;
-  const mttrMs = Math.round(failovers.reduce((sum, { servedMs }) => sum + servedMs, 0) / count);
+  const mttrMs = Math.round(failovers.reduce((sum, { servedMs }) => sum + (servedMs ?? NaN), 0) / count);
   expect(report).toMatchObject({
     count: 0,
     reliability: { count, mttrMs, availability: expect.any(Number) },
   });
+});
+
+const OUTAGE_MS = 4_000;
+
+test('an outage counts as a whole although a restarted node ends it, and as unknown if all were restarted', async () => {
+  await using cluster = await startCluster();
+  const report = async (...flags: string[]): Promise<string> =>
+    (await quorate(['report', ...flags, '--endpoints', cluster.endpoints])).out;
+  const leader = await cluster.leader();
+  const [witness, other] = cluster.nodes.filter((node) => node !== leader);
+  if (witness === undefined || other === undefined) expect.unreachable('there are three');
+  await (await cluster.connect()).put('key', 'value');
+  await Promise.all([leader.kill9(), other.kill9()]);
+  await pause(OUTAGE_MS);
+  // The only node that knows when the outage began misses the election.
+  await cluster.pause(witness);
+  await Promise.all([leader.start(), other.start()]);
+  await cluster.resume(witness);
+  const failovers = await waitFor('the record of the witness', async () => {
+    const found: { failovers?: FailoverRecord[] } = JSON.parse((await report('-o', 'json')) || '{}');
+    return found.failovers?.some(({ servedMs }) => (servedMs ?? 0) >= OUTAGE_MS) === true
+      ? found.failovers
+      : undefined;
+  });
+  expect(failovers.filter(({ servedMs }) => servedMs === null)).toEqual([]);
+  expect(await report('-o', 'table')).toMatch(/availability \d\d?(?:\.\d)? %/u);
+
+  await Promise.all(cluster.nodes.map((node) => node.kill9()));
+  await cluster.startAll();
+  const text = await waitFor('the record of the restart', async () => {
+    const out = await report('-o', 'table');
+    return out.includes('restarted') ? out : undefined;
+  });
+  expect(text).toContain('the availability is unknown');
 });

@@ -317,6 +317,22 @@ tests:
           - { labels: '{alertname="QuorateBackupOverdue"}', value: 1 }
       - { expr: *firing, eval_time: 90m, exp_samples: [] }
 
+  - name: a job that saves a backup every hour stops, and runs again after five hours
+    interval: 1m
+    input_series:
+      - {
+          series: 'quorate_last_backup_timestamp_seconds{job="quorate",instance="n1"}',
+          values: "0x300 18000x20",
+        }
+      - { series: 'quorate_backup_interval_seconds{job="quorate",instance="n1"}', values: "3600x320" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 170m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 200m
+        exp_samples:
+          - { labels: '{alertname="QuorateBackupOverdue"}', value: 1 }
+      - { expr: *firing, eval_time: 310m, exp_samples: [] }
+
   - name: the last drill was a hundred days ago, then there is one
     interval: 1m
     input_series:

@@ -363,4 +363,20 @@ export const SERVER = [
     replace: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs + 3_000',
     finder: { simulator: { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
+  {
+    name: 'server-stalled-leader-looks-healthy',
+    effect: 'The disks of a majority hang, and doctor finds no problem.',
+    file: 'src/raft/raft.ts',
+    find: 'return now - Math.min(role.uncommitted.oldestSince ?? now, askedAt);',
+    replace: 'return now - Math.min(now, askedAt);',
+    finder: { test: 'test/property/sim/health.test.ts' },
+  },
+  {
+    name: 'server-link-shown-one-way',
+    effect: 'A status names a connection only in one direction, and doctor warns about a healthy network.',
+    file: 'src/server/node/describe-node.ts',
+    find: 'peers?.linked.has(member) === true),',
+    replace: 'id < settings.id && peers?.linked.has(member) === true),',
+    finder: { simulator: { minutes: 0.5, load: 'light', kinds: ['crash'] } },
+  },
 ];

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { startCluster, type Cluster, type Database, type Status } from '../support/cluster.ts';
+import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { logbookOf } from '../support/logbook.ts';
 import type { Milestone } from '../support/milestones.ts';
 import { differences, loadRecords, MIME_RECORDS, type LoadResult } from '../support/record-load.ts';
@@ -91,13 +92,11 @@ async function verify(
     revision: before.revision,
     keyCount: before.keyCount,
   });
-  // On a busy machine a leader can be lost meanwhile. The record of that failover is the only change that is allowed.
-  const { failover } = await logbookOf(cluster);
-  expect(
-    failover.map(({ fromTerm }) => fromTerm),
-    'the restart of all nodes is not a failover',
-  ).not.toContain(before.term);
-  if (failover.every(({ fromTerm }) => fromTerm < before.term)) expect(after.digest).toBe(before.digest);
+  await waitFor('the record of the outage, whose start no running node has seen', async () =>
+    (await logbookOf(cluster)).failover.find(
+      ({ fromTerm, servedMs }) => fromTerm >= before.term && servedMs === null,
+    ),
+  );
 }
 
 /**

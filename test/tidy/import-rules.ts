@@ -33,8 +33,8 @@ interface Room {
  *           |
  *          cli      (and server, client)
  *
- * `health` uses only `wire`, and is used by `cli` and `dashboard`. `migration` builds on `etcd`, and is used by `cli`
- * and `sim`. `testing` builds on `server`, and no other folder uses it.
+ * `health` uses only `wire`, and is used by `cli`, `dashboard` and `sim`. `migration` builds on `etcd`, and is used
+ * by `cli` and `sim`. `testing` builds on `server`, and no other folder uses it.
  */
 export const IMPORT_RULES: Readonly<Record<string, Room>> = {
   raft: { uses: [], knows: [], packages: [], node: false },
@@ -85,6 +85,7 @@ export const IMPORT_RULES: Readonly<Record<string, Room>> = {
       'etcd',
       'server',
       'client',
+      'health',
       'migration',
     ],
     knows: [],

@@ -8,12 +8,13 @@ export const failoverSchema = v.object({
   to: v.string(),
   term: v.number(),
   /** `noticedMs`, `electedMs` and `servedMs` are measured from the last contact with the old leader. */
-  noticedMs: v.number(),
-  electedMs: v.number(),
+  noticedMs: v.nullable(v.number()),
+  electedMs: v.nullable(v.number()),
   /**
    * The duration of the outage: from the last contact with the old leader until the new leader could serve requests.
+   * The times are null, and `at` is the end of the outage, if no node that saw it begin was running at its end.
    */
-  servedMs: v.number(),
+  servedMs: v.nullable(v.number()),
   /** Present if `quorate recover` has ended the outage. `from` is then the id of the cluster that was replaced. */
   recovery: v.optional(
     v.object({ isStartKnown: v.boolean(), isLossless: v.boolean(), completeUntilMs: v.nullable(v.number()) }),
@@ -21,6 +22,26 @@ export const failoverSchema = v.object({
 });
 
 export type FailoverRecord = v.InferOutput<typeof failoverSchema>;
+
+/** Returns how long the outage lasted; null if that is unknown. */
+export function outageMsOf({ servedMs, recovery }: FailoverRecord): number | null {
+  return recovery?.isStartKnown === false ? null : servedMs;
+}
+
+/**
+ * Returns one record for each outage, in the given order. Several nodes may record the outage between the same terms.
+ * A recovery's record counts, or else the longest, because a node that was paused or restarted has seen only a part.
+ */
+export function distinctOutages(records: readonly FailoverRecord[]): readonly FailoverRecord[] {
+  const weightOf = ({ recovery, servedMs }: FailoverRecord): number =>
+    recovery === undefined ? (servedMs ?? -1) : Number.MAX_SAFE_INTEGER;
+  const kept: FailoverRecord[] = [];
+  for (const record of records.toSorted((a, b) => weightOf(b) - weightOf(a))) {
+    const isRepeated = kept.some(({ fromTerm, term }) => fromTerm < record.term && record.fromTerm < term);
+    if (!isRepeated || record.recovery !== undefined) kept.push(record);
+  }
+  return records.filter((record) => kept.includes(record));
+}
 
 export interface ReliabilityStats {
   readonly count: number;
@@ -47,10 +68,10 @@ export function computeReliability(records: readonly FailoverRecord[], now: numb
   const [first] = records;
   const count = records.length;
   if (first === undefined) return { count, periodMs: null, mtbfMs: null, mttrMs: null, availability: null };
-  const downMs = records.reduce((sum, { servedMs }) => sum + servedMs, 0);
+  const downMs = records.reduce((sum, { servedMs }) => sum + (servedMs ?? 0), 0);
   // This machine's clock may be behind the nodes' clocks. Use at least `downMs`, so that the uptime is never negative.
   const periodMs = Math.max(downMs, now - Date.parse(first.at));
-  if (records.some(({ recovery }) => recovery?.isStartKnown === false))
+  if (records.some((record) => outageMsOf(record) === null))
     return { count, periodMs, mtbfMs: null, mttrMs: null, availability: null };
   return {
     count,

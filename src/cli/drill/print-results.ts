@@ -3,7 +3,7 @@ import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
 import type { FaultRequest } from './fault-request.ts';
-import { computeReliability } from './failovers.ts';
+import { computeReliability, outageMsOf } from './failovers.ts';
 import type { FailoverRecord, ReliabilityStats } from './failovers.ts';
 import { countFailedCalls, summarizeDrills } from './drill-records.ts';
 import type { DrillRecord, DrillMeasurements, DrillSummary } from './drill-records.ts';
@@ -103,21 +103,36 @@ export async function printFailureHistory(
     await out.write(`${colorize(out.color, 'bold', each)}\n`);
 }
 
-function toFailoverRow({ at, from, to, servedMs, recovery }: FailoverRecord): OutputRow {
-  if (recovery === undefined) return toReportRow(at, ['leader-lost', from, to, `${servedMs} ms`, '-', '-']);
-  const { isStartKnown, isLossless, completeUntilMs } = recovery;
+function toFailoverRow(record: FailoverRecord): OutputRow {
+  const { at, from, to, recovery } = record;
+  const outageMs = outageMsOf(record);
+  const lasted = outageMs === null ? 'unknown' : formatOutage(outageMs);
+  if (outageMs === null && recovery === undefined)
+    return toReportRow(at, ['restarted', '-', to, lasted, '-', '-']);
+  if (recovery === undefined) return toReportRow(at, ['leader-lost', from, to, lasted, '-', '-']);
+  const { isLossless, completeUntilMs } = recovery;
   const after = completeUntilMs === null ? null : new Date(completeUntilMs).toJSON();
   const lost = isLossless ? '0' : after === null ? 'unknown' : `those after ${after}`;
-  return toReportRow(at, ['majority-lost', '-', to, isStartKnown ? `${servedMs} ms` : 'unknown', lost, '-']);
+  return toReportRow(at, ['majority-lost', '-', to, lasted, lost, '-']);
+}
+
+function formatOutage(ms: number): string {
+  return ms < 10_000 ? `${ms} ms` : `${Math.round(ms / 1_000)} s`;
+}
+
+/** Rounds down, to as many decimals as show two digits of the share without service: 97.9, 99.9987. */
+function formatPercent(availability: number): string {
+  if (availability >= 1) return '100';
+  const decimals = Math.min(6, Math.max(0, 1 - Math.floor(Math.log10(100 * (1 - availability)))));
+  return (Math.floor(availability * 10 ** (decimals + 2) + 1e-6) / 10 ** decimals).toFixed(decimals);
 }
 
 function formatReliability({ count, periodMs, mtbfMs, mttrMs, availability }: ReliabilityStats): string {
   if (periodMs === null) return 'no failover on record, apart from drills';
   const failovers = `${count} ${count === 1 ? 'failover' : 'failovers'} in ${formatCoarseDuration(periodMs)}`;
   if (mtbfMs === null || mttrMs === null || availability === null)
-    return `${failovers}; the availability is unknown, because no survivor saw when the majority was lost`;
-  const percent = (Math.floor(availability * 10_000_000) / 100_000).toFixed(5);
-  return `${failovers}; MTBF ${formatCoarseDuration(mtbfMs)}, MTTR ${mttrMs} ms, availability ${percent} %`;
+    return `${failovers}; the availability is unknown, because no running node saw when one of them began`;
+  return `${failovers}; MTBF ${formatCoarseDuration(mtbfMs)}, MTTR ${formatOutage(mttrMs)}, availability ${formatPercent(availability)} %`;
 }
 
 function toDrillRow({ at, fault, node, measured }: DrillRecord): OutputRow {

@@ -19,13 +19,16 @@ export interface DownloadOptions {
   readonly interrupt: AbortSignal;
   /** Takes what a node has applied, without asking a majority. */
   readonly isLocal?: boolean;
+  /** The interval of a backup job. The cluster raises an alert when the job misses a few runs. */
+  readonly everyMs?: number;
 }
 
 /** Yields a snapshot of the node at `client` in pieces. Timeouts below `MIN_IDLE_TIMEOUT_MS` are raised to it. */
 export function downloadSnapshot(client: string, options: DownloadOptions): AsyncGenerator<Uint8Array> {
   const timeoutMs = Math.max(options.timeoutMs, MIN_IDLE_TIMEOUT_MS);
   const query = options.isLocal === true ? 'local' : `timeoutMs=${options.timeoutMs}`;
-  return download(client, `/v1/snapshot?${query}`, { ...options, timeoutMs });
+  const schedule = options.everyMs === undefined ? '' : `&everyMs=${Math.ceil(options.everyMs)}`;
+  return download(client, `/v1/snapshot?${query}${schedule}`, { ...options, timeoutMs });
 }
 
 /** Yields a response's body in pieces. Rejects with the node's error, or with UNAVAILABLE if the connection breaks. */

@@ -116,7 +116,7 @@ class ScheduledSnapshots {
     const { everyMs, keep } = schedule;
     const [begunAt, timeOfDayMs] = [performance.now(), Date.now()];
     const newest = archiveFileName('snapshot', timeOfDayMs);
-    const manifest = await saveSnapshot(out, path.join(folder.path, newest), options);
+    const manifest = await saveSnapshot(out, path.join(folder.path, newest), { ...options, everyMs });
     this.#dueAt = begunAt + everyMs;
     try {
       await deleteOldFiles(folder, { newest, keep, unfinishedBeforeMs: timeOfDayMs - everyMs });

@@ -1,4 +1,5 @@
 /** Polls the status and metrics of all nodes for `quorate top`, and computes rates from two consecutive polls. */
+import { agreedLeaderlessMs } from '../../health/leaderless.ts';
 import type { Finding } from '../../health/finding-causes.ts';
 import { diagnose } from '../../health/diagnose.ts';
 import {
@@ -137,16 +138,17 @@ function computeNodeStats(
 
 /**
  * Merges the leader changes that all nodes report, because a node that has just started knows only the latest change.
- * If the nodes disagree on how long a change left the cluster leaderless, the longest duration is used.
+ * The node that learned of a leader first knows best when it took over.
  */
 function mergeLeaderChanges(nodes: readonly NodeReport[]): readonly ObservedLeaderChange[] {
-  const byTerm = new Map<number, ObservedLeaderChange>();
-  for (const { status } of nodes) {
-    if (status === null) continue;
-    for (const change of status.leaderChanges) {
-      const known = byTerm.get(change.term);
-      if (known === undefined || known.leaderlessMs < change.leaderlessMs) byTerm.set(change.term, change);
-    }
-  }
-  return [...byTerm.values()].toSorted((a, b) => b.term - a.term).slice(0, MAX_CHANGES);
+  const all = nodes
+    .flatMap(({ status }) => status?.leaderChanges ?? [])
+    .toSorted((a, b) => b.term - a.term || b.msAgo - a.msAgo);
+  const firsts = all.filter(({ term }, index) => term !== all[index - 1]?.term).slice(0, MAX_CHANGES);
+  return firsts.map(({ leader, term, msAgo }) => {
+    const sightings = all.flatMap((each) =>
+      each.term === term ? { at: -each.msAgo, leaderlessMs: each.leaderlessMs } : [],
+    );
+    return { leader, term, msAgo, leaderlessMs: agreedLeaderlessMs(sightings) };
+  });
 }

@@ -1,4 +1,8 @@
-/** Combines the events of all nodes into one list. An event that several nodes report is listed once. */
+/**
+ * Combines the events of all nodes into one list. An event that several nodes report is listed once. That a node misses
+ * its leader is only its view: the list says that the leader was lost if that has ended the leader's term.
+ */
+import { agreedLeaderlessMs, SAME_MOMENT_MS } from '../../health/leaderless.ts';
 import { asNumber, asString } from './json.ts';
 import type { NodeEvent } from './events-report.ts';
 import { formatList, formatMilliseconds } from './format.ts';
@@ -9,25 +13,43 @@ export interface ClusterEvent {
   readonly text: string;
 }
 
-/** Matching reports from several nodes are merged into one event if they are less than this far apart. */
-const SAME_MOMENT_MS = 2_000;
-
 /** Merges the nodes' reports into a list of events, newest first. `events` must be sorted oldest first. */
 export function mergeEvents(events: readonly NodeEvent[]): readonly ClusterEvent[] {
+  const lasting = withoutRegainedLeaders(events);
   const groups: { readonly subject: string; readonly first: NodeEvent; readonly reports: NodeEvent[] }[] = [];
-  for (const event of events) {
+  for (const event of lasting) {
     const subject = groupingKeyOf(event);
     const same = groups.findLast((each) => each.subject === subject);
-    if (same !== undefined && event.at - same.first.at < SAME_MOMENT_MS) same.reports.push(event);
+    // A term has one election, however late a node learns of it.
+    if (same !== undefined && (kindOf(event) === 'leader' || event.at - same.first.at < SAME_MOMENT_MS))
+      same.reports.push(event);
     else groups.push({ subject, first: event, reports: [event] });
   }
   return groups
     .map(({ first, reports }) => ({
       at: first.at,
       level: first.level,
-      text: describeEvent(first, reports),
+      text: describeEvent(first, reports, lasting),
     }))
     .toReversed();
+}
+
+function kindOf({ about }: NodeEvent): string {
+  return asString(about['event']);
+}
+
+function termOf({ about }: NodeEvent): number {
+  return asNumber(about['term']) ?? 0;
+}
+
+/** Removes the reports of nodes that missed their leader and found it again: nothing happened to that leader. */
+function withoutRegainedLeaders(events: readonly NodeEvent[]): readonly NodeEvent[] {
+  const regained = events.filter((event) => kindOf(event) === 'leader-regained');
+  const isOver = (loss: NodeEvent): boolean =>
+    regained.some((each) => each.node === loss.node && termOf(each) === termOf(loss) && each.at >= loss.at);
+  return events.filter(
+    (event) => kindOf(event) !== 'leader-regained' && !(kindOf(event) === 'leader-lost' && isOver(event)),
+  );
 }
 
 /** Returns a grouping key that is equal for different nodes' reports of the same event. */
@@ -37,18 +59,44 @@ function groupingKeyOf({ message, about }: NodeEvent): string {
   return `${String(event)} ${isOfTerm ? String(term) : `${message} ${String(peer)}`}`;
 }
 
-function describeEvent({ message, about }: NodeEvent, reports: readonly NodeEvent[]): string {
+/** Whether these reports of a missing leader are the last ones before an election that no transfer has caused. */
+function hasEndedTerm(
+  first: NodeEvent,
+  reports: readonly NodeEvent[],
+  events: readonly NodeEvent[],
+): boolean {
+  const term = termOf(first);
+  const next = events.find((event) => ['leader', 'ready'].includes(kindOf(event)) && termOf(event) > term);
+  if (next === undefined) return reports.some(({ node }) => node === first.about['leader']);
+  const last = events.findLast(
+    (event) =>
+      ['leader-lost', 'leader-transfer'].includes(kindOf(event)) &&
+      termOf(event) === term &&
+      event.at <= next.at,
+  );
+  return last !== undefined && reports.includes(last);
+}
+
+function describeEvent(
+  first: NodeEvent,
+  reports: readonly NodeEvent[],
+  events: readonly NodeEvent[],
+): string {
+  const { message, about } = first;
   const nodes = formatList([...new Set(reports.map(({ node }) => node))].toSorted());
   const leader = asString(about['leader']);
   const peer = asString(about['peer']);
   switch (about['event']) {
     case 'leader': {
-      const leaderlessMs = Math.max(...reports.map((each) => asNumber(each.about['leaderlessMs']) ?? 0));
+      const leaderlessMs = agreedLeaderlessMs(
+        reports.map((each) => ({ at: each.at, leaderlessMs: asNumber(each.about['leaderlessMs']) ?? 0 })),
+      );
       const gap = leaderlessMs === 0 ? '' : ` after ${formatMilliseconds(leaderlessMs)} without a leader`;
-      return `${leader} leads${gap} (term ${asNumber(about['term']) ?? 0})`;
+      return `${leader} leads${gap} (term ${termOf(first)})`;
     }
     case 'leader-lost':
-      return `The leader ${leader} was lost`;
+      if (hasEndedTerm(first, reports, events)) return `The leader ${leader} was lost`;
+      return nodes === leader ? `${nodes}: no longer leads` : `${nodes}: no contact with a leader`;
     case 'leader-transfer':
       return `The leader ${leader} is transferring leadership`;
     case 'link-up':

@@ -1,7 +1,10 @@
-/** Logs when the cluster loses its leader and when it has a new one. Most investigations begin with these lines. */
+/**
+ * Logs when this node misses its leader and when it has one again. Most investigations begin with these lines. They
+ * state the node's own view, because it cannot tell a lost leader from its own lost connection.
+ */
 import type { Millis, Term } from '../../raft/contract/types.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import type { Failover, LeaderView } from '../loop/leader-view.ts';
+import type { LeaderView } from '../loop/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
 
 /** A node that knows no leader this long after its start logs a warning. */
@@ -28,7 +31,7 @@ export class LeaderChangeLog {
   #lostAt: Millis | null = null;
   /**
    * True during a leadership transfer. If the transfer fails and an ordinary election follows, this becomes false and
-   * the leader is reported as lost.
+   * the leader is reported as missing.
    */
   #isTransfer = false;
   #changes: readonly { readonly change: Omit<LeaderChange, 'msAgo'>; readonly at: Millis }[] = [];
@@ -40,34 +43,22 @@ export class LeaderChangeLog {
 
   /**
    * Logs changes of leadership; called after every event-loop turn. The first leader is not logged here, because the
-   * node's `ready` log line names it. Returns the failover that was completed in this turn, if any.
+   * node's `ready` log line names it.
    */
-  logLeaderChange({ leader: id, term, isTransfer }: LeaderView, log: Logger, now: Millis): Failover | null {
-    const leader = id === null ? null : nodeNameOf(id);
+  logLeaderChange(view: LeaderView, log: Logger, now: Millis): void {
+    const { term } = view;
     this.#beganAt ??= now;
-    if (leader === null) {
-      if (this.#lastLeader === null) this.#warnIfNoFirstLeader(log, now - this.#beganAt);
-      if (this.#lastLeader === null || (this.#lostAt !== null && this.#isTransfer === isTransfer))
-        return null;
-      this.#lostAt ??= now;
-      this.#isTransfer = isTransfer;
-      if (isTransfer)
-        log.info({ event: 'leader-transfer', ...this.#lastLeader }, 'the leader is transferring leadership');
-      else log.warn({ event: 'leader-lost', ...this.#lastLeader }, 'the leader is lost');
-      return null;
+    if (view.leader === null) return this.#logMissingLeader(view, log, now);
+    if (this.#lastLeader?.term === term) {
+      if (this.#lostAt !== null)
+        log.info(
+          { event: 'leader-regained', ...this.#lastLeader },
+          'this node has contact with the leader again',
+        );
+      this.#lostAt = null;
+      return;
     }
-    if (this.#lostAt === null && this.#lastLeader?.leader === leader && this.#lastLeader.term === term)
-      return null;
-    const loss =
-      this.#lastLeader === null || this.#lostAt === null || this.#isTransfer
-        ? null
-        : {
-            from: this.#lastLeader.leader,
-            fromTerm: this.#lastLeader.term,
-            to: leader,
-            term,
-            lostAt: this.#lostAt,
-          };
+    const leader = nodeNameOf(view.leader);
     const leaderlessMs = this.#lostAt === null ? 0 : Math.round(now - this.#lostAt);
     if (this.#lastLeader !== null)
       log.info({ event: 'leader', leader, term, leaderlessMs }, `${leader} leads`);
@@ -77,8 +68,23 @@ export class LeaderChangeLog {
     );
     this.#lastLeader = { leader, term };
     this.#lostAt = null;
-    this.#isTransfer = false;
-    return loss;
+  }
+
+  #logMissingLeader({ self, term, isTransfer }: LeaderView, log: Logger, now: Millis): void {
+    const last = this.#lastLeader;
+    if (last === null) return this.#warnIfNoFirstLeader(log, now - (this.#beganAt ?? now));
+    // A transfer into a later term than the next is that of a leader that this node has not known.
+    const isHandingOver = isTransfer && term === last.term + 1;
+    if (this.#lostAt !== null && (!this.#isTransfer || isHandingOver)) return;
+    this.#lostAt ??= now;
+    this.#isTransfer = isHandingOver;
+    if (isHandingOver)
+      return log.info({ event: 'leader-transfer', ...last }, 'the leader is transferring leadership');
+    const isOwn = last.leader === nodeNameOf(self);
+    log.warn(
+      { event: 'leader-lost', ...last },
+      isOwn ? 'this node no longer leads' : 'this node has no contact with a leader',
+    );
   }
 
   #warnIfNoFirstLeader(log: Logger, sinceMs: Millis): void {

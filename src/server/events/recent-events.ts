@@ -4,7 +4,6 @@ import type { LinkWarning } from '../../transport/index.ts';
 import type { HostClock } from '../host/node-host.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { LeaderChangeLog } from './leader-change-log.ts';
-import type { Failover } from '../loop/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
 import { BUCKETS_MS } from '../metrics/histogram.ts';
 import type { RunningCore } from '../loop/running-core.ts';
@@ -67,14 +66,11 @@ export class RecentEvents {
     this.links.record(warning, this.log, this.#clock.now());
   }
 
-  /**
-   * Samples the load and logs leader changes. Called after every event-loop turn. Returns the failover that was
-   * completed in this turn, if any.
-   */
-  turn({ loop, meters }: Pick<RunningCore, 'loop' | 'meters'>): Failover | null {
+  /** Samples the load and logs leader changes. Called after every event-loop turn. */
+  turn({ loop, meters }: Pick<RunningCore, 'loop' | 'meters'>): void {
     const now = this.#clock.now();
     this.#load.sampleIfDue(meters, now - this.#startedAt);
-    return this.leaders.logLeaderChange(loop.view, this.log, now);
+    this.leaders.logLeaderChange(loop.view, this.log, now);
   }
 
   since(sinceMs: Millis): EventsResponse {

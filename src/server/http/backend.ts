@@ -5,7 +5,8 @@ import type { AccessState } from '../../kv/access/access-state.ts';
 import type { Principal, Sender } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Logbook } from '../../kv/logbook/logbook-table.ts';
+import type { Logbook, LogbookRecord } from '../../kv/logbook/logbook-table.ts';
+import { scheduleAfter } from '../events/backup-schedule.ts';
 import { writeToLogbook } from '../events/logbook.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { Deferred } from '../host/deferred.ts';
@@ -146,7 +147,7 @@ export class HttpBackend
       recordArchivedIndex: (index) => {
         this.#archivedIndex = index;
       },
-      recordBackupTime: () => this.recordBackupTime(),
+      recordBackupTime: (everyMs) => this.recordBackupTime(everyMs),
     };
   }
 
@@ -207,7 +208,7 @@ export class HttpBackend
         peers: peers?.traffic ?? [],
         grpc: etcd.traffic,
         lastDrillAt: this.drills.lastAt,
-        lastBackupAt: this.lastBackupAt,
+        lastBackupAt: this.lastBackup?.atMs ?? 0,
         archivedIndex: this.#archivedIndex,
         problems: this.#owner.events.problems,
         auditDropped: this.#owner.audit?.dropped ?? 0,
@@ -302,20 +303,21 @@ export class HttpBackend
     return (await this.ownClient.read({ ...BARRIER, timeoutMs })).revision;
   }
 
-  async recordBackupTime(): Promise<void> {
+  async recordBackupTime(everyMs: number | null): Promise<void> {
     const { wallClock } = this.status();
     if (wallClock === null) return;
     try {
-      const record = { kind: 'backup', atMs: wallClock.nowMs, details: {} } as const;
+      const details = scheduleAfter(this.lastBackup, wallClock.nowMs, everyMs);
+      const record = { kind: 'backup', atMs: wallClock.nowMs, details } as const;
       await writeToLogbook(this.ownClient, record, RECORD_TIMEOUT_MS);
     } catch (error) {
       this.#owner.events.log.warn({ err: error }, 'a backup was fetched, but its time could not be stored');
     }
   }
 
-  /** When a client last fetched a backup from any node, in milliseconds since 1970; 0 if none has. */
-  get lastBackupAt(): number {
-    return this.#owner.core()?.machine.logbook.backup.at(-1)?.atMs ?? 0;
+  /** The record of the last backup that a client has fetched from any node. */
+  get lastBackup(): LogbookRecord | undefined {
+    return this.#owner.core()?.machine.logbook.backup.at(-1);
   }
 
   /** Checks the right with rules that include every change that was answered before the call. */

@@ -33,7 +33,7 @@ export const PARAM_NAMES = {
   init: ['timeoutMs', 'minUptimeMs'],
   recover: ['step', 'request'],
   transfer: ['to'],
-  snapshot: ['timeoutMs', 'local'],
+  snapshot: ['timeoutMs', 'local', 'everyMs'],
   log: ['after', 'timeoutMs'],
   drill: ['fault', 'forMs', 'dryRun'],
   members: ['add', 'remove', 'promote', 'update', 'peer', 'replica', 'timeoutMs'],

@@ -7,7 +7,7 @@ import type { ServerResponse } from 'node:http';
 import { Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { QuorateError } from '../../wire/errors.ts';
-import { booleanParam, checkParamNames, timeoutOf } from './params.ts';
+import { booleanParam, checkParamNames, integerParam, timeoutOf } from './params.ts';
 import type { HttpTarget } from './request-target.ts';
 import { backupLength, encodeBackup } from '../backups/backup-file.ts';
 import type { HttpNode } from './http-node.ts';
@@ -28,8 +28,9 @@ const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 export async function serveBackup(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
   checkParamNames('snapshot', url);
   const timeoutMs = booleanParam(url, 'local') ? 'local' : timeoutOf(url);
+  const everyMs = integerParam(url, 'everyMs', 1);
   const keepAlive = setInterval(() => response.writeProcessing(), KEEP_ALIVE_MS);
-  const save = saveBackup(node, timeoutMs, async ({ id, bytes, pieces }) => {
+  const save = saveBackup(node, { timeoutMs, everyMs }, async ({ id, bytes, pieces }) => {
     clearInterval(keepAlive);
     response.writeHead(200, {
       'content-type': 'application/octet-stream',
@@ -56,7 +57,7 @@ export interface BackupStream {
  */
 export async function saveBackup(
   node: Pick<HttpNode, 'takeSnapshot' | 'recordBackupTime' | 'require'>,
-  timeoutMs: number | 'local',
+  { timeoutMs, everyMs }: { readonly timeoutMs: number | 'local'; readonly everyMs: number | null },
   save: (backup: BackupStream) => Promise<void>,
 ): Promise<void> {
   const snapshot = await node.takeSnapshot(timeoutMs);
@@ -71,7 +72,7 @@ export async function saveBackup(
     snapshot.release();
   }
   // A local snapshot may be of any age, so it must not silence the alert for overdue backups.
-  if (timeoutMs !== 'local') await node.recordBackupTime();
+  if (timeoutMs !== 'local') await node.recordBackupTime(everyMs);
 }
 
 export function enforceMinDownloadRate(): Transform {

@@ -1,17 +1,6 @@
 import type { LeadershipStatus, Role } from '../../raft/contract/io.ts';
 import type { MemberId, Millis, Term } from '../../raft/contract/types.ts';
 
-/** Describes a failover: the cluster lost its leader and elected one again. A leadership transfer does not count. */
-export interface Failover {
-  readonly from: string;
-  readonly fromTerm: Term;
-  /** The new leader. It equals `from` if the old leader lost its majority and was then elected again. */
-  readonly to: string;
-  readonly term: Term;
-  /** When this node noticed that there was no leader. */
-  readonly lostAt: Millis;
-}
-
 /** Tracks which node is the leader, as far as this node knows, and for how long the cluster has had no leader. */
 export class LeaderView {
   readonly self: MemberId;
@@ -23,6 +12,8 @@ export class LeaderView {
   #lostAt: Millis;
   /** When this node learned of the current leader; meaningful only while there is a leader. */
   #ledSince: Millis;
+  /** The last term whose leader this node has known. */
+  #ledTerm: Term | null = null;
   readonly #links = new Map<MemberId, number>();
   #lastLinkId = 0;
 
@@ -83,12 +74,18 @@ export class LeaderView {
   }
 
   update(leadership: LeadershipStatus, now: Millis): void {
-    if (leadership.leader !== this.#leader || leadership.term !== this.#term) this.#ledSince = now;
+    if (leadership.leader !== null && leadership.term !== this.#ledTerm) {
+      this.#ledSince = now;
+      this.#ledTerm = leadership.term;
+    }
     if (this.#leader !== null && leadership.leader === null) this.#lostAt = now;
     this.#term = leadership.term;
     this.#leader = leadership.leader;
     this.#role = leadership.role;
-    this.#isTransfer = leadership.isTransfer;
+    // Raft marks the whole term that a transfer began. The transfer is over once that term has had a leader, or once
+    // this node has given up waiting for one.
+    this.#isTransfer =
+      leadership.isTransfer && leadership.term !== this.#ledTerm && leadership.role !== 'preCandidate';
   }
 
   linkUp(peer: MemberId): void {

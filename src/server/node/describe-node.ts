@@ -15,6 +15,8 @@ import type { NodeSettings } from '../config/settings.ts';
 import { stallTimeoutMs } from '../config/core-tuning.ts';
 import type { NodeHost } from '../host/node-host.ts';
 import { PACKAGE_VERSION } from '../host/package-files.ts';
+import type { LogbookRecord } from '../../kv/logbook/logbook-table.ts';
+import { scheduleOf } from '../events/backup-schedule.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
 import { NEVER_SCRUBBED } from '../integrity/scrubber.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
@@ -55,8 +57,8 @@ export interface StatusSources {
   readonly caFingerprints: Readonly<Record<string, string>> | null;
   readonly certificateValidMs: number | null;
   readonly unauthenticated: NodeStatus['unauthenticated'];
-  /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
-  readonly lastBackupAt: number;
+  /** The logbook's record of the last backup, if there was one. */
+  readonly lastBackup: LogbookRecord | undefined;
   readonly started: StartTime;
 }
 
@@ -76,7 +78,7 @@ const EMPTY_METERS = new NodeMetrics();
 const NO_VALUES: ValueStorageStats = { memoryBytes: 0, coldBytes: 0, memoryReads: 0, coldReads: 0 };
 
 export function describeNode(sources: StatusSources): NodeStatus {
-  const { settings, identity, started, lastBackupAt } = sources;
+  const { settings, identity, started, lastBackup } = sources;
   const core = sources.lifecycle?.core ?? null;
   const { syncs, wakes } = core?.meters ?? EMPTY_METERS;
   const now = started.machine.clock.now();
@@ -131,7 +133,8 @@ export function describeNode(sources: StatusSources): NodeStatus {
     certificateValidMs: sources.certificateValidMs,
     unauthenticated: sources.unauthenticated,
     uptimeMs: now - started.at,
-    backupMsAgo: wall === null || lastBackupAt === 0 ? null : Math.max(0, wall.nowMs - lastBackupAt),
+    backupMsAgo: wall === null || lastBackup === undefined ? null : Math.max(0, wall.nowMs - lastBackup.atMs),
+    backupEveryMs: scheduleOf(lastBackup).everyMs,
     wallClock: wall,
   };
 }
@@ -177,6 +180,7 @@ type ConsensusStatus = Pick<
   | 'leader'
   | 'ledForMs'
   | 'leaderContactMsAgo'
+  | 'commitWaitMs'
   | 'stateAgeMs'
   | 'timeoutMultiplier'
   | 'logBaseIndex'
@@ -207,6 +211,7 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
     isVoter: raft !== undefined && countsForMajority(raft),
     ledForMs: core?.loop.view.ledForMs(now) ?? -1,
     leaderContactMsAgo: raft === undefined || raft.leader === null ? -1 : msSinceLeaderContact(raft, now),
+    commitWaitMs: core?.raft.commitWaitMs(now) ?? null,
     stateAgeMs: core?.loop.stateAgeMs(now) ?? null,
     timeoutMultiplier: core?.raft.timeoutMultiplier(now) ?? 1,
     logBaseIndex: raft?.base.index ?? 0,

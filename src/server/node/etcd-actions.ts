@@ -49,7 +49,7 @@ export function createClusterActions(node: HttpNode): Omit<ClusterActions, 'logI
     saveSnapshot: async (timeoutMs, send) => {
       node.require({ right: 'snapshot' }, 'snapshot');
       await runAudited(node, 'snapshot', 'all keys', async () => {
-        await saveBackup(node, timeoutMs, async ({ bytes, pieces }) => {
+        await saveBackup(node, { timeoutMs, everyMs: null }, async ({ bytes, pieces }) => {
           let left = bytes;
           await pipeline(
             Readable.from(pieces),

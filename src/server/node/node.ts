@@ -62,7 +62,8 @@ export class RunningNode {
   readonly #http: HttpBackend;
   readonly #protocols: ClientProtocols;
   readonly #inits: InitRequests;
-  readonly #failovers: FailoverRecorder;
+  /** Null without a time of day, as in the simulator. */
+  readonly #failovers: FailoverRecorder | null;
   readonly #disk: DiskMonitor;
   readonly #heap: HeapMonitor | null;
   readonly #recentEvents: RecentEvents;
@@ -131,12 +132,9 @@ export class RunningNode {
       core: () => this.core,
       members: () => this.#peers?.members,
     });
-    this.#failovers = new FailoverRecorder({
-      clock: host.clock,
-      wallNow: host.wallNow,
-      log: this.#log,
-      client: this.#http.ownClient,
-    });
+    const { clock, wallNow } = host;
+    const recorder = { clock, log: this.#log, client: this.#http.ownClient, core: () => this.core };
+    this.#failovers = wallNow === undefined ? null : new FailoverRecorder({ ...recorder, wallNow });
     this.#disk = new DiskMonitor({
       settings,
       machine: host,
@@ -400,9 +398,8 @@ export class RunningNode {
     this.#protocols.etcd.followNode();
     this.#peers?.changes.poll();
     const { core } = this;
-    const loss = core === null ? null : this.#recentEvents.turn(core);
-    if (core?.loop.view.isLeader === true && loss !== null)
-      this.#failovers.onElected(loss, core.raft.status().leaderHeardAt);
+    if (core !== null) this.#recentEvents.turn(core);
+    if (core !== null) this.#failovers?.turn(core);
     if (this.#directory?.identity.keepsLostData === true && isCoreReady(core))
       this.#directory.deleteLostData().catch((error: unknown) => this.#fail(error));
     if (!this.#isReady && isCoreReady(this.core)) {
@@ -439,7 +436,7 @@ export class RunningNode {
       caFingerprints: this.#host.caFingerprints?.() ?? null,
       certificateValidMs: this.#host.certificateValidMs?.() ?? null,
       unauthenticated: Object.fromEntries(this.#protocols.authenticator.failures.counts),
-      lastBackupAt: this.#http.lastBackupAt,
+      lastBackup: this.#http.lastBackup,
       started: this.#started,
     });
   }

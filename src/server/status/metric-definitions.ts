@@ -272,6 +272,12 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     value: ({ lastBackupAt }) => lastBackupAt / 1_000,
   },
   {
+    name: 'quorate_backup_interval_seconds',
+    type: 'gauge',
+    help: 'The interval of the job that makes backups; 0 if none is known.',
+    value: ({ status }) => (status.backupEveryMs ?? 0) / 1_000,
+  },
+  {
     name: 'quorate_log_archived_index',
     type: 'gauge',
     help: 'The last entry that a log archive had stored when it last asked this node. Absent until one has asked.',

@@ -48,6 +48,8 @@ export interface NodeStatus {
   readonly ledForMs: number;
   /** The time since this node last heard from the leader; 0 on the leader, -1 if there is no leader. */
   readonly leaderContactMsAgo: number;
+  /** How long the leader has waited for a majority to store an entry or to answer a heartbeat; null on other nodes. */
+  readonly commitWaitMs: number | null;
   /**
    * This node has every write that was acknowledged at least this long ago. The age keeps growing while the node is cut
    * off. It is null in a cluster without a placement, and until the node has first caught up with a leader.
@@ -175,6 +177,8 @@ export interface NodeStatus {
   readonly uptimeMs: number;
   /** The time since a client last fetched a backup from any node; null if none ever has. */
   readonly backupMsAgo: number | null;
+  /** The interval of the job that makes backups; null if none is known. */
+  readonly backupEveryMs: number | null;
   /**
    * The time of day on the node's machine (`nowMs`), and how far that clock has been adjusted since the node started
    * (`adjustedByMs`); null if the time of day is unknown.

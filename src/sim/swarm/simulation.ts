@@ -36,6 +36,7 @@ import { awaitPlacement, reportedAges } from './checks/placement-audit.ts';
 import { SingleHistoryChecks } from './checks/single-history-checks.ts';
 import { ArchiveAudit } from './checks/archive-audit.ts';
 import { AvailabilityAudit } from './checks/availability-audit.ts';
+import { HealthAudit } from './checks/health-audit.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { DamagedNodes } from './faults/damaged-nodes.ts';
 import { RolledBackNodes } from './faults/directory-copies.ts';
@@ -44,7 +45,7 @@ import { MixedVersions } from './faults/mixed-versions.ts';
 import { SimulatedFaultInjector } from './faults/fault-injector.ts';
 import { BackupRestorer } from './faults/backup-restorer.ts';
 import { MAX_RESPONSE_MS, createPlanClients } from './plan-clients.ts';
-import { maxClockGainMs } from './plan/clock-drift.ts';
+import { maxClockGainMs, maxClockLossMs } from './plan/clock-drift.ts';
 import { linksOfZone } from './plan/link-faults.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { hostsOf, nodeSettingsOf } from './plan/node-settings.ts';
@@ -81,6 +82,7 @@ class Simulation {
   readonly #locks = new LockChecker(() => this.kernel.now());
   readonly #clients: AllClients;
   readonly #availability: AvailabilityAudit;
+  readonly #health: HealthAudit;
   readonly #inits: InitOperator;
   readonly #damaged: DamagedNodes;
   readonly #rolledBack: RolledBackNodes;
@@ -144,6 +146,7 @@ class Simulation {
       (name) => this.#forkTolerant.committedEntries.lastCommittedOf(name),
       2 * maxMemberChangeMs(plan, true),
     );
+    this.#health = this.#createHealthAudit();
     this.#restores = this.#createRestorer();
     this.#injector = this.#createInjector();
     this.#logArchive = plan.hasArchive ? new ArchiveAudit(plan, this, this.#singleHistory) : null;
@@ -179,6 +182,17 @@ class Simulation {
     return this.#singleHistory.archive.requiredVoterSets.every(
       (voters) => 2 * nodes.filter(({ member }) => voters.includes(member)).length > voters.length,
     );
+  }
+
+  #createHealthAudit(): HealthAudit {
+    const { archive } = this.#singleHistory;
+    return new HealthAudit({
+      nodes: this.nodes,
+      conditions: this.network.conditions,
+      members: () => this.#members,
+      isIntact: ({ member }) => !this.#damaged.isLost(member) && archive.settledMembers.includes(member),
+      clockLossMs: (fromMs, toMs) => maxClockLossMs(this.#plan, fromMs, toMs),
+    });
   }
 
   #createRestorer(): BackupRestorer {
@@ -395,6 +409,9 @@ class Simulation {
       } else if (this.#isHealed) {
         this.#forks.check(nowMs);
       }
+      const { tolerance } = this.#singleHistory;
+      const isCalm = this.#isHealed && tolerance === 'intact majority';
+      if (tolerance !== 'over') this.#health.check(nowMs, isCalm ? this.#settledAtMs : Infinity);
       this.#checkPeriodically();
     });
   }

@@ -354,6 +354,18 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     ['an open port', { n2: { insecure: true } }, ['open-to-all n2'], {}],
     [
+      'a leader that cannot commit',
+      { n1: { commitWaitMs: 2_000 } },
+      ['writes-stalled'],
+      { n1: { commitWaitMs: 400 } },
+    ],
+    [
+      'a backup job that has missed three runs',
+      all({ backupMsAgo: DAY_MS, backupEveryMs: DAY_MS / 4 }),
+      ['backup-stopped'],
+      all({ backupMsAgo: 13 * DAY_MS, backupEveryMs: 7 * DAY_MS }),
+    ],
+    [
       'no backup',
       all({ backupMsAgo: null, uptimeMs: 8 * DAY_MS }),
       ['backup-overdue'],

@@ -3,7 +3,7 @@ import type { ClusterReport } from '../../../src/health/report.ts';
 import type { ParsedStatus } from '../../../src/health/status.ts';
 import { measureClientImpact, longestGapBefore } from '../../../src/cli/drill/client-impact.ts';
 import type { ProbeCall } from '../../../src/cli/drill/client-impact.ts';
-import { computeReliability } from '../../../src/cli/drill/failovers.ts';
+import { computeReliability, distinctOutages } from '../../../src/cli/drill/failovers.ts';
 import type { FailoverRecord } from '../../../src/cli/drill/failovers.ts';
 import { requireLeaderForDrill, drillRejectionReason } from '../../../src/cli/drill/run-drill.ts';
 import { summarizeDrills } from '../../../src/cli/drill/drill-records.ts';
@@ -142,6 +142,35 @@ test('no availability is given if the length of an outage is unknown', () => {
     availability: null,
   });
 });
+
+test('of the records that nodes have written of one outage, the longest counts', () => {
+  const at = '2026-12-22T12:00:00.000Z';
+  const whole = { ...failover(at, 162_000), term: 3 };
+  const parts = [
+    { ...failover(at, 0), servedMs: null },
+    { ...failover(at, 5_000), fromTerm: 2, term: 3 },
+  ];
+  const next = { ...failover(at, 300), fromTerm: 3, term: 4 };
+  expect(distinctOutages([...parts, whole, next])).toEqual([whole, next]);
+});
+
+test.each([
+  [157_000, 7_708, 'MTTR 157 s, availability 97.9 %'],
+  [340, 86_400, 'MTTR 340 ms, availability 99.99960 %'],
+  [157_000, 200, 'MTTR 157 s, availability 21 %'],
+])(
+  'an outage of %i ms in %i s is printed with two digits of the time without service',
+  async (ms, seconds, text) => {
+    const io = fakeIo();
+    const history = { drills: [], failovers: [failover(new Date(0).toISOString(), ms)] };
+    await printFailureHistory(
+      new Output(io.stdout, { format: 'table', color: false, lines: true }),
+      history,
+      1_000 * seconds,
+    );
+    expect(io.said.out()).toContain(text);
+  },
+);
 
 test.each(['table', 'raw'] as const)(
   'a record that a client has written cannot control the terminal (%s)',

@@ -150,3 +150,11 @@ describe('a screen', () => {
     expect(io.said.out()).not.toContain('c');
   });
 });
+
+test('a node that was cut off or restarted changes neither the time of a change of leader nor its length', () => {
+  const late = (msAgo: number, leaderlessMs: number) => ({
+    leaderChanges: [{ ...CHANGES[0], msAgo, leaderlessMs }],
+  });
+  const now = look({ n1: late(100, 60_000), n2: { leaderChanges: CHANGES }, n3: late(900, 0) }, {}, 1_000);
+  expect(computeClusterStats(now, now).leaderChanges).toEqual(CHANGES);
+});

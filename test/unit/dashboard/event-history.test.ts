@@ -19,8 +19,8 @@ const FAILOVER: readonly NodeEvent[] = [
   event('n3', 130, 'ready', { event: 'ready', leader: 'n1', term: 1 }),
   event('n3', 1_001, 'link down', { event: 'link-down', peer: 'n1' }),
   event('n2', 1_003, 'link down', { event: 'link-down', peer: 'n1' }),
-  event('n2', 1_005, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
-  event('n3', 1_200, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
+  event('n2', 1_005, 'no contact', { event: 'leader-lost', leader: 'n1', term: 1 }),
+  event('n3', 1_200, 'no contact', { event: 'leader-lost', leader: 'n1', term: 1 }),
   event('n2', 1_300, 'n2 leads', { event: 'leader', leader: 'n2', term: 2, leaderlessMs: 295 }),
   event('n3', 1_310, 'n2 leads', { event: 'leader', leader: 'n2', term: 2, leaderlessMs: 110 }),
 ];
@@ -34,14 +34,52 @@ test('a failover that several nodes report is shown once, with the newest event 
   ]);
 });
 
-function lost(term: number, at: number): NodeEvent {
-  return event('n1', at, 'the leader is lost', { event: 'leader-lost', leader: `n${term}`, term });
+/** Returns the list, oldest first, for reports of the form [node, time, event, leader, term, leaderlessMs]. */
+function listed(
+  ...reports: readonly (readonly [string, number, string, string, number, number?])[]
+): string[] {
+  const events = reports.map(([node, at, kind, leader, term, leaderlessMs = 0]) =>
+    event(node, at, '', { event: kind, leader, term, leaderlessMs }),
+  );
+  return mergeEvents(events)
+    .map(({ text }) => text)
+    .toReversed();
 }
 
 test('two leaders that are lost within a second are shown as two events', () => {
-  expect(mergeEvents([lost(2, 0), lost(3, 900)]).map(({ text }) => text)).toEqual([
-    'The leader n3 was lost',
+  expect(listed(['n2', 0, 'leader-lost', 'n2', 2], ['n3', 900, 'leader-lost', 'n3', 3])).toEqual([
     'The leader n2 was lost',
+    'The leader n3 was lost',
+  ]);
+});
+
+test('a follower that was paused or cut off says nothing about the leader', () => {
+  const missed = ['n3', 0, 'leader-lost', 'n1', 1] as const;
+  expect(listed(missed)).toEqual(['n3: no contact with a leader']);
+  expect(listed(missed, ['n3', 3_000, 'leader-regained', 'n1', 1])).toEqual([]);
+  expect(
+    listed(missed, ['n2', 9_000, 'leader-transfer', 'n1', 1], ['n2', 9_010, 'leader', 'n2', 2, 10]),
+  ).toEqual([
+    'n3: no contact with a leader',
+    'The leader n1 is transferring leadership',
+    'n2 leads after 10 ms without a leader (term 2)',
+  ]);
+});
+
+test('a node that was cut off neither dates a failover, nor measures it, nor repeats it', () => {
+  const before = [
+    ['n3', 0, 'leader-lost', 'n1', 1],
+    ['n2', 50_000, 'leader-lost', 'n1', 1],
+    ['n2', 50_300, 'leader', 'n2', 2, 300],
+  ] as const;
+  const start = ['n3: no contact with a leader', 'The leader n1 was lost'];
+  expect(listed(...before, ['n3', 90_000, 'leader', 'n2', 2, 90_000])).toEqual([
+    ...start,
+    'n2 leads after 300 ms without a leader (term 2)',
+  ]);
+  expect(listed(...before, ['n3', 50_310, 'leader', 'n2', 2, 50_310])).toEqual([
+    ...start,
+    'n2 leads (term 2)',
   ]);
 });
 
@@ -55,8 +93,8 @@ test('the timeline shows all leaders, and the time without one', () => {
 test('the timeline does not end a leadership when only one follower loses contact with the leader', () => {
   const events = [
     event('n3', 0, 'n1 leads', { event: 'leader', leader: 'n1', term: 1 }),
-    event('n3', 1_000, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
-    event('n1', 53_000, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
+    event('n3', 1_000, 'no contact', { event: 'leader-lost', leader: 'n1', term: 1 }),
+    event('n1', 53_000, 'no contact', { event: 'leader-lost', leader: 'n1', term: 1 }),
     event('n2', 53_010, 'n2 leads', { event: 'leader', leader: 'n2', term: 2 }),
   ];
   expect(toLeaderPeriods(events, null)[0]).toEqual({ leader: 'n1', term: 1, from: 0, to: 53_000 });
@@ -65,7 +103,7 @@ test('the timeline does not end a leadership when only one follower loses contac
 test('if a follower briefly loses its leader, the timeline shows that leader until a later leadership transfer', () => {
   const events = [
     event('n3', 0, 'n1 leads', { event: 'leader', leader: 'n1', term: 1 }),
-    event('n3', 3_000, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
+    event('n3', 3_000, 'no contact', { event: 'leader-lost', leader: 'n1', term: 1 }),
     event('n3', 3_020, 'n1 leads', { event: 'leader', leader: 'n1', term: 1 }),
     event('n1', 53_000, 'the leader is transferring leadership', {
       event: 'leader-transfer',
@@ -86,7 +124,7 @@ test('a leader that was elected before all stored events is still shown on the t
 test('a leader that one follower lost and found again remains the leader', () => {
   const doubted = [
     ...FAILOVER,
-    event('n3', 2_000, 'the leader is lost', { event: 'leader-lost', leader: 'n2', term: 2 }),
+    event('n3', 2_000, 'no contact', { event: 'leader-lost', leader: 'n2', term: 2 }),
   ];
   expect(toLeaderPeriods(doubted, { leader: 'n2', term: 2, from: 1_300 }).at(-1)?.to).toBeNull();
 });

@@ -128,6 +128,8 @@ const PARAMS: Readonly<Record<RouteDescription['params'][number], string>> = {
   step: '`=NAME`: the step of the recovery',
   request: '`=JSON`: the arguments of that step',
   to: '`=ID`: the next leader. Without it, the leader chooses',
+  everyMs:
+    'The interval of the backup job that asks. The cluster raises an alert when the job has missed three runs.',
   local: "takes this node's own state, which needs no majority and may be old",
   fault: FAULTS.map((fault) => `\`=${fault}\``).join(' or '),
   forMs: `\`=N\`: the duration of the fault, from ${FAULT_MS.min} to ${FAULT_MS.max}. By default ${FAULT_MS.default}`,

@@ -14,7 +14,7 @@ const ALERTS = new Map(
 
 /** The findings that explain each alert. An alert without any needs a history, which the statuses do not have. */
 const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
-  NoLeader: ['no-quorum', 'no-leader', 'not-founded', 'peers-differ'],
+  NoLeader: ['no-quorum', 'no-leader', 'writes-stalled', 'not-founded', 'peers-differ'],
   WritesRejected: ['disk-full', 'memory-full'],
   ImportUnfinished: ['importing'],
   HistoryForked: ['history-forked'],
@@ -33,7 +33,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   ClockOff: ['clock-off'],
   CertificateEnds: ['certificate-ends'],
   CertificateEndsSoon: ['certificate-ends', 'certificate-ended'],
-  BackupOverdue: ['backup-overdue'],
+  BackupOverdue: ['backup-stopped', 'backup-overdue'],
   ArchiveStalled: [],
   DrillOverdue: [],
   VersionsDiffer: ['versions-differ'],
@@ -65,6 +65,7 @@ test.each([
   ['DiskFilling', `< ${threshold('fillingReserves')} * quorate_disk_reserve_bytes`],
   ['ClockOff', `> ${threshold('clockOffMs') / 1_000}\n`],
   ['CertificateEnds', `< ${threshold('certificateMs') / DAY_MS} * 86400`],
+  ['BackupOverdue', `> ${threshold('missedBackups')} * max by (job) (quorate_backup_interval_seconds`],
   ['BackupOverdue', `> ${threshold('backupMs') / DAY_MS} * 86400`],
 ])('the alert %s has the threshold of its finding', (name, comparison) => {
   expect(ALERTS.get(name)).toContain(comparison);

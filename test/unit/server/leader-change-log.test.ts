@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import type { Role } from '../../../src/raft/contract/io.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { LeaderChangeLog } from '../../../src/server/events/leader-change-log.ts';
 import { LeaderView } from '../../../src/server/loop/leader-view.ts';
@@ -23,7 +24,7 @@ it('a node logs the loss of a leader and each later leader, but not the first le
   sees('n3', 2, 590);
   sees('n1', 3, 700);
   expect(lines).toEqual([
-    'the leader is lost {"event":"leader-lost","leader":"n2","term":1}',
+    'this node has no contact with a leader {"event":"leader-lost","leader":"n2","term":1}',
     'n3 leads {"event":"leader","leader":"n3","term":2,"leaderlessMs":90}',
     'n1 leads {"event":"leader","leader":"n1","term":3,"leaderlessMs":0}',
   ]);
@@ -36,32 +37,45 @@ it('a node logs the loss of a leader and each later leader, but not the first le
   expect(reports.changes(9_000).map((change) => change.term)).toEqual([9, 8, 7, 6, 5]);
 });
 
-it('a leadership transfer is not reported as a lost leader, unless no successor is elected', () => {
+/** Returns what n3 logs when Raft announces these leaders, terms and marks of a transfer, a second apart. */
+function narrate(...steps: readonly (readonly [string | null, number, 'transfer'?, Role?])[]) {
   const lines: string[] = [];
-  const say = (level: string) => (_: object, message: string) => void lines.push(`${level}: ${message}`);
-  const log = { error: say('error'), warn: say('warn'), info: say('info'), debug: say('debug') };
+  const say = (data: { event?: string }): void => void lines.push(String(data.event));
   const reports = new LeaderChangeLog();
-  const view = new LeaderView(asMemberId('n1'), 0);
-  const sees = (leader: string | null, term: number, isTransfer: boolean): void => {
+  const view = new LeaderView(asMemberId('n3'), 0);
+  for (const [second, [leader, term, mark, role = 'follower']] of steps.entries()) {
     const known = leader === null ? null : asMemberId(leader);
-    view.update({ leader: known, term, role: 'follower', isTransfer }, term);
-    const loss = reports.logLeaderChange(view, log, term);
-    if (loss !== null) losses.push(loss);
-  };
-  const losses: unknown[] = [];
-  sees('n1', 1, false);
-  sees(null, 2, true);
-  sees('n2', 2, false);
-  expect(losses).toEqual([]);
-  expect(lines.splice(0)).toEqual(['info: the leader is transferring leadership', 'info: n2 leads']);
-  sees(null, 3, true);
-  sees(null, 4, false);
-  expect(lines.splice(0)).toEqual([
-    'info: the leader is transferring leadership',
-    'warn: the leader is lost',
-  ]);
-  sees('n3', 5, false);
-  expect(losses).toEqual([{ from: 'n2', fromTerm: 2, to: 'n3', term: 5, lostAt: 3 }]);
+    view.update({ leader: known, term, role, isTransfer: mark === 'transfer' }, 1_000 * second);
+    reports.logLeaderChange(view, { error: say, warn: say, info: say, debug: say }, 1_000 * second);
+  }
+  const now = 1_000 * steps.length;
+  return { lines, changes: reports.changes(now), ledForMs: view.ledForMs(now) };
+}
+
+it('a leadership transfer is not reported as a lost leader, unless no successor is elected', () => {
+  expect(narrate(['n1', 1], [null, 2, 'transfer'], ['n2', 2]).lines).toEqual(['leader-transfer', 'leader']);
+  const failed = ['leader-transfer', 'leader-lost'];
+  expect(narrate(['n1', 1], [null, 2, 'transfer'], [null, 3]).lines).toEqual(failed);
+  expect(narrate(['n1', 1], [null, 2, 'transfer'], [null, 2, 'transfer', 'preCandidate']).lines).toEqual(
+    failed,
+  );
+});
+
+it('a leader that came by a transfer and is then killed is only lost', () => {
+  const { lines } = narrate(['n1', 1], [null, 2, 'transfer'], ['n2', 2], [null, 2, 'transfer'], ['n1', 3]);
+  expect(lines).toEqual(['leader-transfer', 'leader', 'leader-lost', 'leader']);
+});
+
+it('a transfer is not attributed to the leader of an earlier term', () => {
+  expect(narrate(['n1', 1], [null, 5, 'transfer']).lines).toEqual(['leader-lost']);
+});
+
+it('a node that misses its leader and finds it again reports no change of leader', () => {
+  expect(narrate(['n1', 1], [null, 1], ['n1', 1])).toEqual({
+    lines: ['leader-lost', 'leader-regained'],
+    changes: [{ leader: 'n1', term: 1, leaderlessMs: 0, msAgo: 3_000 }],
+    ledForMs: 3_000,
+  });
 });
 
 it('a starting node logs once if it finds no leader', () => {

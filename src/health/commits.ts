@@ -1,0 +1,14 @@
+/** Finds a leader that cannot commit, although it is connected to a majority. */
+import type { ClusterFacts } from './cluster-facts.ts';
+import type { Finding } from './finding-causes.ts';
+import { formatDuration } from './format.ts';
+import { threshold } from './thresholds.ts';
+
+export function checkCommits({ responding, leader }: ClusterFacts): readonly Finding[] {
+  const status = responding.find(({ id }) => id === leader)?.status;
+  if (status === undefined || status.commitWaitMs === null) return [];
+  // A leader that is behind has committed nothing in its term, so the outage before its election is not over.
+  if (status.commitWaitMs < threshold('commitWaitMs') && !status.isBehind) return [];
+  const what = `writes wait: the leader ${status.id} has waited ${formatDuration(status.commitWaitMs)} for a majority. Check the disks of the voters, and the network between them`;
+  return [{ cause: 'writes-stalled', nodes: [], what, command: 'quorate top' }];
+}
