@@ -4,7 +4,7 @@
  * different jobs. Workers also make due jobs ready and fail abandoned ones, because the nodes know nothing of queues.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkInteger } from '../arguments/checked-options.ts';
+import { checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Lease } from '../leases/lease.ts';
 import { CLEANUP_LIMITS } from '../requests/request-sender.ts';
 import { isLeaseGone, type LockOptions, TTL_MS } from './lock-handle.ts';
@@ -17,11 +17,14 @@ import { isTransient, WaitDeadline } from './wait-deadline.ts';
 export interface Capacity {
   /** The number of jobs that it can start; at least 1. */
   readonly free: number;
+  /** Whether it may start a job that must run alone. */
   readonly isIdle: boolean;
 }
 
 interface ClaimTerms {
   readonly deadline: WaitDeadline;
+  /** Whether the caller wants to hear of outages. Its requests then end after the client's `timeoutMs`. */
+  readonly reportsErrors: boolean;
   readonly ttlMs: number;
   readonly who: string;
 }
@@ -63,19 +66,24 @@ export class QueueClaimer<Out> {
   async claim(
     options: LockOptions,
     capacity: () => Capacity,
-    onTransient: (error: QuorateError) => void = () => {},
+    onTransient?: (error: QuorateError) => void,
   ): Promise<readonly Claim<Out>[]> {
     const { context, prefix } = this.#store;
     const { ttlMs = TTL_MS, who = context.who } = options;
     if (typeof who !== 'string') throw new QuorateError('INVALID_ARGUMENT', '"who" must be a string');
     const deadline = new WaitDeadline(context.calls, prefix, options);
-    const terms = { deadline, who, ttlMs: checkInteger('ttlMs', ttlMs, MIN_TTL_MS) };
+    const terms = {
+      deadline,
+      who,
+      reportsErrors: onTransient !== undefined,
+      ttlMs: checkInteger('ttlMs', ttlMs, MIN_TTL_MS),
+    };
     const look = (): Promise<readonly Claim<Out>[] | null> =>
       this.#look(terms, capacity).catch((error: unknown) => {
         if (!isTransient(error)) throw error;
         // If the deadline has cut a request short, this throws the error that speaks of the whole wait.
         if (error.code === 'TIMEOUT') deadline.limits();
-        onTransient(error);
+        onTransient?.(error);
         throw error;
       });
     for (;;) {
@@ -88,14 +96,18 @@ export class QueueClaimer<Out> {
   async #look(terms: ClaimTerms, capacity: () => Capacity): Promise<readonly Claim<Out>[] | null> {
     const { deadline } = terms;
     const wanted = Math.min(capacity().free, MAX_CLAIMS);
-    const read = (): Promise<QueueHead> => this.#store.head(wanted * this.#candidates, deadline.limits());
+    const read = (): Promise<QueueHead> => this.#store.head(wanted * this.#candidates, this.#limits(terms));
     let head = await read();
-    if (head.hasAbandoned) await this.#store.failAbandoned(() => deadline.limits());
-    if ((await this.#startDue(head, deadline)) || head.hasAbandoned) head = await read();
+    if (head.hasAbandoned) await this.#store.failAbandoned(() => this.#limits(terms));
+    if ((await this.#startDue(head, terms)) || head.hasAbandoned) head = await read();
     if (head.ready.length === 0) {
       if (head.hasAbandoned) return null;
       const change = { in: this.#store.watched, from: head.revision + 1, filter: 'all' } as const;
-      await deadline.waitForChange({ ...change, atMostMs: this.#untilDueMs(head) });
+      await deadline.waitForChange({
+        ...change,
+        atMostMs: this.#untilDueMs(head),
+        endsOnSilence: terms.reportsErrors,
+      });
       return null;
     }
     const { free, isIdle } = capacity();
@@ -104,6 +116,12 @@ export class QueueClaimer<Out> {
     const ready = alone === -1 ? head.ready : head.ready.slice(0, Math.max(1, alone));
     const claims = await this.#claimSome(ready, Math.min(free, MAX_CLAIMS, ready.length), terms);
     return claims.length > 0 ? claims : null;
+  }
+
+  #limits({ deadline, reportsErrors }: ClaimTerms, atLeastMs = 0): TimeoutAndSignal {
+    const { timeoutMs, signal } = deadline.limits();
+    const requestMs = reportsErrors ? Math.max(this.#store.context.calls.timeoutMs, atLeastMs) : Infinity;
+    return { timeoutMs: Math.min(timeoutMs, requestMs), signal };
   }
 
   /** Returns the time after which the worker must read cluster time to see whether a scheduled job is due. */
@@ -115,12 +133,12 @@ export class QueueClaimer<Out> {
   }
 
   /** Makes scheduled jobs ready if they are due. Returns whether any were. */
-  async #startDue(head: QueueHead, deadline: WaitDeadline): Promise<boolean> {
+  async #startDue(head: QueueHead, terms: ClaimTerms): Promise<boolean> {
     if (this.#untilDueMs(head) > 0) return false;
-    const clusterMs = await this.#store.clusterTime(deadline.limits());
+    const clusterMs = await this.#store.clusterTime(this.#limits(terms));
     this.#reading = { clusterMs, atMs: this.#store.context.calls.driver.now() };
     if (clusterMs < head.nextStartMs) return false;
-    await this.#store.startDue(clusterMs, () => deadline.limits());
+    await this.#store.startDue(clusterMs, () => this.#limits(terms));
     return true;
   }
 
@@ -137,14 +155,13 @@ export class QueueClaimer<Out> {
     return claims;
   }
 
-  async #claimOne(
-    candidates: readonly StoredJob[],
-    { deadline, ttlMs, who }: ClaimTerms,
-  ): Promise<Claim<Out> | null> {
+  async #claimOne(candidates: readonly StoredJob[], terms: ClaimTerms): Promise<Claim<Out> | null> {
+    const { ttlMs, who } = terms;
     const { leases, calls } = this.#store.context;
-    const lease = await leases.grantRenewed({ ttlMs, ...deadline.limits() });
+    const lease = await leases.grantRenewed({ ttlMs, ...this.#limits(terms) });
     try {
-      const job = await this.#store.claim(candidates, { lease, who }, deadline.limits());
+      // Giving up on a claim may cost its job an attempt, so it gets at least as long as its lease lasts.
+      const job = await this.#store.claim(candidates, { lease, who }, this.#limits(terms, ttlMs));
       const tried = job === null ? candidates.length : candidates.findIndex(({ id }) => id === job.id) + 1;
       this.#candidates = Math.min(MAX_CANDIDATES, Math.max(this.#candidates, 2 * tried));
       if (job?.entry !== undefined && !lease.lost.aborted) return { job, entry: job.entry, lease };

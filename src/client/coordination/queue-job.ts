@@ -1,12 +1,12 @@
 /** The jobs of a queue as programs see them. */
 import { QuorateError } from '../../wire/errors.ts';
-import { messageOf } from '../../wire/thrown.ts';
 import { checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { printAs } from '../arguments/print.ts';
 import type { Lease } from '../leases/lease.ts';
 import { namedError, withNameInError } from './named-errors.ts';
+import { reasonOf } from './queue-reason.ts';
 import type { QueueStore, StoredJob } from './queue-store.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
@@ -36,7 +36,7 @@ abstract class JobData<Out> {
 /** A job that has no attempts left. */
 export class DeadJob<Out = Uint8Array> extends JobData<Out> {
   readonly attempts: number;
-  /** Why the last attempt failed: the first 500 characters of the error's message. */
+  /** Why the last attempt failed: the first 500 bytes of the error's message. */
   readonly error: string;
 
   /** Internal: programs call `queue.deadJobs` instead. */
@@ -131,7 +131,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
    * this was its last attempt. Rejects with FENCED if this worker no longer holds it.
    */
   async fail(error: unknown, options: CallOptions = {}): Promise<void> {
-    await this.#end('failed', options, (limits) => this.#store.fail(this.#job, messageOf(error), limits));
+    await this.#end('failed', options, (limits) => this.#store.fail(this.#job, reasonOf(error), limits));
   }
 
   /**

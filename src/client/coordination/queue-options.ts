@@ -56,8 +56,8 @@ export interface PushOptions extends RetryOptions, CallOptions {
 const MAX_ATTEMPTS = 5;
 const BACKOFF_MS = 1_000;
 const MAX_BACKOFF_MS = 3_600_000;
-/** About 35 years. The start time of a job must fit into the 16 digits that its key has for it. */
-const MAX_DELAY_MS = 2 ** 40;
+/** About 17 years: half the time to live of the key of a scheduled job. */
+const MAX_DELAY_MS = 2 ** 39;
 const MAX_TYPE_LENGTH = 100;
 
 /** Returns the retry options that are set, so that the result can be spread over other ones. */
@@ -89,7 +89,7 @@ export function delayOf({ delayMs, runAt }: PushOptions, wallMs: number): number
   const atMs: unknown = runAt?.valueOf();
   if (typeof atMs === 'number' && atMs - wallMs <= MAX_DELAY_MS) return Math.max(0, Math.ceil(atMs - wallMs));
   throw invalidArgument(
-    `runAt is a valid Date or milliseconds since 1970, at most 34 years ahead, not ${describeValue(atMs ?? runAt)}`,
+    `runAt is a valid Date or milliseconds since 1970, at most 17 years ahead, not ${describeValue(atMs ?? runAt)}`,
   );
 }
 

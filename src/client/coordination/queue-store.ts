@@ -14,8 +14,10 @@
  *               └──────────┴────────┘
  *
  * A running job without a claim is abandoned: its worker's lease has ended. Every move is conditional on the state key
- * that it has read, so any number of workers may try the same move.
+ * that it has read, so any number of workers may try the same move. A full store accepts a move only in the form that
+ * server/space/job-moves.ts describes.
  */
+import { MAX_TTL_MS } from '../../ops/expiry.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
@@ -63,6 +65,7 @@ export interface QueueHead {
   readonly ready: readonly StoredJob[];
   /** The cluster time at which the first scheduled job may start; Infinity if there is none. */
   readonly nextStartMs: number;
+  /** Whether a running job has no claim, or a stray claim has no job and could hide one. */
   readonly hasAbandoned: boolean;
 }
 
@@ -83,8 +86,6 @@ type Failure = Pick<JobState, 'wasAbandoned'> & { readonly error: string };
 const DIGITS = 16;
 /** The jobs that one transaction moves, or that one read of dead jobs returns. It keeps within the default `maxTxnOps`. */
 const BATCH_JOBS = 32;
-/** Workers read the states of many jobs at once, so these must stay small. */
-const MAX_ERROR_LENGTH = 500;
 const ABANDONED: Failure = {
   error: 'the worker stopped, or lost its connection, before it had finished the job',
   wasAbandoned: true,
@@ -139,8 +140,10 @@ export class QueueStore<Out> {
   ): Promise<number> {
     const folder = delayMs === 0 ? this.#folder('ready') : await this.#folderAfter(delayMs, limits());
     const steps = [
+      // The longest key that the job can get. If it is over the limit, the push fails, and not a worker later.
+      { get: `${this.key('scheduled', 0)}/${digits(0)}` },
       { put: this.#folder('item'), value: payload, sequential: true },
-      { put: folder, value: JSON.stringify({ ...this.#retry, ...state }), sequential: true },
+      { ...putState(folder, { ...this.#retry, ...state }), sequential: true },
     ] as const;
     return (await this.#keys.txn({ do: steps }, limits())).revision;
   }
@@ -155,22 +158,26 @@ export class QueueStore<Out> {
     ] as const;
     const { revision, results } = await this.#keys.txn({ do: steps }, limits);
     const [ready, scheduled, running, taken] = results;
-    const next = scheduled.entries[0]?.key.slice(-2 * DIGITS - 1, -DIGITS - 1);
+    const next = scheduled.entries[0]?.key;
     return {
       revision,
       ready: ready.entries.map(toStoredJob),
-      nextStartMs: next === undefined ? Infinity : Number(next),
-      hasAbandoned: running > taken,
+      nextStartMs: next === undefined ? Infinity : (startOf(next) ?? 0),
+      hasAbandoned: running !== taken,
     };
   }
 
-  /** Makes the first of the scheduled jobs ready that are due at the cluster time `nowMs`. */
+  /** Makes the first of the scheduled jobs ready that are due at the cluster time `nowMs`. Deletes stray keys. */
   async startDue(nowMs: number, limits: () => TimeoutAndSignal): Promise<void> {
-    const due = { start: this.#folder('scheduled'), end: this.#folder('scheduled') + digits(nowMs + 1) };
-    const { results } = await this.#keys.txn({ do: [{ scan: due, limit: BATCH_JOBS }] }, limits());
-    const moves = results[0].entries
-      .map(toStoredJob)
-      .map((job) => ifUnchanged(job, move(job, this.key('ready', job.id), job.state)));
+    const { results } = await this.#keys.txn(
+      { do: [{ scan: this.#range('scheduled'), limit: BATCH_JOBS }] },
+      limits(),
+    );
+    const moves = results[0].entries.map(toStoredJob).flatMap((job): TxnStep[] => {
+      const startMs = startOf(job.key);
+      if (startMs === null) return [{ delete: job.key }];
+      return startMs > nowMs ? [] : [ifUnchanged(job, move(job, this.key('ready', job.id), job.state))];
+    });
     if (moves.length > 0) await this.#keys.txn({ do: moves }, limits());
   }
 
@@ -206,7 +213,7 @@ export class QueueStore<Out> {
   async unclaim(candidates: readonly StoredJob[], lease: Lease): Promise<void> {
     const steps = candidates.map(({ id, key, state }) => ({
       txn: {
-        when: [{ key: this.key('taken', id), lease: lease.id }],
+        when: [{ key: this.key('taken', id), lease: lease.id }, isPresent(this.key('running', id))],
         do: [{ delete: this.key('taken', id) }, ...move({ key: this.key('running', id) }, key, state)],
       },
     }));
@@ -221,27 +228,38 @@ export class QueueStore<Out> {
 
   /** Ends an attempt as failed. Rejects with FENCED if its claim has ended. */
   async fail(job: StoredJob, error: string, limits: () => TimeoutAndSignal): Promise<void> {
-    const retry = await this.#afterFailure(job, { error: error.slice(0, MAX_ERROR_LENGTH) }, limits());
+    const retry = await this.#afterFailure(job, { error }, limits());
     await this.#keys.txn({ do: [this.#endClaim(job), retry] }, limits());
   }
 
-  /** Ends the attempts of the first abandoned jobs as failed. */
+  /** Ends the attempts of the first abandoned jobs as failed. If there are none, deletes claims that have no job. */
   async failAbandoned(limits: () => TimeoutAndSignal): Promise<void> {
-    const claims = new Set<number>();
+    const claims = new Set<string>();
     for await (const { key } of this.#keys.scan(this.#range('taken'), { keysOnly: true, ...limits() }))
-      claims.add(idOf(key));
+      claims.add(key);
     const jobs: StoredJob[] = [];
     for await (const entry of this.#keys.scan(this.#range('running'), limits())) {
-      if (!claims.has(idOf(entry.key))) jobs.push(toStoredJob(entry));
+      if (!claims.delete(this.key('taken', idOf(entry.key)))) jobs.push(toStoredJob(entry));
       if (jobs.length === BATCH_JOBS) break;
     }
+    if (jobs.length === 0) return await this.#deleteStrayClaims([...claims], limits());
     const moves = jobs.map(async (job) => {
       // A job that was claimed between the two scans only seems abandoned.
       const isUnclaimed = { key: this.key('taken', job.id), version: 0 };
       const retry = await this.#afterFailure(job, ABANDONED, limits());
       return { txn: { when: [isUnclaimed, isUnchanged(job)], do: [retry] } };
     });
-    if (moves.length > 0) await this.#keys.txn({ do: await Promise.all(moves) }, limits());
+    await this.#keys.txn({ do: await Promise.all(moves) }, limits());
+  }
+
+  async #deleteStrayClaims(keys: readonly string[], limits: TimeoutAndSignal): Promise<void> {
+    const steps = keys.slice(0, BATCH_JOBS).map((key) => {
+      // The job may have been claimed again since the scans.
+      const when =
+        key === this.key('taken', idOf(key)) ? [{ key: this.key('running', idOf(key)), version: 0 }] : [];
+      return { txn: { when, do: [{ delete: key }] } };
+    });
+    if (steps.length > 0) await this.#keys.txn({ do: steps }, limits);
   }
 
   async counts(limits: TimeoutAndSignal): Promise<QueueCounts> {
@@ -283,9 +301,8 @@ export class QueueStore<Out> {
   /** Deletes a dead job. Returns false if it is not dead. */
   async removeDead(id: number, limits: TimeoutAndSignal): Promise<boolean> {
     const key = this.key('dead', id);
-    const when = [{ key, operator: '>', version: 0 }] as const;
     const steps = [{ delete: key }, { delete: this.key('item', id) }];
-    return (await this.#keys.txn({ when, do: steps }, limits)).succeeded;
+    return (await this.#keys.txn({ when: [isPresent(key)], do: steps }, limits)).succeeded;
   }
 
   #endClaim({ id, revision }: StoredJob): TxnStep {
@@ -305,7 +322,7 @@ export class QueueStore<Out> {
         : await this.#folderAfter(backoffAfter(state.attempts, { ...this.#retry, ...state }), limits);
     return {
       txn: {
-        when: [{ key: this.key('item', job.id), operator: '>', version: 0 }],
+        when: [isPresent(this.key('item', job.id)), isPresent(job.key)],
         do: move(job, folder + digits(job.id), state),
         otherwise: [{ delete: job.key }],
       },
@@ -324,8 +341,9 @@ export class QueueStore<Out> {
     return `${this.prefix}${folder}/`;
   }
 
+  /** Ids and times are below 10^15, so they begin with 0. That leaves out most keys that other programs put here. */
   #range(folder: Folder): Range {
-    return { prefix: this.#folder(folder) };
+    return { prefix: `${this.#folder(folder)}0` };
   }
 }
 
@@ -334,7 +352,23 @@ function begun(state: JobState): JobState {
 }
 
 function move(from: { readonly key: string }, to: string, state: JobState): readonly TxnStep[] {
-  return [{ delete: from.key }, { put: to, value: JSON.stringify(state) }];
+  return [{ delete: from.key }, putState(to, state)];
+}
+
+/**
+ * The key of a scheduled job gets the longest time to live, which is twice the longest delay. The nodes write cluster
+ * time to their logs only while something can expire, and without that a restart would begin the delay again.
+ */
+function putState(key: string, state: JobState): { put: string; value: string; ttlMs?: number } {
+  return {
+    put: key,
+    value: JSON.stringify(state),
+    ...(key.includes('#scheduled/') && { ttlMs: MAX_TTL_MS }),
+  };
+}
+
+function isPresent(key: string): { key: string; operator: '>'; modRevision: number } {
+  return { key, operator: '>', modRevision: 0 };
 }
 
 function isUnchanged({ key, revision }: StoredJob): { key: string; modRevision: number } {
@@ -355,6 +389,12 @@ function digits(number: number): string {
 
 function idOf(key: string): number {
   return Number(key.slice(-DIGITS));
+}
+
+/** Returns the start time in the key of a scheduled job; null for a stray key. */
+function startOf(key: string): number | null {
+  const time = /#scheduled\/(\d{16})\/\d{16}$/u.exec(key)?.[1];
+  return time === undefined ? null : Number(time);
 }
 
 function toStoredJob(entry: Entry<unknown>): StoredJob {

@@ -1,7 +1,7 @@
 /** Implements `queue.work`: claims jobs while it has room for them, and calls the program's handler for each. */
 import { QuorateError } from '../../wire/errors.ts';
 import { checkInteger, checkOptionNames, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
-import type { LockOptions } from './lock-handle.ts';
+import { type LockOptions, TTL_MS } from './lock-handle.ts';
 import type { Capacity, QueueClaimer } from './queue-claimer.ts';
 import { type Claim, Job } from './queue-job.ts';
 import type { QueueStore } from './queue-store.ts';
@@ -52,6 +52,8 @@ export class QueueWorker<Out> {
   readonly #running = new Set<Promise<void>>();
   readonly #stop = new AbortController();
   #failure: { readonly error: unknown } | null = null;
+  /** The time until which the worker waits for its jobs to end, so that the next one can run alone. */
+  #drainUntil: number | null = null;
   #onJobEnded: () => void = () => {};
 
   constructor(
@@ -100,7 +102,7 @@ export class QueueWorker<Out> {
     try {
       const capacity = (): Capacity => ({
         free: this.#concurrency - this.#running.size,
-        isIdle: this.#running.size === 0,
+        isIdle: this.#running.size === 0 || calls.driver.now() >= (this.#drainUntil ?? Infinity),
       });
       claims = await this.#claimer.claim({ ttlMs, who, signal }, capacity, (error) => this.#report(error));
     } catch (error) {
@@ -110,10 +112,13 @@ export class QueueWorker<Out> {
       return await calls.pause(PAUSE_MS, { timeoutMs: PAUSE_MS, signal });
     }
     for (const claim of claims) this.#start(claim);
+    // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole worker.
+    const aloneMs = Math.min(ttlMs ?? TTL_MS, MAX_TIMEOUT_MS);
+    this.#drainUntil = claims.length === 0 ? (this.#drainUntil ?? calls.driver.now() + aloneMs) : null;
     if (claims.some(({ job: { state } }) => this.#claimer.mustRunAlone(state.attempts, state)))
-      await Promise.all(this.#running);
+      await calls.waitAtMost(Promise.all(this.#running), { timeoutMs: aloneMs, signal });
     else if (claims.length === 0 && this.#running.size > 0)
-      await calls.waitAtMost(this.#nextJobEnd(), { timeoutMs: PAUSE_MS, signal });
+      await calls.waitAtMost(this.#nextJobEnd(), { timeoutMs: Math.min(PAUSE_MS, aloneMs), signal });
   }
 
   /** Does not wait for `onError`, so that a slow one holds up no job. */

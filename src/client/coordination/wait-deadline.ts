@@ -35,6 +35,8 @@ export interface KeyChangeFilter {
   readonly filter: WatchFilter;
   /** The wait also ends after this many milliseconds. */
   readonly atMostMs?: number;
+  /** The wait also ends if the watch reports no progress, as in an outage. */
+  readonly endsOnSilence?: boolean;
 }
 
 /** What has not happened when a wait times out. */
@@ -149,7 +151,7 @@ export class WaitDeadline {
    * the keys again afterwards. Throws if `lost`, the signal that reports the loss of the caller's lease, aborts.
    */
   async waitForChange(
-    { in: target, from, filter, atMostMs = Infinity }: KeyChangeFilter,
+    { in: target, from, filter, atMostMs = Infinity, endsOnSilence = false }: KeyChangeFilter,
     lost?: AbortSignal,
   ): Promise<void> {
     lost?.throwIfAborted();
@@ -161,9 +163,16 @@ export class WaitDeadline {
     try {
       await new Promise<void>((resolve, reject) => {
         const wake = (): void => resolve();
+        const awaitProgress = (): (() => void) | null =>
+          endsOnSilence ? driver.schedule(2 * WATCH_PROGRESS_MS, wake) : null;
+        let cancelSilence = awaitProgress();
+        undo.push(() => cancelSilence?.());
         const stream = driver.watch({ ...terms, progressMs: WATCH_PROGRESS_MS }, timeoutMs, (news) => {
           if (news.type === 'ended' && news.error.code !== 'COMPACTED') reject(news.error);
-          else if (news.type !== 'progress') wake();
+          else if (news.type === 'progress') {
+            cancelSilence?.();
+            cancelSilence = awaitProgress();
+          } else wake();
         });
         undo.push(() => stream.close(), driver.schedule(Math.min(timeoutMs, atMostMs), wake));
         undo.push(driver.onAbort(signal, wake), driver.onAbort(lost, wake));

@@ -3,7 +3,9 @@ import { expect, expectTypeOf, test } from 'vitest';
 
 import { backoffAfter } from '../../../../src/client/coordination/queue-options.ts';
 import { connect, type Db, type Job, json, type Queue } from '../../../../src/client/index.ts';
+import { mayGrowStore } from '../../../../src/server/space/shortage-tracker.ts';
 import { standing, traces } from '../../../support/wait-queues.ts';
+import { LIMITS } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 
 const AT_ONCE = { backoffMs: 0 };
@@ -275,5 +277,137 @@ test('bad options are refused, and change nothing', async () => {
     const codes = await Promise.all(calls.map((call) => call.catch((error: { code: string }) => error.code)));
     expect(codes).toEqual(calls.map(() => 'INVALID_ARGUMENT'));
     expect(await traces(db)).toEqual([]);
+  });
+});
+
+test('a full store refuses only pushes, so workers can drain it', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails', { maxAttempts: 3, backoffMs: 1, maxBackoffMs: 1 });
+    let refused = 0;
+    store.beforeWrite = (operation) => {
+      store.clusterTimeMs += 2;
+      if (mayGrowStore(operation, () => true)) refused += 1;
+    };
+    const { id } = await queue.push('a');
+    await queue.push('b', { delayMs: 1e6 });
+    await (await queue.take()).fail('first');
+    await abandon(db, store, await queue.take());
+    await (await queue.take()).fail('last');
+    await queue.retry(id);
+    const stop = new AbortController();
+    const count = store.beforeWrite;
+    store.beforeWrite = (operation) => {
+      count(operation);
+      if (operation.type === 'txn') stop.abort();
+    };
+    await expect(queue.take({ signal: stop.signal })).rejects.toMatchObject({ code: 'ABORTED' });
+    await (await queue.take()).done();
+    expect(refused).toBe(2);
+  });
+});
+
+test('a worker reports an outage, and outlasts it', { tags: ['long'] }, async () => {
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url);
+  await db.queue('mails').push('a');
+  await using impatient = await connect(store.node.url, { timeoutMs: 1_000 });
+  store.responsesRead = () => {};
+  const stop = new AbortController();
+  const reported: unknown[] = [];
+  const onError = (error: unknown): void => {
+    reported.push(error);
+    store.responsesRead = (response) => response();
+  };
+  await impatient.queue('mails').work(() => stop.abort(), { signal: stop.signal, onError });
+  expect(reported[0]).toMatchObject({ code: 'TIMEOUT' });
+});
+
+test('a scheduled job has a key with a deadline, so the nodes keep cluster time through a restart', async () => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails');
+    await queue.push('fails');
+    await (await queue.take()).fail('once');
+    await queue.push('later', { delayMs: 2 ** 39 });
+    const keys = await standing(db, '~queue/mails#scheduled/', 2);
+    for (const key of keys) expect((await db.get(key))?.remainingMs).toBeGreaterThan(1.5 * 2 ** 39);
+  });
+});
+
+test.each([
+  ['on an attempt that runs alone', ['hangs', 'b']],
+  ['while another waits to run alone', ['hangs', 'alone']],
+])(
+  'a job that hangs %s holds up its worker only for ttlMs',
+  { tags: ['long'] },
+  async (_, [first = '', second = '']) => {
+    await withStore(async (db, store) => {
+      const queue = db.queue('mails', { ...AT_ONCE, maxAttempts: 2 });
+      for (const mail of [first, second]) await queue.push(mail);
+      const held = await queue.take();
+      await abandon(db, store, second === 'alone' ? await queue.take() : held);
+      if (second === 'alone') await held.release();
+      const stop = new AbortController();
+      const handle = async ({ entry }: Job): Promise<unknown> =>
+        entry.text() === 'hangs' ? await once(stop.signal, 'abort') : stop.abort();
+      await queue.work(handle, { concurrency: 2, ttlMs: 1_000, signal: stop.signal });
+      expect(stop.signal.aborted).toBe(true);
+    });
+  },
+);
+
+test('a dead job keeps its reason, whatever was thrown', async () => {
+  const circle: Record<string, unknown> = Object.create(null);
+  circle['self'] = circle;
+  const reasons: readonly (readonly [unknown, string])[] = [
+    [{ status: 500, message: 'plain' }, 'plain'],
+    [{ status: 500 }, '{"status":500}'],
+    [Object.assign(Object.create(null), { size: 1n }), '{"size":"1"}'],
+    [circle, 'an object'],
+    [Object.assign(new Error('replaced'), { message: { a: 1 } }), '{"a":1}'],
+    [new AggregateError([new Error('v4'), new Error('v6')], ''), 'v4; v6'],
+    [new AggregateError(['refused'], 'all failed'), 'all failed: refused'],
+    [Object.assign(new RangeError('replaced'), { message: '' }), 'RangeError'],
+    [undefined, 'undefined'],
+    ['错'.repeat(400), '错'.repeat(166)],
+    [`${'a'.repeat(499)}😀`, 'a'.repeat(499)],
+    ['\0'.repeat(400), '\0'.repeat(83)],
+  ];
+  await withStore(async (db) => {
+    const queue = db.queue('mails', { maxAttempts: 1 });
+    for (const [thrown] of reasons) {
+      await queue.push('a');
+      await (await queue.take()).fail(thrown);
+    }
+    expect(await deadJobsOf(queue)).toEqual(reasons.map(([, reason]) => ['a', 1, reason]));
+  });
+});
+
+test.each(['scheduled/zzz', 'scheduled/!', 'scheduled/0!', 'taken/zzz', 'taken/0000000000000001'])(
+  'the stray key %s hides no job',
+  async (stray) => {
+    await withStore(async (db, store) => {
+      const queue = db.queue('mails', AT_ONCE);
+      await db.put(`~queue/mails#${stray}`, 'x');
+      await queue.push('abandoned');
+      await abandon(db, store, await queue.take());
+      await (await queue.take()).done();
+      await queue.push('due', { delayMs: 1 });
+      store.clusterTimeMs = 2;
+      await (await queue.take()).done();
+      expect(await queue.counts()).toEqual(EMPTY);
+    });
+  },
+);
+
+test('a push is refused if a later key of its job would be too long', async () => {
+  await withStore(async (db) => {
+    const longest = LIMITS.maxKeyBytes - '~queue/#scheduled//'.length - 32;
+    await expect(db.queue('n'.repeat(longest + 1)).push('a')).rejects.toMatchObject({
+      code: 'KEY_TOO_LARGE',
+    });
+    expect(await traces(db)).toEqual([]);
+    const queue = db.queue('n'.repeat(longest));
+    await queue.push('a');
+    await (await queue.take()).fail('once');
   });
 });
