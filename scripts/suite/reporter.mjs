@@ -8,6 +8,7 @@ import { writeFileSync } from 'node:fs';
 import { DefaultReporter } from 'vitest/node';
 
 const SLOW_MS = 2_000;
+const ERROR_CHARACTERS = 1_000;
 
 export class Reporter extends DefaultReporter {
   #outcomesFile;
@@ -34,6 +35,12 @@ export class Reporter extends DefaultReporter {
       if (state === 'failed') this.log(`    FAILED ${title}`);
       else if (durationMs >= SLOW_MS) this.log(`    ${seconds(durationMs)} ${title}`);
     }
+    // Vitest prints the errors only at the end, which can be an hour later.
+    for (const failed of [
+      file.errors(),
+      ...[...file.children.allTests('failed')].map((test) => test.result().errors),
+    ])
+      for (const { message } of failed ?? []) this.log(`      ${message.slice(0, ERROR_CHARACTERS)}`);
   }
 
   /** Vitest calls this after it has printed the errors. The test command prints the summary. @override */
