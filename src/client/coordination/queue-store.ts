@@ -17,7 +17,7 @@
  * that it has read, so any number of workers may try the same move. A full store accepts a move only in the form that
  * server/space/job-moves.ts describes.
  */
-import { MAX_TTL_MS } from '../../ops/expiry.ts';
+import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';

@@ -204,9 +204,7 @@ test('without any node, a call fails with UNAVAILABLE, the error of each endpoin
   bench.cut('a:1', 'connect ECONNREFUSED a:1');
   bench.pass(1_000);
   expect(bench.result(write)).toBe('UNAVAILABLE not-applied');
-  expect(bench.error(write).message).toMatch(
-    /a:1: connect ECONNREFUSED; b:1: no response yet; c:1: no response yet/,
-  );
+  expect(bench.error(write).message).toMatch(/a:1: connect ECONNREFUSED; b:1, c:1: no response yet/);
 });
 
 test('an abort removes unsent requests and abandons sent ones', () => {

@@ -10,6 +10,10 @@ function isThere(key: Uint8Array): boolean {
   return key[0] === THERE[0];
 }
 
+function queueKey(rest: string): Uint8Array {
+  return Buffer.from(`~queue/q#${rest}`);
+}
+
 function txn(steps: Partial<Record<'do' | 'otherwise', readonly TxnStep[]>>): Operation & TxnStep {
   return { type: 'txn', when: [], do: [], otherwise: [], ...steps };
 }
@@ -42,15 +46,14 @@ test('a transaction adds data if any of its branches may, at any depth', () => {
 
 test('a transaction that moves a job adds no data, unless it could be repeated to fill the store', () => {
   const ID = '0000000000000007';
-  const key = (rest: string): Uint8Array => Buffer.from(`~queue/q#${rest}`);
   const putOf = (rest: string, bytes = 10): TxnStep => ({
     type: 'put',
-    key: key(rest),
+    key: queueKey(rest),
     value: new Uint8Array(bytes),
     conditions: [],
     returnPrevious: false,
   });
-  const target = { start: key(`ready/${ID}`), end: null };
+  const target = { start: queueKey(`ready/${ID}`), end: null };
   const leave: TxnStep = { type: 'delete', target, conditions: [], returnPrevious: false };
   const guarded = (steps: readonly TxnStep[], number = 7): Operation & TxnStep => ({
     type: 'txn',
