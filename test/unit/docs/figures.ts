@@ -35,8 +35,8 @@ function quotes(): readonly Quote[] {
     quote`one at a time | ${single} | ${etcdSingle} |`,
     quote`with 100,000 keys | ${memory} MiB | ${etcdMemory} MiB |`,
     quote`with 100,000 writes | ${catchUp} ms | ${etcdCatchUp} ms |`,
-    quote`medians of ${date} against etcd ${etcd}`,
-    quote`on ${sitesDate}, with the leader's whole site cut off and ${tripMs} ms between the sites`,
+    quote`medians, measured on ${date} against etcd ${etcd}`,
+    quote`on ${sitesDate}, with the leader's whole site cut off and ${tripMs} ms of added delay between the sites`,
     quote`it took up to ${busyS} s`,
     quote`[${millions} million keys or ${gib} GiB of values]`,
   ];
