@@ -1,5 +1,6 @@
 /** What both kinds of import need. */
 import type { AccessState } from '../kv/access/access-state.ts';
+import { MAX_TTL_MS } from '../ops/expiry.ts';
 import type { Revision } from '../ops/records.ts';
 import { type EtcdRules, mergeRules } from './etcd-rules.ts';
 import type { ImportWriter } from './import-writer.ts';
@@ -13,9 +14,6 @@ export interface ImportJob {
   readonly reporter: Reporter;
   readonly signal: AbortSignal;
 }
-
-/** The longest time to live of Quorate. etcd allows 285 years. */
-const MAX_TTL_MS = 2 ** 40;
 
 /** `seconds` is null for a lease that has ended in etcd while a record still names it. */
 export function toTtlMs(seconds: number | null): number {
