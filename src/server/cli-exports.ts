@@ -14,7 +14,7 @@ export {
 export { DEFAULT_ENDPOINTS, formatEndpoint, hasTlsScheme, parseEndpoints } from '../wire/names/endpoints.ts';
 export { ERROR_CODES, QuorateError } from '../wire/errors.ts';
 export type { ErrorCode, ErrorDetails } from '../wire/errors.ts';
-export { HIGHEST_MAX_LEASES, MAX_TTL_MS } from '../wire/defaults.ts';
+export { HIGHEST_MAX_LEASES, MAX_TTL_MS, STATUS_TIMEOUT_MS } from '../wire/defaults.ts';
 export { nodeNameOf } from '../wire/names/member-id.ts';
 export {
   DEFAULT_REPLACE_AFTER_MS,

@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { expect, test } from 'vitest';
 
 import { freeAddresses } from '../../scripts/support/free-ports.mjs';
+import { STATUS_TIMEOUT_MS } from '../../src/wire/defaults.ts';
 import { startCluster } from '../support/cluster.ts';
 import { quorate, Running } from './cli-process.ts';
 
@@ -42,3 +44,19 @@ test('status works with every port', async () => {
   server.close();
   expect(err).toContain('the node returned HTTP 418');
 });
+
+test.each(['status', 'doctor'])(
+  '%s waits for a slow node as long as --timeout says',
+  { tags: ['long'] },
+  async (command) => {
+    const [address = ''] = await freeAddresses(1);
+    const [host = '', port] = address.split(':');
+    const server = createServer((_, response) => {
+      response.setTimeout(STATUS_TIMEOUT_MS + 500, () => response.writeHead(418).end());
+    });
+    await once(server.listen(Number(port), host), 'listening');
+    const { err } = await quorate([command, '--timeout', '60s', '--endpoints', address]);
+    server.close();
+    expect(err).toContain('the node returned HTTP 418');
+  },
+);

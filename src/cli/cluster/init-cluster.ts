@@ -8,6 +8,7 @@ import {
   formatEndpoint,
   parseEndpoints,
   QuorateError,
+  STATUS_TIMEOUT_MS,
 } from '../../server/cli-exports.ts';
 import type { ConnectionSettings } from './http-request.ts';
 import { type StatusResult, fetchNodeStatus, fetchResponseBody } from './fetch-status.ts';
@@ -29,7 +30,6 @@ export interface InitClusterOptions {
   readonly signal?: AbortSignal;
 }
 
-const STATUS_TIMEOUT_MS = 2_000;
 const RETRY_DELAY_MS = 100;
 /** The node ends the request at the deadline. Its response, which has the reason, may take this much longer. */
 const RESPONSE_GRACE_MS = 2_000;

@@ -56,11 +56,16 @@ export function addEndpointsFlag(command: Command): Command {
 }
 
 export function addClientFlags(command: Command): Command {
+  return addClientFlagsWithTimeout(command, DEFAULT_TIMEOUT_MS);
+}
+
+/** The command passes the same default to `readClientFlags`. */
+export function addClientFlagsWithTimeout(command: Command, defaultTimeoutMs: number): Command {
   addEndpointsFlag(command).addOption(
     envFlag(
       '--timeout <TIME>',
       'how long the command waits for the cluster, including connecting but not reading standard input; ' +
-        `default ${DEFAULT_TIMEOUT_MS / 1_000}s`,
+        `default ${defaultTimeoutMs / 1_000}s`,
       parseDuration,
     ),
   );
@@ -74,12 +79,13 @@ export function addClientFlags(command: Command): Command {
 export function readClientFlags(
   command: Command,
   io: Io,
+  defaultTimeoutMs: number = DEFAULT_TIMEOUT_MS,
 ): { readonly connection: ConnectionSettings; readonly timeoutMs: number; readonly out: Output } {
   applyEnvVariables(command, io.env);
   const { endpoints = DEFAULT_ENDPOINTS, timeout, output, ...credentialFlags } = command.opts<ClientFlags>();
   return {
     connection: { ...credentialFlags, endpoints },
-    timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS,
+    timeoutMs: timeout ?? defaultTimeoutMs,
     out: createOutput(io, output),
   };
 }

@@ -1,15 +1,13 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
+import { STATUS_TIMEOUT_MS } from '../../server/cli-exports.ts';
+import { addClientFlagsWithTimeout, readClientFlags } from '../command/client-flags.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
 
-/** Longest wait for one node's status. A running node answers at once, and a hung node must not delay the report. */
-const NODE_TIMEOUT_MS = 2_000;
-
 export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
-  return addClientFlags(parent.command('doctor'))
+  return addClientFlagsWithTimeout(parent.command('doctor'), STATUS_TIMEOUT_MS)
     .summary('find problems of the cluster, and say how to fix each')
     .description(
       'Check all members and list the problems found, worst first: one line per cause, with what to ' +
@@ -22,7 +20,7 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
         '  quorate doctor && ./restart-the-next-node.sh\n\nAll causes and thresholds: docs/doctor.md.',
     )
     .action(async (_flags: object, command: Command) => {
-      const { connection, timeoutMs, out } = readClientFlags(command, io);
+      const { connection, timeoutMs, out } = readClientFlags(command, io, STATUS_TIMEOUT_MS);
       const [
         { fetchReportOfAllNodes },
         { pollUntilFindingsRepeat, printDiagnosis },
@@ -34,9 +32,8 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
         import('../../health/finding-causes.ts'),
         import('../cluster/format-findings.ts'),
       ]);
-      const nodeTimeoutMs = Math.min(timeoutMs, NODE_TIMEOUT_MS);
       const diagnosis = await pollUntilFindingsRepeat(
-        () => fetchReportOfAllNodes(connection, nodeTimeoutMs),
+        () => fetchReportOfAllNodes(connection, timeoutMs),
         setTimeout,
       );
       await printDiagnosis(out, { ...diagnosis, findings: withConnectionFlags(diagnosis.findings, command) });

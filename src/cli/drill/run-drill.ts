@@ -6,7 +6,7 @@
  * It is safe to kill this process at any time: the node ends the fault itself, and the test keys expire with a lease.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError, STATUS_TIMEOUT_MS } from '../../server/cli-exports.ts';
 import { unhealthyReason } from '../../health/diagnose.ts';
 import { fetchClusterReport, fetchNodeStatus } from '../cluster/fetch-status.ts';
 import { type ClusterReport, type NodeReport, currentVoters } from '../../health/report.ts';
@@ -21,7 +21,6 @@ import type { DrillRecord, DrillMeasurements } from './drill-records.ts';
 import { describeFault, printDrill } from './print-results.ts';
 import type { CommandContext } from '../command/context.ts';
 
-const STATUS_TIMEOUT_MS = 2_000;
 const STORE_TIMEOUT_MS = 5_000;
 /** How long the test client runs before the fault, to measure normal response times for comparison. */
 const BASELINE_MS = 1_000;

@@ -9,7 +9,7 @@ import type { Command } from 'commander';
 import { waitQueuePrefixText, sequentialKeyText } from '../../client/coordination/wait-queue.ts';
 import { connect } from '../../client/index.ts';
 import type { Db, LockHandle } from '../../client/index.ts';
-import { DEFAULT_ENDPOINTS, QuorateError } from '../../server/cli-exports.ts';
+import { DEFAULT_ENDPOINTS, QuorateError, STATUS_TIMEOUT_MS } from '../../server/cli-exports.ts';
 import { withCliUnavailableHint, toQuorateError, withHint } from '../terminal/format-error.ts';
 import { applyEnvVariables } from '../command/flags.ts';
 import { LeaseExpiryKiller, msUntilSigkill } from './lease-expiry-killer.ts';
@@ -123,7 +123,6 @@ function lockLostError({ aborted, reason }: AbortSignal): QuorateError {
 
 /** Interval between checks of the cluster. It is longer than a failover, so that most failovers print no notice. */
 const POLL_INTERVAL_MS = 3_000;
-const NODE_TIMEOUT_MS = 2_000;
 
 /** Checks the cluster periodically until it has printed its notice or is disposed of. */
 class WriteOutageNotice implements Disposable {
@@ -157,7 +156,7 @@ class WriteOutageNotice implements Disposable {
 
 async function fetchWriteOutageReason(connection: ConnectionSettings): Promise<string | null> {
   try {
-    return writeRejectionReason(await fetchClusterReport(connection, NODE_TIMEOUT_MS));
+    return writeRejectionReason(await fetchClusterReport(connection, STATUS_TIMEOUT_MS));
   } catch (error) {
     return toQuorateError(error).message;
   }

@@ -1,7 +1,13 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
 import { setTimeout as wait } from 'node:timers/promises';
 import * as v from 'valibot';
-import { formatEndpoint, hasTlsScheme, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import {
+  formatEndpoint,
+  hasTlsScheme,
+  parseEndpoints,
+  QuorateError,
+  STATUS_TIMEOUT_MS,
+} from '../../server/cli-exports.ts';
 import { fetchClusterReport, fetchResponseBody } from '../cluster/fetch-status.ts';
 import { memberSchema, registrationSchema } from '../../health/status.ts';
 import { awaitedMembersOf, currentMembers, currentPlacement } from '../../health/report.ts';
@@ -25,8 +31,6 @@ export type CommittedChange =
   | { readonly type: 'promote'; readonly id: string }
   | { readonly type: 'update'; readonly id: string; readonly peer: string };
 
-/** Longest wait for one node's status. It is short because a running node answers at once. */
-const NODE_TIMEOUT_MS = 2_000;
 const POLL_INTERVAL_MS = 200;
 /**
  * How long `member add` waits for the new node to appear, before it tells the user to start it. A running node asks to
@@ -52,7 +56,7 @@ export async function listMembers(
   timeoutMs: number,
   warn: (line: string) => void,
 ): Promise<void> {
-  const report = await fetchClusterReport(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+  const report = await fetchClusterReport(connection, Math.min(timeoutMs, STATUS_TIMEOUT_MS));
   const list = await fetchCommittedMembers(connection, report, timeoutMs).catch((error: unknown) =>
     newestKnownMembers(report, error, warn),
   );
@@ -133,7 +137,7 @@ export async function changeMembers(
   let timeout = AbortSignal.timeout(timeoutMs);
   for (;;) {
     try {
-      const report = await fetchClusterReport(known, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+      const report = await fetchClusterReport(known, Math.min(timeoutMs, STATUS_TIMEOUT_MS));
       known = { ...connection, endpoints: urlWithReachableNodes(connection, report) };
       const members = currentMembers(report);
       const isHere = members.some(({ id }) => id === change.id);
@@ -172,7 +176,7 @@ export async function commitChange(
 ): Promise<void> {
   for (const timeout = AbortSignal.timeout(timeoutMs); ; await wait(POLL_INTERVAL_MS)) {
     try {
-      const report = await fetchClusterReport(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+      const report = await fetchClusterReport(connection, Math.min(timeoutMs, STATUS_TIMEOUT_MS));
       const body = await requestMemberChange(connection, report, change, timeoutMs);
       const { id } = v.parse(v.looseObject({ id: v.string() }), JSON.parse(body));
       return await out.printOne({ json: { id }, raw: id, cells: [describeResult(change, id)] });

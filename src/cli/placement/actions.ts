@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import { type ParsedStatus, placementSchema } from '../../health/status.ts';
-import { type Placement, QuorateError } from '../../server/cli-exports.ts';
+import { type Placement, QuorateError, STATUS_TIMEOUT_MS } from '../../server/cli-exports.ts';
 import { fetchClusterReport, fetchResponseBody } from '../cluster/fetch-status.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import type { Output } from '../terminal/output.ts';
@@ -25,8 +25,6 @@ export interface PlacementFlags {
   readonly dryRun?: boolean;
 }
 
-/** Longest wait for one node's status. It is short because a running node answers at once. */
-const NODE_TIMEOUT_MS = 2_000;
 const POLL_INTERVAL_MS = 100;
 /** A replica that has just reconnected gets a vote only after this time (server/placement/steadiness.ts). */
 const STEADY_MS = 10_000;
@@ -71,7 +69,7 @@ export async function clearPlacement(context: PlacementContext): Promise<void> {
 }
 
 async function fetchReport({ connection, timeoutMs }: PlacementContext): Promise<ClusterReport> {
-  return await fetchClusterReport(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+  return await fetchClusterReport(connection, Math.min(timeoutMs, STATUS_TIMEOUT_MS));
 }
 
 function leaderStatusOf({ nodes, leader }: ClusterReport): ParsedStatus | undefined {

@@ -1,15 +1,13 @@
 import type { Command } from 'commander';
-import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
+import { STATUS_TIMEOUT_MS } from '../../server/cli-exports.ts';
+import { addClientFlagsWithTimeout, readClientFlags } from '../command/client-flags.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import { flagWithoutEnv } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
-/** Longest wait for one node's status. A running node answers at once, and a hung node must not delay the report. */
-const NODE_TIMEOUT_MS = 2_000;
-
 export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
-  return addClientFlags(parent.command('status'))
+  return addClientFlagsWithTimeout(parent.command('status'), STATUS_TIMEOUT_MS)
     .summary('show the state of all nodes')
     .description(
       'Show the state of every member and the findings of quorate doctor, even if the cluster has no quorum. ' +
@@ -27,7 +25,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
       '\nExamples:\n  quorate status\n  quorate status -o json | jq .role\n  quorate status --check',
     )
     .action(async (_flags: object, command: Command) => {
-      const { connection, timeoutMs, out } = readClientFlags(command, io);
+      const { connection, timeoutMs, out } = readClientFlags(command, io, STATUS_TIMEOUT_MS);
       const [
         { fetchReportOfAllNodes },
         { diagnose, unhealthyReason },
@@ -39,7 +37,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
         import('../cluster/status-table.ts'),
         import('../cluster/format-findings.ts'),
       ]);
-      const report = await fetchReportOfAllNodes(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+      const report = await fetchReportOfAllNodes(connection, timeoutMs);
       const health = diagnose(report);
       await printStatus(out, report, { ...health, findings: withConnectionFlags(health.findings, command) });
       const { failedChecks } = health;

@@ -1,10 +1,8 @@
 import type { Command } from 'commander';
+import { STATUS_TIMEOUT_MS } from '../../server/cli-exports.ts';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import { flagWithoutEnv } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
-
-/** Longest wait for one node's status. It is short because a running node answers at once. */
-const NODE_TIMEOUT_MS = 2_000;
 
 export function addTransferCommand(parent: Command, io: Io): Command {
   return addClientFlags(parent.command('transfer'))
@@ -26,7 +24,7 @@ export function addTransferCommand(parent: Command, io: Io): Command {
         import('../cluster/fetch-status.ts'),
         import('./transfer.ts'),
       ]);
-      const report = await fetchClusterReport(connection, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+      const report = await fetchClusterReport(connection, Math.min(timeoutMs, STATUS_TIMEOUT_MS));
       await transferLeadership(out, connection, report, to, timeoutMs);
     });
 }
