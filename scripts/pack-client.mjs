@@ -18,6 +18,7 @@ const NAME = 'quorate-client';
 /** As paths in `dist/client`, without their extension. */
 const ENTRIES = ['index', 'index.browser', 'msgpack/index'];
 const PAGES = ['docs/sdk.md', 'docs/redis.md', 'docs/runtimes.md', 'docs/errors.md'];
+const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/${name}-store.mjs`);
 const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };
 
 const destination = path.resolve(process.argv[2] ?? '.');
@@ -26,6 +27,7 @@ try {
   await writeCode();
   await copyTypes();
   await writePages();
+  for (const store of STORES) await write(store, withOwnName(await read(store)));
   await writeManifest();
   await mkdir(destination, { recursive: true });
   execFileSync('npm', ['pack', '--silent', '--pack-destination', destination], {
@@ -87,7 +89,7 @@ async function writePages() {
   for (const page of PAGES) {
     const text = (await read(page)).replaceAll(
       /\[([^\][]+)\]\((?!\w+:|#)([^)#\s]+)[^)\s]*\)/gu,
-      (link, label, target) => (PAGES.includes(path.posix.join('docs', target)) ? link : label),
+      (link, label, target) => ([...PAGES, ...STORES].includes(path.posix.join('docs', target)) ? link : label),
     );
     await write(page, withOwnName(text));
   }
@@ -123,7 +125,7 @@ async function writeManifest() {
 
 /** Makes examples import the SDK from this package. @param {string} text */
 function withOwnName(text) {
-  return text.replaceAll(/(from |require\()'quorate(\/msgpack)?'/gu, `$1'${NAME}$2'`);
+  return text.replaceAll(/(from |require\(|import\()'quorate(\/msgpack)?'/gu, `$1'${NAME}$2'`);
 }
 
 /** @param {string} file in the repository */

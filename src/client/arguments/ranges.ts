@@ -19,7 +19,7 @@ const RANGE_USAGE = 'a range is { prefix } or { start, end }';
  * so that a misspelt field cannot select all keys.
  */
 export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix?: Uint8Array): KeyRange {
-  if (typeof range !== 'object' || range === null)
+  if (typeof range !== 'object' || range === null || Array.isArray(range))
     throw invalidArgument(`${RANGE_USAGE}, not ${describeValue(range)}`);
   for (const field of Object.keys(range)) {
     if (field !== 'prefix' && field !== 'start' && field !== 'end')
