@@ -1,4 +1,5 @@
 /** Finds problems with the disks, processors, memory and clocks of the nodes. */
+import { SHORTAGE_END_SHARE } from '../wire/defaults.ts';
 import type { Finding } from './finding-causes.ts';
 import { withMachineComment } from './suggested-commands.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
@@ -64,7 +65,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
     const listed = formatNodesWithDetail(
       facts,
       nodes,
-      (status) => `${formatFreeSpace(status)} left, reserve ${formatSize(status.reserveBytes)}`,
+      (status) => `${formatFreeSpace(status)} left, needs ${formatNeededSpace(status)}`,
     );
     const what = `writes that grow the store are refused: disks are full, ${listed}. Free space there, lower --disk-reserve-bytes if it is too high, or delete keys and discard all history with quorate compact`;
     return [
@@ -73,7 +74,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
     ];
   }
   const shortage = short.map(({ id, status }): Finding => {
-    const what = `the disk of ${id} has ${formatFreeSpace(status)} left, less than its reserve of ${formatSize(status.reserveBytes)}: free space there, or lower --disk-reserve-bytes if it is too high`;
+    const what = `the disk of ${id} has ${formatFreeSpace(status)} left, and needs ${formatNeededSpace(status)} after falling below its reserve of ${formatSize(status.reserveBytes)}: free space there, or lower --disk-reserve-bytes if it is too high`;
     return {
       cause: 'disk-short',
       nodes: [id],
@@ -86,6 +87,10 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
     ...checkDiskFilling(responding.filter((node) => !short.includes(node))),
     ...checkDamagedFiles(facts),
   ];
+}
+
+function formatNeededSpace({ reserveBytes }: ParsedStatus): string {
+  return formatSize(SHORTAGE_END_SHARE * reserveBytes);
 }
 
 /** Returns the voters that are short of space or memory, if the leader refuses writes that grow the store. */

@@ -124,3 +124,6 @@ export const INIT_MIN_UPTIME_MS = 3_000;
 
 export { MAX_TTL_MS } from '../ops/expiry.ts';
 export { HIGHEST_MAX_LEASES } from '../ops/leases.ts';
+
+/** A shortage of disk space begins below the reserve, and ends when this multiple of the reserve is free. */
+export const SHORTAGE_END_SHARE: number = 5 / 4;

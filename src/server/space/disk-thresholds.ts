@@ -9,7 +9,8 @@
  *
  * The thresholds for entering and leaving a state differ (hysteresis), so that the state does not flip every second.
  */
-const SHORTAGE_END_SHARE = 5 / 4;
+import { SHORTAGE_END_SHARE } from '../../wire/defaults.ts';
+
 const START_SHARE = 1 / 4;
 const STOP_SHARE = 1 / 8;
 const SNAPSHOT_HEADROOM_SHARE = 1 / 2;

@@ -95,10 +95,10 @@ describe('the status of a cluster', () => {
     expect(unhealthyReason(report())).toBeNull();
     const short = { shortOfSpace: ['n2', 'n3'], freeBytes: 120 * MIB };
     expect(unhealthyReason(report({}, short))).toBe(
-      'the disk of n2 has 120 MiB left, less than its reserve of 256 MiB: free space there, or lower --disk-reserve-bytes if it is too high',
+      'the disk of n2 has 120 MiB left, and needs 320 MiB after falling below its reserve of 256 MiB: free space there, or lower --disk-reserve-bytes if it is too high',
     );
     expect(unhealthyReason(report({ rejectsGrowth: true }, short, short))).toContain(
-      'writes that grow the store are refused: disks are full, n2 (120 MiB left, reserve 256 MiB), n3 (120 MiB left, reserve 256 MiB)',
+      'writes that grow the store are refused: disks are full, n2 (120 MiB left, needs 320 MiB), n3 (120 MiB left, needs 320 MiB)',
     );
   });
 

@@ -225,7 +225,7 @@ test.each<[string, ClusterReport, RegExp | null]>([
   [
     'that is short of space',
     cluster(3, { n3: { shortOfSpace: ['n3'] } }),
-    /the disk of n3 has .* less than its reserve/,
+    /the disk of n3 has .* below its reserve/,
   ],
 ])(
   'a drill is allowed only on a healthy cluster, and a rejection gives the reason: %s',
