@@ -154,7 +154,7 @@ test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases
   await mails.push('{"to":"ada@example.org"}');
   await (await mails.take()).fail(new Error('the mailbox is full'));
   const page = await open('locks', { ...PHONE, colorScheme: 'dark' });
-  await reads(page, new RegExp(`worker-1${stuck.token}.*worker-2`, 'u'));
+  await reads(page, new RegExp(`worker-1${stuck.token}about .* ago.*worker-2`, 'u'));
   await look(page, 'phone-locks');
   await click(page, 'Release');
   await look(page, 'phone-release');

@@ -55,6 +55,7 @@ function withoutRegainedLeaders(events: readonly NodeEvent[]): readonly NodeEven
 /** Returns a grouping key that is equal for different nodes' reports of the same event. */
 function groupingKeyOf({ message, about }: NodeEvent): string {
   const { event, term, peer } = about;
+  if (event === 'empty') return event;
   const isOfTerm = event === 'leader' || event === 'leader-lost' || event === 'leader-transfer';
   return `${String(event)} ${isOfTerm ? String(term) : `${message} ${String(peer)}`}`;
 }
@@ -99,6 +100,9 @@ function describeEvent(
       return nodes === leader ? `${nodes}: no longer leads` : `${nodes}: no contact with a leader`;
     case 'leader-transfer':
       return `The leader ${leader} is transferring leadership`;
+    // The message gives advice that is wrong once the node has joined. Until then a finding gives it.
+    case 'empty':
+      return `${nodes}: started without data`;
     case 'link-up':
       return `${nodes}: connected to ${peer}`;
     case 'link-down':

@@ -6,6 +6,7 @@ import { Loaded, useFeedback } from '../parts/feedback.tsx';
 import { useLive, useSession } from '../parts/live.ts';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
+import { useTimes } from '../parts/times.ts';
 import { type Address, linkTo } from '../store/address.ts';
 
 type Lock = Awaited<ReturnType<Db['listLocks']>>['items'][number];
@@ -46,6 +47,11 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
     prefix,
     after ?? '',
   ]);
+  // A token is the revision at which its holder joined the queue.
+  const tokens = (live.value?.items ?? [])
+    .flatMap(({ holders }) => holders.map(({ token }) => token))
+    .slice(0, PAGE_LOCKS);
+  const times = useTimes(tokens);
   const release = ({ name, waiting }: Lock, { who, token }: Holder): void =>
     ask({
       title: (
@@ -98,7 +104,8 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
                 ),
                 [kind === 'election' ? 'Leader' : 'Holder']: ({ holder }) => <Who who={holder.who} />,
                 Token: ({ holder }) => holder.token,
-                'Time left': ({ holder: { lease, remainingMs } }) =>
+                'Asked for it': ({ holder }) => times[tokens.indexOf(holder.token)] ?? '–',
+                'Time left, unless renewed': ({ holder: { lease, remainingMs } }) =>
                   remainingMs === undefined ? (
                     '–'
                   ) : (

@@ -230,7 +230,7 @@ export class Peers {
     this.founding.start(genesis);
     // A data directory that replaces a lost one must rejoin its cluster; it must not found a new one.
     if (replaces !== null) this.founding.recordExistingCluster(nodeId);
-    if (this.founding.awaitsInit) this.#recentEvents.log.info({}, this.founding.waitingFor);
+    if (this.founding.awaitsInit) this.#recentEvents.log.info({ event: 'empty' }, this.founding.waitingFor);
     this.forks.start();
     this.#joinScheduler.start();
   }
@@ -432,7 +432,7 @@ export class Peers {
   #onExistingClusterFound(member: string): void {
     const didAwaitInit = this.founding.awaitsInit;
     this.founding.recordExistingCluster(member);
-    if (didAwaitInit) this.#recentEvents.log.info({}, this.founding.waitingFor);
+    if (didAwaitInit) this.#recentEvents.log.info({ event: 'empty' }, this.founding.waitingFor);
   }
 
   #broadcastJoinRequest(request: JoinRequest): void {

@@ -53,6 +53,12 @@ test('two leaders that are lost within a second are shown as two events', () => 
   ]);
 });
 
+test('the advice to run init does not stay in the list', () => {
+  expect(listed(['n1', 0, 'empty', '', 0], ['n2', 10, 'empty', '', 0])).toEqual([
+    'n1 and n2: started without data',
+  ]);
+});
+
 test('a follower that was paused or cut off says nothing about the leader', () => {
   const missed = ['n3', 0, 'leader-lost', 'n1', 1] as const;
   expect(listed(missed)).toEqual(['n3: no contact with a leader']);
