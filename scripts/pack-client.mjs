@@ -89,7 +89,8 @@ async function writePages() {
   for (const page of PAGES) {
     const text = (await read(page)).replaceAll(
       /\[([^\][]+)\]\((?!\w+:|#)([^)#\s]+)[^)\s]*\)/gu,
-      (link, label, target) => ([...PAGES, ...STORES].includes(path.posix.join('docs', target)) ? link : label),
+      (link, label, target) =>
+        [...PAGES, ...STORES].includes(path.posix.join('docs', target)) ? link : label,
     );
     await write(page, withOwnName(text));
   }

@@ -75,9 +75,9 @@ export function checkCopies({ report }: ClusterFacts): readonly Finding[] {
       .find((member) => member.id === id)?.peer;
     const which =
       address === undefined
-        ? `whose peer address is not ${own ?? 'that of the member'}${copyAt === undefined ? '' : ` (it answers at ${copyAt})`}. This finding can stay for a minute after that`
+        ? `whose peer address is not ${own ?? 'that of the member'}${copyAt === undefined ? '' : ` (it answers at ${copyAt})`}`
         : `with the peer address ${address}`;
-    const what = `two processes run as ${id}, one of them with a copy of its data: stop the one ${which}`;
+    const what = `two processes run as ${id}, one of them with a copy of its data: stop the one ${which}, and keep it from starting again. This finding can stay for a minute after that`;
     return [{ cause: 'node-duplicate', nodes: [id], what, command: null }];
   });
 }

@@ -67,7 +67,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
       nodes,
       (status) => `${formatFreeSpace(status)} left, needs ${formatNeededSpace(status)}`,
     );
-    const what = `writes that grow the store are refused: disks are full, ${listed}. Free space there, lower --disk-reserve-bytes if it is too high, or delete keys and discard all history with quorate compact`;
+    const what = `writes that grow the store are refused: disks are full, ${listed}. Free space there, or lower --disk-reserve-bytes if it is too high. Only if the data directory itself fills the disk, delete keys and discard all history with quorate compact`;
     return [
       { cause: 'disk-full', nodes, what, command: withMachineComment(nodes.join(', '), 'df -h') },
       ...checkDamagedFiles(facts),

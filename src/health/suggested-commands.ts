@@ -31,7 +31,7 @@ export function probePeerCommand({ responding }: ClusterFacts, from: string, to:
   return probe === null ? null : withMachineComment(from, probe);
 }
 
-/** Says how to renew certificates. Nodes load them without a restart. */
+/** Says how to renew certificates. */
 export function renewalAdvice(ids: readonly string[]): string {
-  return `Run quorate certs --renew ${ids.join(',')} with --dir set to the folder that has the cluster's ca.key, and copy the new files to the TLS folder of ${ids.length === 1 ? 'the' : 'each'} node`;
+  return `Run quorate certs --renew ${ids.join(',')} with --dir set to the folder that has the cluster's ca.key, and copy the new files to the TLS folder of ${ids.length === 1 ? 'the' : 'each'} node, which needs no restart`;
 }

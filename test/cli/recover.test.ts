@@ -77,7 +77,7 @@ test('two survivors of five: refusals, what clients see, the lost writes, and th
   const dryRun = await run(survivors, 'recover', '--dry-run');
   expect(dryRun).toMatchObject({
     code: 0,
-    out: expect.stringContaining('the age of their data is not known'),
+    out: expect.stringMatching(/the age of their data is not known.*ends all locks/su),
   });
   expect(await run(survivors, 'recover', '--without', 'n9')).toMatchObject({ code: 2 });
   expect(await n4.status()).toMatchObject({ phase: 'serving' });

@@ -18,7 +18,15 @@ export async function printAssessment(out: Output, assessment: Assessment, nowMs
   );
   const { chosen, leader, hasMajority } = assessment;
   if (chosen !== null && leader === null && !hasMajority)
-    await printLines(out, describeLoss(assessment, nowMs));
+    await printLines(out, [...describeLoss(assessment, nowMs), ...describeEffects(assessment)]);
+}
+
+function describeEffects({ empty }: Assessment): readonly string[] {
+  const joining = empty.map(({ id }) => id).join(', ');
+  return [
+    ...(joining === '' ? [] : [`Leave ${joining} running, to join the successor.`]),
+    'A recovery ends all locks, leases, sessions and watches, and refuses the fencing tokens from before.',
+  ];
 }
 
 function cellsOf(answer: Answer, assessment: Assessment): readonly string[] {
@@ -54,7 +62,7 @@ function describeLoss(
     ];
   const at = (ms: number): string => `${new Date(ms).toISOString()} (${formatDuration(nowMs - ms)} ago)`;
   const stopOthers =
-    'If the other nodes still run as a majority, they accept writes until they reach a survivor. Switch them off first.';
+    'If nodes that do not answer here still run as a majority, they accept writes until they reach a survivor. Switch them off first.';
   if (completeUntilMs !== null)
     return [`Writes acknowledged after ${at(completeUntilMs)} may be lost.`, stopOthers];
   const known =
@@ -79,7 +87,7 @@ export async function printResult(
     ]);
   }
   const { clusterId, members, succession, outlook } = result;
-  const inspect = `On an old node, quorate inspect log DIR/lost --from ${succession.committedIndex + 1} --keys lists the writes that may be lost.`;
+  const inspect = `On an old node that still has its data, quorate inspect log DIR/lost --from ${succession.committedIndex + 1} --keys lists the writes that may be lost.`;
   await printLines(out, [
     `${outlook === null ? 'Recovered already' : 'Recovered'}: cluster ${clusterId} has the members ${members.join(', ')}. ` +
       `It continues from index ${succession.lastIndex} and revision ${succession.revision} of its predecessor.`,

@@ -83,7 +83,7 @@ export async function restoreSnapshot(
   const backup = await restoreSourceOf(io, file, flags, interrupt);
   const options = { backup, output, clusterName, members: parsedMembers, bumpRevision, interrupt };
   const made = await restoreNewCluster(options).catch(rethrowWithOutputHint);
-  const { genesis, start, directories } = made;
+  const { genesis, start, directories, restored } = made;
   await out.printMany(
     ['NODE', 'DIRECTORY', 'CLUSTER', 'REVISION'],
     ids.map((id, index) => {
@@ -96,6 +96,9 @@ export async function restoreSnapshot(
         cells: [id, directory, clusterId, String(revision)],
       };
     }),
+  );
+  io.stderr.write(
+    `The new cluster has the state of revision ${restored.revision} (keys: ${restored.keyCount}), and no later write.\n`,
   );
   io.stderr.write(describeRestoredAccess(made));
   io.stderr.write(

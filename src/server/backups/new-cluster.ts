@@ -52,6 +52,8 @@ export interface NewCluster extends RestoredCluster {
   readonly directories: readonly string[];
   /** The access rules of the restored state. */
   readonly access: AccessRules;
+  /** What the backup holds. The new cluster begins at a higher revision. */
+  readonly restored: { readonly revision: number; readonly keyCount: number };
 }
 
 /**
@@ -72,6 +74,7 @@ async function restoreWithStateOptions(options: NewClusterOptions, state: StateO
     ? loadBackupState(backup, state, interrupt)
     : backup(state));
   try {
+    const { revision, keyCount } = loaded.machine;
     const restore = { ...options, ...loaded, randomBytes, timeOfDayMs: Date.now() };
     const made = await restoreDataDirectories(staging.folder, restore);
     interrupt?.throwIfAborted();
@@ -79,6 +82,7 @@ async function restoreWithStateOptions(options: NewClusterOptions, state: StateO
     await staging.publish(ids);
     return {
       ...made,
+      restored: { revision, keyCount },
       access: loaded.machine.access.rules,
       directories: ids.map((id) => path.join(output, id)),
     };
