@@ -170,7 +170,8 @@ export class Transaction<In = Value, Out = Decoded<In>> {
     toLifetimeFields(options);
     // Copy the value, because the caller may change it before the transaction is committed.
     const bytes = new Uint8Array(this.#view.value(value));
-    this.#bufferWrite(key, { type: 'put', value: bytes, options: { ...options } });
+    const earlier = this.#writes.get(this.#view.name(key));
+    this.#bufferWrite(key, { type: 'put', value: bytes, options: lifetimeAfter(earlier, options) });
   }
 
   delete(key: Key): void {
@@ -274,6 +275,18 @@ export class Transaction<In = Value, Out = Decoded<In>> {
       do: [...this.#writes].map(([key, write]) => toTxnStep(key, write)),
     };
   }
+}
+
+/** Only the last write of a key is sent, so a put that keeps a lease or a time must take it from the write before. */
+function lifetimeAfter(
+  earlier: BufferedWrite | undefined,
+  options: LeaseOptions & TtlOptions,
+): LeaseOptions & TtlOptions {
+  if (earlier === undefined) return { ...options };
+  const { keepLease, keepTtl: keepsTtl, ...given } = options;
+  if (earlier.type !== 'put') return given;
+  const { ttlMs, keepTtl, ...leased } = earlier.options;
+  return { ...given, ...(keepLease === true && leased), ...(keepsTtl === true && { ttlMs, keepTtl }) };
 }
 
 function toTxnStep(key: string, write: BufferedWrite): BufferedTxn['do'][number] {

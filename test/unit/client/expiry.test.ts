@@ -55,3 +55,26 @@ test('an invalid time, or one together with a lease, is refused and changes noth
     expect(outcome).toMatchObject({ reason: { code: 'INVALID_ARGUMENT' } });
   expect(store.revision).toBe(1);
 });
+
+test('in transact, keepTtl and keepLease keep what an earlier write of the transaction has left', async () => {
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url);
+  const { id: lease } = await db.leases.grant({ ttlMs: 60_000 });
+  const keeps = [{ keepTtl: true }, { keepLease: true }, { keepTtl: true, keepLease: true }];
+  const firsts = [null, {}, { ttlMs: 600 }, { lease }, ...keeps];
+  for (const stored of [{ ttlMs: 100 }, { lease }]) {
+    for (const [first, second] of firsts.flatMap((each) => keeps.map((keep) => [each, keep] as const))) {
+      await Promise.all([db.put('alone', '0', stored), db.put('together', '0', stored)]);
+      await (first === null ? db.delete('alone') : db.put('alone', '1', first));
+      await db.put('alone', '2', second);
+      await db.transact((tx) => {
+        if (first === null) tx.delete('together');
+        else tx.put('together', '1', first);
+        tx.put('together', '2', second);
+      });
+      const entries = await db.getMany(['alone', 'together']);
+      const [alone, together] = entries.map((it) => [stored, first, second, it?.remainingMs, it?.lease]);
+      expect(together).toEqual(alone);
+    }
+  }
+});
