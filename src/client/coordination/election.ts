@@ -92,7 +92,7 @@ export class Election<In = Value, Out = Decoded<In>> {
   ): Promise<void> {
     checkOptionNames('campaign', options);
     checkFunction('the second argument of lead', work);
-    const { calls } = this.#context;
+    const { calls, leases } = this.#context;
     const wasClosed = calls.driver.isClosed;
     try {
       for (;;) {
@@ -103,8 +103,11 @@ export class Election<In = Value, Out = Decoded<In>> {
       }
     } catch (error) {
       const code = QuorateError.is(error) ? error.code : null;
+      // `work` can also throw CLOSED, of a cache or of another client.
       const isStopped =
-        code === 'CLOSED' ? !wasClosed : code === 'ABORTED' && options.signal?.aborted === true;
+        code === 'CLOSED'
+          ? !wasClosed && leases.isClosing
+          : code === 'ABORTED' && options.signal?.aborted === true;
       if (!isStopped) throw error;
     }
   }

@@ -70,6 +70,11 @@ export class Leases {
     };
   }
 
+  /** Internal: whether the client has begun to close. */
+  get isClosing(): boolean {
+    return this.#ended !== null;
+  }
+
   /** Grants a lease and renews it until it is revoked. `db.lease` calls this. */
   async grantRenewed(options: GrantOptions): Promise<Lease> {
     if (this.#ended !== null) throw closedError();

@@ -168,6 +168,14 @@ test('lead ends with its signal, with its client, and with an error of the work'
   });
 });
 
+test('lead rejects if its work has used another client that is closed', async () => {
+  await withStore(async (db, store) => {
+    const other = await connect(store.node.url);
+    await other.close();
+    await expect(db.election('e').lead('me', () => other.get('a'))).rejects.toMatchObject({ code: 'CLOSED' });
+  });
+});
+
 test('a namespace puts its prefix before every name, and keeps its codec in either order', async () => {
   await withStore(async (db) => {
     const app = db.namespace('app/');
