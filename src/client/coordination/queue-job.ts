@@ -12,6 +12,8 @@ import { WaitDeadline } from './wait-deadline.ts';
 
 const RELEASED = 'the worker left the job without calling done(); to record a reason, call job.fail(error)';
 
+type WriteEnd = (limits: () => TimeoutAndSignal) => Promise<void>;
+
 /** What running and dead jobs have in common. */
 abstract class JobData<Out> {
   /** Identifies the job in its queue. A later push has a higher id. */
@@ -74,6 +76,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   readonly #lease: Lease;
   readonly #stopMonitoring: () => void;
   #phase: 'held' | 'done' | 'failed' = 'held';
+  #requestedEnd: Promise<'done' | 'failed'> | undefined;
 
   static {
     printAs(this, ({ id, type, attempt, maxAttempts, lastError, entry }) => ({
@@ -153,11 +156,18 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     await this.release();
   }
 
-  async #end(
-    phase: 'done' | 'failed',
-    options: CallOptions,
-    write: (limits: () => TimeoutAndSignal) => Promise<void>,
-  ): Promise<void> {
+  /** Internal: resolves when the last call that ends the attempt has settled, with the end that it asked for. */
+  get requestedEnd(): Promise<'done' | 'failed'> | undefined {
+    return this.#requestedEnd;
+  }
+
+  async #end(phase: 'done' | 'failed', options: CallOptions, write: WriteEnd): Promise<void> {
+    const ending = this.#writeEnd(phase, options, write);
+    this.#requestedEnd = Promise.allSettled([ending]).then(() => phase);
+    await ending;
+  }
+
+  async #writeEnd(phase: 'done' | 'failed', options: CallOptions, write: WriteEnd): Promise<void> {
     checkOptionNames('call', options);
     if (this.#phase === phase) return;
     const { context, prefix, title } = this.#store;

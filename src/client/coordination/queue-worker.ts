@@ -158,9 +158,15 @@ export class QueueWorker<Out> {
     );
     const errors: unknown[] = [];
     await this.#callHandler(job, claim).catch((error: unknown) => errors.push(error));
+    // The handler may have called `fail` without awaiting it, or in vain. `done` would then delete a job that has failed.
+    const requestedEnd = await job.requestedEnd;
     if (!hasEnded(job)) {
-      const ending = errors.length === 0 ? job.done({ timeoutMs }) : job.fail(errors[0], { timeoutMs });
-      await ending.catch((error: unknown) => errors.push(error));
+      try {
+        if (errors.length > 0) await job.fail(errors[0], { timeoutMs });
+        else if (requestedEnd !== 'failed') await job.done({ timeoutMs });
+      } catch (error) {
+        errors.push(error);
+      }
       await job.release();
     }
     for (const error of errors) this.#report(error, job);

@@ -411,3 +411,23 @@ test('a push is refused if a later key of its job would be too long', async () =
     await (await queue.take()).fail('once');
   });
 });
+
+test.each([
+  ['fail without waiting', (job: Job) => void job.fail('no'), 1],
+  ['release without waiting', (job: Job) => void job.release(), 1],
+  ['fail in vain', (job: Job) => job.fail('no', { signal: AbortSignal.abort() }).catch(() => {}), 1],
+  ['done without waiting', (job: Job) => void job.done(), 0],
+])('a handler that calls %s and returns has decided the attempt', async (_, end, delayed) => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails');
+    await queue.push('a');
+    const stop = new AbortController();
+    const errors: unknown[] = [];
+    const handler = (job: Job): unknown => {
+      stop.abort();
+      return end(job);
+    };
+    await queue.work(handler, { signal: stop.signal, onError: (error) => errors.push(error) });
+    expect([await queue.counts(), errors]).toEqual([{ ...EMPTY, delayed }, []]);
+  });
+});
