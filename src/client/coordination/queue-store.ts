@@ -341,9 +341,9 @@ export class QueueStore<Out> {
     return `${this.prefix}${folder}/`;
   }
 
-  /** Ids and times are below 10^15, so they begin with 0. That leaves out most keys that other programs put here. */
+  /** Ids and times begin with a digit, and `:` follows 9. That leaves out most keys that other programs put here. */
   #range(folder: Folder): Range {
-    return { prefix: `${this.#folder(folder)}0` };
+    return { start: `${this.#folder(folder)}0`, end: `${this.#folder(folder)}:` };
   }
 }
 

@@ -3,6 +3,7 @@ import { expect, expectTypeOf, test } from 'vitest';
 
 import { backoffAfter } from '../../../../src/client/coordination/queue-options.ts';
 import { connect, type Db, type Job, json, type Queue } from '../../../../src/client/index.ts';
+import { MAX_FIRST_REVISION } from '../../../../src/kv/state/new-cluster.ts';
 import { mayGrowStore } from '../../../../src/server/space/shortage-tracker.ts';
 import { standing, traces } from '../../../support/wait-queues.ts';
 import { LIMITS } from '../scripted-node.ts';
@@ -429,5 +430,16 @@ test.each([
     };
     await queue.work(handler, { signal: stop.signal, onError: (error) => errors.push(error) });
     expect([await queue.counts(), errors]).toEqual([{ ...EMPTY, delayed }, []]);
+  });
+});
+
+test('a job is found whose id is as high as the revisions after a restore can be', async () => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails');
+    await db.put(`~queue/mails#item/${MAX_FIRST_REVISION}`, 'a');
+    await db.put(`~queue/mails#ready/${MAX_FIRST_REVISION}`, '{"attempts":0}');
+    expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1 });
+    expect((await queue.take()).id).toBe(MAX_FIRST_REVISION);
+    expect(await queue.counts()).toEqual({ ...EMPTY, running: 1 });
   });
 });
