@@ -73,6 +73,8 @@ test('rights apply to all users, also after a change and on open connections', a
     code: 'PERMISSION_DENIED',
     message: expect.stringMatching(/^lock "hourly": .+ to use the lock \(right: lock hourly\)$/u),
   });
+  await expect(app.listQueues()).rejects.toThrow('to list these queues (right: queue *)');
+  await expect(app.listLocks({ prefix: 'a#/' })).rejects.toThrow('list these locks (right: lock a#/*)');
   expect((await app.history('app/x')).versions).toHaveLength(1);
   expect(await codeOf(app.history('other/x'))).toBe('PERMISSION_DENIED');
   expect(await codeOf(stranger.get('app/x'))).toBe('PERMISSION_DENIED');

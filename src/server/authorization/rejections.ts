@@ -2,7 +2,7 @@
 import type { AccessRight } from '../../kv/access/required-rights.ts';
 import { codeOfDenial, type Denial } from '../../kv/access/rights.ts';
 import { type Sender, userNameOf } from '../../kv/contract/principal.ts';
-import { keyAfter, type TextRange } from '../../kv/tables/key-text.ts';
+import { keyAfter, prefixTextRange, type TextRange } from '../../kv/tables/key-text.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { formatKeyRange } from '../config/key-patterns.ts';
@@ -41,7 +41,11 @@ export function describeDenial({ principal }: Sender, denial: Denial | null): Re
 /** Names the missing right as it is written in the rules. */
 function describeRight(needed: AccessRight): string {
   if (!('keys' in needed)) return RIGHT_DESCRIPTIONS[needed.right];
-  return describeWaitQueueRight(needed.keys) ?? `${needed.right} ${formatKeyRange(needed.keys)}`;
+  return (
+    describeWaitQueueRight(needed.keys) ??
+    describeListRight(needed) ??
+    `${needed.right} ${formatKeyRange(needed.keys)}`
+  );
 }
 
 /** Names the right to a lock, election, semaphore, barrier or queue. Returns null unless all `keys` belong to one. */
@@ -50,6 +54,18 @@ function describeWaitQueueRight({ start, end }: TextRange): string | null {
   if (found === null || end === null || !end.startsWith(start.slice(0, start.indexOf('#')))) return null;
   const name = formatKeyRange({ start: found.name, end: keyAfter(found.name) });
   return `use the ${found.kind} (right: ${found.kind} ${name})`;
+}
+
+/** Names the right for `listLocks` or `listQueues`, which read up to a prefix of names that the byte FF follows. */
+function describeListRight({
+  right,
+  keys: { start, end },
+}: Extract<AccessRight, { keys: TextRange }>): string | null {
+  if (right !== 'read' || end === null || !start.startsWith(end.slice(0, -1))) return null;
+  const found = parseWaitQueue(`${end}#`);
+  if (found === null || !found.name.endsWith('\u00FF')) return null;
+  const names = formatKeyRange(prefixTextRange(found.name.slice(0, -1)));
+  return `list these ${found.kind}s (right: ${found.kind} ${names})`;
 }
 
 const RIGHT_DESCRIPTIONS = {
