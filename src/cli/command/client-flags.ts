@@ -113,8 +113,8 @@ export async function withClient(
   // `lazy` delays connecting until the first request, so that one timeout covers both.
   const db = await connect(connection.endpoints, { ...credentialsOf(connection), timeoutMs, lazy: true });
   const stdin = async (): Promise<Uint8Array> => {
-    // Read an arbitrary key first, so that an unreachable cluster is reported before the user types a value.
-    await db.get('-', { level: 'local' });
+    // Report an unreachable cluster before the user types a value. An empty transaction needs no right to any key.
+    await db.txn({ do: [] });
     return await readValueFromStdin(io, signal);
   };
   const close = (): void => void db.close();
