@@ -37,11 +37,22 @@ export function splitLine(program: Command, words: readonly string[]): SplitLine
 /** Returns the line with its options after the command, where Commander expects them. */
 export function moveOptionsAfterCommand(program: Command, words: readonly string[]): readonly string[] {
   const { command, path, early, rest } = splitLine(program, words);
+  if (command.commands.length > 0 && rest[0] === 'help') return [...path, ...rest];
+  if (early.length === 0 || !needsSubcommand(command)) return [...path, ...early, ...rest];
+  const known = optionsBelow(command).map(({ long }) => long);
+  // The value of a misspelt option is no command either, but the error must name the option.
+  const misspelt = early.find((word) => word.startsWith('--') && !known.includes(word.split('=')[0]));
+  if (misspelt !== undefined) return [...path, misspelt];
   // Valid options alone are a line without a command.
-  if (path.length + rest.length === 0 && takesValue(program, early[0] ?? '', '')) return [];
+  if (rest.length === 0 && takesValue(command, early[0] ?? '', '')) return path;
   // A word that is no command stays first, so that the error names it instead of an option.
-  const first = command.commands.length > 0 && rest[0] !== '--' ? 1 : 0;
+  const first = rest[0] === '--' ? 0 : 1;
   return [...path, ...rest.slice(0, first), ...early, ...rest.slice(first)];
+}
+
+/** False for a group such as `export`, which has a default command. Commander has no public getter for that. */
+function needsSubcommand(command: Command): boolean {
+  return command.commands.length > 0 && Reflect.get(command, '_defaultCommandName') === null;
 }
 
 export function findCommand({ commands }: Command, word: string): Command | undefined {

@@ -69,19 +69,22 @@ async function* toBatches(
   lines: AsyncIterable<KeyLine>,
   maxBytes: number,
 ): AsyncGenerator<readonly KeyLine[]> {
-  let batch: KeyLine[] = [];
+  const batch = new Map<string, KeyLine>();
   let bytes = 0;
   for await (const line of lines) {
     // With `--if-absent`, a step has its key twice.
     const size = 2 * line.key.length + line.value.length + STEP_BYTES;
-    if (batch.length === BATCH_KEYS || (batch.length > 0 && bytes + size > maxBytes)) {
-      yield batch;
-      [batch, bytes] = [[], 0];
+    const key = Buffer.from(line.key).toString('latin1');
+    // A transaction may write a key only once.
+    if (batch.has(key) || batch.size === BATCH_KEYS || (batch.size > 0 && bytes + size > maxBytes)) {
+      yield [...batch.values()];
+      batch.clear();
+      bytes = 0;
     }
-    batch.push(line);
+    batch.set(key, line);
     bytes += size;
   }
-  if (batch.length > 0) yield batch;
+  if (batch.size > 0) yield [...batch.values()];
 }
 
 /** Returns the number of keys that were written. */

@@ -49,6 +49,18 @@ test('options may stand before a command and between its words, and - is standar
   expect(await quorate('--prefix get del')).toMatchObject({ out: '1\n' });
 });
 
+test.each([
+  ['--context prod help lease grant', 0, 'Usage: quorate lease grant'],
+  ['--context prod lease', 2, 'Usage: quorate lease'],
+  ['--endpoint a:1 get k', 2, "unknown option '--endpoint'"],
+  ['--context prod gte k', 2, "unknown command 'gte'"],
+  ['--prefix none export', 0, 'exported 0 keys'],
+])('an option before the command does not confuse the answer to "%s"', async (line, expected, text) => {
+  const { code, out, err } = await quorate(line);
+  expect(out + err).toContain(text);
+  expect(code).toBe(expected);
+});
+
 test('endpoints that fail for the same reason share one message', async () => {
   for (const command of ['get k', 'status']) {
     const { err } = await quorate(`${command} --endpoints 127.0.0.1:1,127.0.0.1:2 --timeout 1s`);
@@ -119,6 +131,15 @@ describe('export and import', () => {
     const { out, err } = await quorate('export');
     expect(out).toMatch(/^\{"format".*\n\{"key":"leased","value":"","remainingMs":\d+\}\n\{"end":true\}\n$/u);
     expect(err).toContain('left out: 1');
+  });
+
+  test.each([
+    ['import', 'last'],
+    ['import --if-absent', 'first'],
+  ])('of two lines with the same key, %s keeps the %s', async (line, kept) => {
+    const input = '{"key":"k","value":"first"}\n{"key":{"b64":"aw=="},"value":"last"}';
+    expect(await quorate(line, input)).toMatchObject({ code: 0, err: '' });
+    expect((await db.get('k'))?.text()).toBe(kept);
   });
 
   test('a failed export leaves no file', async () => {
