@@ -1,4 +1,4 @@
-/** Reads the latest changes below a prefix, by replaying a few revisions in a watch. */
+/** Reads the latest changes below a prefix, by replaying revisions in a watch. */
 import { type Db, QuorateError } from '../../client/exports.ts';
 
 export interface RecentChange {
@@ -16,41 +16,70 @@ export interface RecentChanges {
   readonly hasOlder: boolean;
 }
 
-/** A watch also carries the values, so one page looks at few revisions. */
-const PAGE_REVISIONS = 100;
+/** A watch also carries the values, so one replay reads at most this many writes. */
+const REPLAYED_WRITES = 100;
+/** Each replay covers this many times the revisions of the one before, so that eight cover two million. */
+const GROWTH = 4;
+const MAX_REPLAYS = 24;
+/** A page with this many changes looks no further back. */
+const ENOUGH_CHANGES = 20;
 const MAX_CHANGES = 100;
 const PROGRESS_MS = 100;
 
-/** `until` is the last revision to look at; 0 means the current one. */
+/**
+ * `until` is the last revision to look at; 0 means the current one. Most revisions may belong to other keys, so this
+ * goes back in growing steps, and takes a smaller one where a step has too many writes.
+ */
 export async function readRecentChanges(
   db: Db,
   { prefix, until }: { readonly prefix: string; readonly until: number },
   signal: AbortSignal,
 ): Promise<RecentChanges> {
   const { revision } = await db.read(prefix || '/', { signal });
-  const last = until > 0 ? Math.min(until, revision) : revision;
-  const replay = async (from: number): Promise<readonly RecentChange[]> => {
-    let changes: readonly RecentChange[] = [];
-    for await (const batch of db.watch({ prefix }, { from, progress: PROGRESS_MS, signal })) {
-      if (batch.revision > last) break;
-      const added = batch.events.slice(0, MAX_CHANGES).map(({ key, entry }): RecentChange => {
-        const type = entry === undefined ? 'Deleted' : entry.version === 1 ? 'Created' : 'Changed';
-        return { key, type, revision: batch.revision };
-      });
-      changes = [...added, ...changes].slice(0, MAX_CHANGES);
-      if (batch.revision === last) break;
+  const changes: RecentChange[] = [];
+  let last = until > 0 ? Math.min(until, revision) : revision;
+  let [oldest, step, growth] = [1, REPLAYED_WRITES, GROWTH];
+  for (let count = 0; count < MAX_REPLAYS && last >= oldest && changes.length < ENOUGH_CHANGES; count += 1) {
+    const from = Math.max(oldest, last - step + 1);
+    try {
+      const found = await replay(db, { prefix, from, last }, signal);
+      if (found === null) {
+        // Halving from here on finds the end of those writes.
+        [step, growth] = [last - from + 1, 1 / 2];
+      } else {
+        changes.push(...found);
+        last = from - 1;
+      }
+      step = Math.max(REPLAYED_WRITES, Math.ceil(step * growth));
+    } catch (error) {
+      const compacted =
+        QuorateError.is(error) && error.code === 'COMPACTED' ? error.details.compactRevision : undefined;
+      if (compacted === undefined) throw error;
+      oldest = compacted;
     }
-    return changes;
-  };
-  const from = Math.max(1, last - PAGE_REVISIONS + 1);
-  try {
-    return pageOf(await replay(from), from, from > 1);
-  } catch (error) {
-    const oldest =
-      QuorateError.is(error) && error.code === 'COMPACTED' ? error.details.compactRevision : undefined;
-    if (oldest === undefined) throw error;
-    return pageOf(await replay(oldest), oldest, false);
   }
+  return pageOf(changes.slice(0, MAX_CHANGES), last + 1, last >= oldest);
+}
+
+/** Returns the newest changes of these revisions; null if they have more than `REPLAYED_WRITES` writes. */
+async function replay(
+  db: Db,
+  { prefix, from, last }: { readonly prefix: string; readonly from: number; readonly last: number },
+  signal: AbortSignal,
+): Promise<readonly RecentChange[] | null> {
+  let changes: readonly RecentChange[] = [];
+  const writes = new Set<number>();
+  for await (const { revision, events } of db.watch({ prefix }, { from, progress: PROGRESS_MS, signal })) {
+    if (revision > last) break;
+    if (events.length > 0 && writes.add(revision).size > REPLAYED_WRITES) return null;
+    const added = events.slice(0, MAX_CHANGES).map(({ key, entry }): RecentChange => {
+      const type = entry === undefined ? 'Deleted' : entry.version === 1 ? 'Created' : 'Changed';
+      return { key, type, revision };
+    });
+    changes = [...added, ...changes].slice(0, MAX_CHANGES);
+    if (revision === last) break;
+  }
+  return changes;
 }
 
 /** A full page ends at its oldest change, so that the next page continues there. */
