@@ -208,6 +208,7 @@ function Versions({
                 )}
               </div>
               <Change before={versions[index + 1]?.entry} after={entry} />
+              {entry !== undefined && <WholeValue bytes={entry.valueBytes} />}
             </li>
           );
         })}
@@ -220,6 +221,18 @@ function Versions({
         <p class="quiet">Changes before revision {formatCount(compactRevision)} were compacted.</p>
       )}
     </>
+  );
+}
+
+function WholeValue({ bytes }: { readonly bytes: Uint8Array }): VNode {
+  const [isShown, setShown] = useState(false);
+  return (
+    <div>
+      <button type="button" class="link" aria-expanded={isShown} onClick={() => setShown(!isShown)}>
+        {isShown ? 'Hide' : 'Show'} the whole value
+      </button>
+      {isShown && <Value bytes={bytes} />}
+    </div>
   );
 }
 

@@ -2,7 +2,10 @@
 import type { VNode } from 'preact';
 
 /** Control characters, those that are invisible or change the direction of text, and bytes that are not UTF-8. */
-const HIDDEN = /([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]+)/u;
+const INVISIBLE = String.raw`[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]+`;
+const HIDDEN = new RegExp(`(${INVISIBLE})`, 'u');
+/** In a name, also the spaces at its ends, and those that only look like a plain space. */
+const HIDDEN_IN_NAME = new RegExp(String.raw`(${INVISIBLE}|^ +| +$|[^\P{Zs} ]+)`, 'u');
 const NAME_CHARACTERS = 300;
 
 /** Shows a key or a name on one line. Hidden characters appear as marked escapes. */
@@ -15,15 +18,16 @@ export function Name({
 }): VNode {
   return (
     <bdi class="name" dir="ltr">
-      {reveal(text.slice(0, limit), '')}
+      {reveal(text.slice(0, limit), 'name')}
       {text.length > limit && <mark>…</mark>}
     </bdi>
   );
 }
 
-/** Returns the text with its hidden characters as marked escapes, except for those in `kept`. */
-export function reveal(text: string, kept = '\n\t'): readonly (string | VNode)[] {
-  return text.split(HIDDEN).map((part, index) => {
+/** Returns the text with its hidden characters as marked escapes. A value keeps its lines and tabs. */
+export function reveal(text: string, kind: 'name' | 'value' = 'value'): readonly (string | VNode)[] {
+  const kept = kind === 'name' ? '' : '\n\t';
+  return text.split(kind === 'name' ? HIDDEN_IN_NAME : HIDDEN).map((part, index) => {
     if (index % 2 === 0) return part;
     const shown = Array.from(part, (character) =>
       kept.includes(character) ? character : escapeOf(character),

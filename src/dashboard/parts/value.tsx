@@ -8,6 +8,8 @@ import { reveal } from './text.tsx';
 
 /** The limits of a comparison: the characters of each value, the time, and the lines that are shown. */
 const DIFF = { characters: 2_000_000, timeoutMs: 200, lines: 400, lineCharacters: 1_000, context: 3 };
+/** The characters of a long line that are shown before its first difference. */
+const LEADING_CHARACTERS = 40;
 const JSON_TOKEN = /("(?:[^"\\\n]|\\.)*":?|-?\d[\d.e+-]*|true|false|null)/iu;
 
 export function Value({ bytes }: { readonly bytes: Uint8Array }): VNode {
@@ -50,6 +52,8 @@ export function download(content: Blob, name: string): void {
 interface DiffLine {
   readonly kind: 'added' | 'removed' | 'same' | 'skipped';
   readonly text: string;
+  /** The first character that is shown. */
+  readonly from: number;
 }
 
 const SIGNS = { added: '+', removed: '−', same: ' ', skipped: '⋯' } as const;
@@ -59,12 +63,13 @@ export function Diff({ before, after }: Readonly<Record<'before' | 'after', Uint
   return useMemo(
     () => (
       <div class="diff" tabindex={0} role="group" aria-label="Difference">
-        {compare(before, after).map(({ kind, text }) => (
+        {compare(before, after).map(({ kind, text, from }) => (
           <div class={kind}>
             <b>{SIGNS[kind]}</b>
             <span>
-              {reveal(text.slice(0, DIFF.lineCharacters))}
-              {text.length > DIFF.lineCharacters && <mark>…</mark>}
+              {from > 0 && <mark>…</mark>}
+              {reveal(text.slice(from, from + DIFF.lineCharacters))}
+              {text.length > from + DIFF.lineCharacters && <mark>…</mark>}
             </span>
           </div>
         ))}
@@ -91,12 +96,15 @@ function compare(before: Uint8Array | undefined, after: Uint8Array | undefined):
   }
   const changes = diffLines(old, next, { timeout: DIFF.timeoutMs });
   if (changes === undefined) return [note('The values differ in too many lines to compare them here.')];
-  const lines = changes.flatMap(({ value, added, removed }) => {
+  const lines = changes.flatMap(({ value, added, removed }, index) => {
     const kind = added ? 'added' : removed ? 'removed' : 'same';
+    // Removed lines are followed by the lines that replace them.
+    const others = kind === 'same' ? undefined : changes[index + (added ? -1 : 1)];
+    const counterparts = others?.added === true || others?.removed === true ? others.value.split('\n') : [];
     const all = value
       .slice(0, -1)
       .split('\n')
-      .map((text): DiffLine => ({ kind, text }));
+      .map((text, at): DiffLine => ({ kind, text, from: shownFrom(text, counterparts[at] ?? '') }));
     const skipped = all.length - 2 * DIFF.context;
     if (kind !== 'same' || skipped < 2) return all;
     return [...all.slice(0, DIFF.context), note(`${skipped} unchanged lines`), ...all.slice(-DIFF.context)];
@@ -106,6 +114,14 @@ function compare(before: Uint8Array | undefined, after: Uint8Array | undefined):
     : lines;
 }
 
+/** Returns where to begin showing a line, so that its first difference from `other` is not cut off. */
+function shownFrom(line: string, other: string): number {
+  if (Math.max(line.length, other.length) <= DIFF.lineCharacters) return 0;
+  let same = 0;
+  while (same < line.length && line[same] === other[same]) same += 1;
+  return Math.max(0, same - LEADING_CHARACTERS);
+}
+
 function note(text: string): DiffLine {
-  return { kind: 'skipped', text };
+  return { kind: 'skipped', text, from: 0 };
 }
