@@ -45,8 +45,9 @@ export class HealthMonitor {
   #pollAll(): void {
     // Send no requests while the page is hidden, as in a background tab.
     if (document.hidden || this.#changed === null) return;
-    // Each request that the login may not make would be recorded in the audit trail.
-    if (this.cluster.needsToken) return;
+    // Each request that the login may not make would be recorded in the audit trail. The page is still drawn
+    // again, so that the times on it go on.
+    if (this.cluster.needsToken) return this.#changed();
     const wanted = [[this.cluster.homeNodeId, null] as const, ...this.cluster.addresses];
     for (const [id, address] of wanted) {
       if (this.#inFlight.has(address)) continue;
