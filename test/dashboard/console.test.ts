@@ -4,7 +4,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { connect, type Db } from '../../src/client/index.ts';
@@ -147,6 +147,80 @@ test('markup, hidden characters, binary keys and large values are shown as what 
   await reads(page, 'Only the first 20,000 characters are shown');
 });
 
+test('keys that differ only in spaces look different', async () => {
+  for (const name of [' ', 'a', 'a ', 'a b', 'a\u00A0b']) await db.put(`spaces/${name}`, '');
+  const page = await open('keys?prefix=spaces/');
+  await reads(page, 'a b', '.tree');
+  const names = await page.locator('.tree .key').allTextContents();
+  expect(names.join('|')).toBe(String.raw`\x20|a|a\x20|a b|a\u{a0}b`);
+});
+
+test('the history shows a change at the end of a long line', async () => {
+  for (const end of ['old', 'new']) await db.put('long-line', 'x'.repeat(1_500) + end);
+  const page = await open('keys?key=long-line&tab=history');
+  expect(await page.locator('.removed').first().textContent()).toMatch(/…x+old$/u);
+  expect(await page.locator('.added').first().textContent()).toMatch(/…x+new$/u);
+});
+
+test('an old version can be read whole, and its time is not called unknown while it loads', async () => {
+  for (const value of [CONFIG, '{}']) await db.put('whole', value);
+  const page = await open('keys?key=whole');
+  await reads(page, 'ago', '.facts');
+  await page.route('**/v1/ages*', () => {});
+  await page.getByRole('link', { name: 'History' }).click();
+  expect.soft(await page.locator('.versions').textContent()).not.toContain('time unknown');
+  await page.getByRole('button', { name: 'Show the whole value' }).last().click();
+  await reads(page, '"pool": 20', '.value');
+  await look(page, 'whole');
+  await reads(page, 'time unknown');
+});
+
+test('recent changes reach back past the writes to other keys, and their pages leave out nothing', async () => {
+  await Promise.all(Array.from({ length: 250 }, (_, at) => db.put(`calm/${at}`, '')));
+  await Promise.all(Array.from({ length: 700 }, () => db.put('busy', '')));
+  const page = await open('keys?prefix=calm/&tab=changes');
+  const rows = page.locator('.list a');
+  const seen: string[] = [];
+  for (;;) {
+    const footer = await page.getByText('From revision').innerText();
+    expect(await rows.count()).toBeGreaterThan(0);
+    seen.push(...(await rows.allTextContents()));
+    if (seen.length >= 250) break;
+    await page.locator('.details').getByRole('link', { name: 'Next page' }).click();
+    await page.getByText(footer).waitFor({ state: 'detached' });
+  }
+  expect([seen.length, new Set(seen).size]).toEqual([250, 250]);
+});
+
+test('a new key does not replace one that exists, and a link does not discard what was typed', async () => {
+  await db.put('taken', 'theirs');
+  const page = await open('keys?tab=new');
+  await page.getByLabel('Key', { exact: true }).fill('taken');
+  await page.locator('textarea').fill('mine');
+  await click(page, 'Save');
+  expect.soft(await page.locator('.notice.bad').textContent()).toContain('exists already');
+  await page.getByRole('link', { name: 'Locks' }).click();
+  expect(page.url()).toContain('tab=new');
+  await click(page, 'Cancel', 'dialog');
+  expect(await page.locator('textarea').inputValue()).toBe('mine');
+  await page.getByRole('link', { name: 'Locks' }).click();
+  await click(page, 'Discard', 'dialog');
+  await reads(page, 'Semaphores');
+});
+
+test('an action that fails after its dialog was closed is still reported', async () => {
+  const page = await open('');
+  const held: Route[] = [];
+  await page.route('**/v1/snapshot', (route) => void held.push(route));
+  await click(page, 'Back up');
+  await click(page, 'Download', 'dialog');
+  await expect.poll(() => held.length, { timeout: 30_000 }).toBe(1);
+  expect.soft(await page.locator('dialog').textContent()).not.toContain('Cancel');
+  await page.keyboard.press('Escape');
+  await held[0]?.abort();
+  await reads(page, 'This failed', '.toast');
+});
+
 test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases and clients', async () => {
   const stuck = await db.lock('nightly', { who: 'worker-1' });
   const next = db.lock('nightly', { who: 'worker-2' });
@@ -264,4 +338,11 @@ test('a user logs in with a form, has only the rights of the login, and every wr
   await expect
     .poll(() => readFile(trail, 'utf8'))
     .toMatch(/"audit":"write","keys":\["app\/x"\],"principal":"user:ada"/u);
+
+  await page.getByRole('link', { name: 'Locks' }).click();
+  expect.soft(await page.locator('.notice.bad').first().textContent()).toContain('Enter a prefix');
+  await page.goBack();
+  // Times go on although this login may not poll the nodes.
+  const facts = await page.locator('.facts', { hasText: 'ago' }).textContent();
+  await page.locator('.facts', { hasNotText: facts ?? '' }).waitFor();
 });

@@ -1,7 +1,7 @@
 /** Creates a key, or changes it if it is still as it was when the editor opened. */
 import type { VNode } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Entry, PutOptions } from '../../client/exports.ts';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { type Entry, type PutOptions, QuorateError } from '../../client/exports.ts';
 import { formatBytes } from '../data/format.ts';
 import { Problem, useAction, useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
@@ -24,10 +24,15 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   const [key, setKey] = useState(name);
   const [seconds, setSeconds] = useState('');
   const [draft, setDraft] = useState(() => draftOf(entry?.valueBytes ?? new Uint8Array()));
+  const firstDraft = useRef(draft);
+  useLeaveWarning({ isChanged: draft !== firstDraft.current });
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
   const { submit, isRunning, error } = useAction(async () => {
-    await db.put(key, bytesOf(draft), optionsFor(base, seconds));
+    await db.put(key, bytesOf(draft), optionsFor(base, seconds)).catch((cause: unknown) => {
+      const isTaken = base === undefined && QuorateError.is(cause) && cause.code === 'CONFLICT';
+      throw isTaken ? new Error('a key of this name exists already; open it to change it', { cause }) : cause;
+    });
     tell('The key was saved.');
     location.hash = linkTo('keys', { ...list, key });
   });
@@ -86,6 +91,38 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
       </div>
     </form>
   );
+}
+
+/** Asks before a link or a reload discards a changed value. The form's own link, Cancel, does not ask. */
+function useLeaveWarning({ isChanged }: { readonly isChanged: boolean }): void {
+  const { ask } = useFeedback();
+  useLayoutEffect(() => {
+    const onClick = (event: MouseEvent): void => {
+      const link = event.target instanceof Element ? event.target.closest('a') : null;
+      const opensElsewhere = event.ctrlKey || event.metaKey || event.shiftKey;
+      if (link === null || link.closest('form') !== null || link.href === location.href || opensElsewhere)
+        return;
+      event.preventDefault();
+      const { href } = link;
+      const act = (): Promise<string> => {
+        location.assign(href);
+        return Promise.resolve('');
+      };
+      ask({
+        title: 'Discard your change?',
+        body: <p>The value is not saved.</p>,
+        verb: 'Discard',
+        isDestructive: true,
+        act,
+      });
+    };
+    const stop = new AbortController();
+    if (isChanged) {
+      addEventListener('click', onClick, { signal: stop.signal });
+      addEventListener('beforeunload', (event) => event.preventDefault(), { signal: stop.signal });
+    }
+    return () => stop.abort();
+  }, [isChanged]);
 }
 
 /** An edit keeps the key's lease, and its expiry unless the user gives a new one. */

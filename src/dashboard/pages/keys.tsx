@@ -145,7 +145,7 @@ function Folder({ prefix, params }: Props & { readonly prefix: string }): VNode 
           ↑ Up to {parent === '' ? 'all keys' : <Name text={parent} />}
         </a>
       )}
-      <Loaded live={live}>
+      <Loaded live={live} hasPrefix>
         {({ items, next }) => (
           <>
             {items.length === 0 && <p class="empty">There are no keys here.</p>}
@@ -165,9 +165,6 @@ function Folder({ prefix, params }: Props & { readonly prefix: string }): VNode 
           </>
         )}
       </Loaded>
-      {isRoot && live.error !== undefined && live.value === undefined && (
-        <p class="quiet">If your login may read only some keys, enter their prefix above.</p>
-      )}
     </>
   );
 }
@@ -215,7 +212,7 @@ function Matches({ params }: Props): VNode {
     [prefix, from, q],
   );
   return (
-    <Loaded live={live}>
+    <Loaded live={live} hasPrefix>
       {({ items, next }) => (
         <>
           {items.length === 0 && (

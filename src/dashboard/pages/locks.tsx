@@ -88,7 +88,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
   return (
     <section>
       <h2>{title}</h2>
-      <Loaded live={live}>
+      <Loaded live={live} hasPrefix>
         {({ items, next }) => (
           <>
             <Table

@@ -27,7 +27,7 @@ export function QueuesPage({ params }: Pick<Address, 'params'>): VNode {
       <PrefixForm page="queues" prefix={prefix} />
       <section>
         <h2>Queues</h2>
-        <Loaded live={live}>
+        <Loaded live={live} hasPrefix>
           {({ items, next }) => (
             <>
               <Table

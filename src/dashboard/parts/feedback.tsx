@@ -28,11 +28,20 @@ function describe(error: unknown): string {
 /** Renders the value once it is loaded. If a later load fails, the old value stays below the error. */
 export function Loaded<T>({
   live,
+  hasPrefix = false,
   children,
 }: {
   readonly live: Live<T>;
+  /** Whether the page has a field for a prefix, with which a login narrows the list to its rights. */
+  readonly hasPrefix?: boolean;
   readonly children: (value: T) => ComponentChildren;
 }): VNode {
+  if (hasPrefix && QuorateError.is(live.error) && live.error.code === 'PERMISSION_DENIED')
+    return (
+      <p class="notice bad" role="alert">
+        Your login may not list all of these. Enter a prefix that its rights cover, such as app/ for app/*.
+      </p>
+    );
   return (
     <>
       <Problem error={live.error} />
@@ -121,7 +130,13 @@ function Confirmation({
   const dialog = useRef<HTMLDialogElement>(null);
   const { tell } = useFeedback();
   const { submit, isRunning, error } = useAction(async () => {
-    tell(await question.act());
+    try {
+      tell(await question.act());
+    } catch (failure) {
+      // Closing the dialog does not stop the action.
+      if (dialog.current?.open !== true) tell(describe(failure));
+      throw failure;
+    }
     dialog.current?.close();
   });
   useLayoutEffect(() => dialog.current?.showModal(), []);
@@ -133,7 +148,7 @@ function Confirmation({
         <Problem error={error} />
         <div class="row end">
           <button type="button" autofocus onClick={() => dialog.current?.close()}>
-            Cancel
+            {isRunning ? 'Close' : 'Cancel'}
           </button>
           <button
             type="submit"
