@@ -312,7 +312,7 @@ test('a user logs in with a form, has only the rights of the login, and every wr
   await using secured = await planCluster();
   const trail = path.join(secured.backend.folder, 'audit.log');
   await Promise.all(secured.nodes.map((node) => node.start([...node.args, '--audit-file', trail])));
-  const env = { QUORATE_ENDPOINTS: secured.endpoints };
+  const env = { QUORATE_ENDPOINTS: secured.endpoints, QUORATE_TIMEOUT: '30s' };
   expect(await quorate(['access', 'password', 'root'], { env, input: 'secret-word' })).toMatchObject({
     code: 0,
   });
