@@ -21,7 +21,9 @@ test('a snapshot on standard output can be verified and restored from standard i
   const input = await savedToStandardOutput();
   expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input }))).toBe(0);
   const output = await temporaryFolder();
-  expect(await runCli(['snapshot', 'restore', '-', '--dir', output, ...PEERS], fakeIo({ input }))).toBe(0);
+  const io = fakeIo({ input });
+  expect(await runCli(['snapshot', 'restore', '-', '--dir', output, ...PEERS], io)).toBe(0);
+  expect(io.said.err()).toMatch(/the state of revision \d{1,4} \(keys: \d+\), and no later write/u);
   expect(await readdir(output)).toEqual(['n1']);
 });
 
