@@ -108,15 +108,15 @@ export class QueueRun extends OperatedRun {
 
   async #produce(): Promise<void> {
     const draws = this.#jobDraws;
-    let [{ db }, isRestored] = [this.#startProgram(), false];
+    let [queue, isRestored] = [this.#startProgram().db.queue(QUEUE), false];
     let number = 0;
     while (this.#hasFaults) {
       number += 1;
-      if (isRestored !== this.#isRestored) [{ db }, isRestored] = [this.#startProgram(), true];
+      if (isRestored !== this.#isRestored) [queue, isRestored] = [this.#startProgram().db.queue(QUEUE), true];
       const [name, delayMs] = [`job ${number}`, draws.pick([0, 0, 0, 1, 40, 700, 4_000])];
       this.#laws.onPush(name, delayMs);
       try {
-        await db.queue(QUEUE).push(name, { type: draws.pick(TYPES), delayMs });
+        await queue.push(name, { type: draws.pick(TYPES), delayMs });
         this.#laws.onAcknowledged(name);
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
