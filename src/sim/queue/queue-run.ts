@@ -166,7 +166,12 @@ export class QueueRun extends OperatedRun {
     if (!worker.machine.isAlive) return;
     const [name, draws] = [job.entry.text(), this.#jobDraws];
     this.note(() => `${worker.machine.host} begins attempt ${job.attempt} at ${name} (${job.type})`);
-    this.#laws.onStart(name, job);
+    try {
+      this.#laws.onStart(name, job);
+    } catch (violation) {
+      // The worker would take it for an error of the job, and try again.
+      this.kernel.fail(violation);
+    }
     await new Promise<void>((resolve) => worker.driver.schedule(draws.pick([1, 20, 300]), resolve));
     if (job.type === 'kills') {
       this.#replace(worker);
