@@ -32,7 +32,9 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
     accessToken: login.accessToken,
     user: login.user === undefined ? undefined : await withPassword(login.user, io),
   };
-  for (const field of CONNECTION_FIELDS) command.setOptionValueWithSource(field, resolved[field], 'config');
+  // The commands that `doctor` prints repeat the flags whose source is `cli`.
+  for (const field of CONNECTION_FIELDS)
+    command.setOptionValueWithSource(field, resolved[field], typed[field] === undefined ? 'config' : 'cli');
 }
 
 function selectContext(
