@@ -8,6 +8,8 @@ const MAX_VALUE_BYTES = 1024 * 1024;
 
 test('keys and values up to the limit are stored, and larger ones are refused with a specific error and no change', async () => {
   await using cluster = await startCluster({
+    // A failover on a busy machine is recorded in the state, and would change its digest.
+    nodes: 1,
     args: ['--max-key-bytes', '4KiB', '--max-value-bytes', '1MiB'],
   });
   // Sessions are part of the state, and a renewal would change it.
