@@ -3,10 +3,13 @@
  * QUORATE_ZONE_RUNS=10 loses a zone ten times in each way, for published figures.
  * @module-tag long
  */
+import { tracingChannel } from 'node:diagnostics_channel';
 import { setTimeout as sleep } from 'node:timers/promises';
+import * as v from 'valibot';
 import { expect } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
+import type { Db } from '../../src/client/index.ts';
 import type { LocalNode } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials.ts';
@@ -18,6 +21,7 @@ const REPLACE_AFTER_MS = 8_000;
 const SWITCHOVERS = 20;
 /** Faster sampling would take the processors from the nodes. */
 const SAMPLE_EVERY_MS = 50;
+const TRACED_GET = v.object({ operation: v.literal('get'), node: v.string() });
 
 /** The times for which nodes of this zone have led, as `node` has seen it. */
 async function leadershipsMs(sites: Zones, zone: string, node: LocalNode): Promise<readonly number[]> {
@@ -136,9 +140,8 @@ testOverTrials(
     await using load = await ZoneLoad.start(db);
 
     await waitFor('the watch in b', () => sites.zoneOf(load.watchNode) === 'b' || undefined);
-    const farReadsBefore = await readsAnsweredIn(sites, 'a');
     const watchZones = new Set<string | undefined>();
-    let localReads = 0;
+    let [localReads, farReads] = [0, 0];
     const agesMs: number[] = [];
     const switchoversMs: number[] = [];
     for (let count = 0; count < SWITCHOVERS; count += 1) {
@@ -150,7 +153,7 @@ testOverTrials(
           const { isReplica, stateAgeMs } = await node.status();
           if (isReplica) agesMs.push(stateAgeMs ?? Infinity);
         }
-        await db.get('load/1', { level: 'local' });
+        if (sites.zoneOf(await nodeOfLocalRead(db)) !== 'b') farReads += 1;
         localReads += 1;
         await sleep(SAMPLE_EVERY_MS);
         return state.isDone || undefined;
@@ -160,8 +163,6 @@ testOverTrials(
       switchoversMs.push(performance.now() - begunAtMs);
       expect(await connectedVoters(sites)).toEqual(sites.nodesIn(standby).map(({ id }) => id));
     }
-    // Each command makes one read of its own on the leader, which is in a for half of them.
-    const farReads = (await readsAnsweredIn(sites, 'a')) - farReadsBefore - SWITCHOVERS / 2;
     await expectNothingLost(db, load);
     expect(load.failures).toEqual([]);
     report(`${farReads} of ${localReads} local reads went to the far zone`);
@@ -178,13 +179,16 @@ testOverTrials(
   },
 );
 
-async function readsAnsweredIn(sites: Zones, zone: string): Promise<number> {
-  let reads = 0;
-  for (const { addresses } of sites.nodesIn(zone)) {
-    const metrics = await (await fetch(`http://${addresses.client}/metrics`)).text();
-    reads += Number(/^quorate_request_seconds_count\{kind="read"\} (\d+)/mu.exec(metrics)?.[1]);
-  }
-  return reads;
+/** The metrics of the nodes cannot tell this, because they also count the reads of commands and of the nodes themselves. */
+async function nodeOfLocalRead(db: Db): Promise<string | null> {
+  const { asyncEnd } = tracingChannel('quorate.call');
+  let node: string | null = null;
+  const record = (call: unknown): void => {
+    if (v.is(TRACED_GET, call)) node = call.node;
+  };
+  asyncEnd.subscribe(record);
+  await db.get('load/1', { level: 'local' }).finally(() => asyncEnd.unsubscribe(record));
+  return node;
 }
 
 function quantile(values: readonly number[], share: number): number {
