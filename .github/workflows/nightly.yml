@@ -15,7 +15,7 @@ permissions:
 jobs:
   full:
     runs-on: ubuntu-latest
-    timeout-minutes: 150
+    timeout-minutes: 240
     # The full command is defined as root on Debian. It mounts disks and starts its own Docker Engine, whose data cannot
     # be on the overlay file system of a container.
     container:
