@@ -58,7 +58,7 @@ export class Store {
   static async plan(network: Network, { kind, nodes, name = kind }: StoreOptions): Promise<Store> {
     const hosts: Host[] = [];
     for (let number = 1; number <= nodes; number += 1) hosts.push(await network.addHost(`${name}-${number}`));
-    const certs = flags({ output: network.path('certs'), peers: peersOf(hosts, '') });
+    const certs = flags({ dir: network.path('certs'), peers: peersOf(hosts, '') });
     await run(process.execPath, [MAIN, 'certs', ...certs]);
     const members = hosts.map(async (host) => {
       const dataDir = network.path(host.name);
