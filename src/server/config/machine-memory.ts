@@ -1,5 +1,6 @@
 /** Fits the settings to the memory of this machine. */
 import { totalmem } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 import { QuorateError } from '../../wire/errors.ts';
 import { minMemoryFor } from './memory-shares.ts';
 import { resolveSettings } from './resolve.ts';
@@ -10,7 +11,8 @@ const MIB = 1_024 * 1_024;
 
 /** Returns the settings of a node that runs on this machine. Throws CONFIG_INVALID. */
 export function resolveForMachine(input: SettingsInput): NodeSettings {
-  const { settings } = resolveSettings({ ...input, memoryBytes: machineMemoryBytes() });
+  const heapBytes = getHeapStatistics().heap_size_limit;
+  const { settings } = resolveSettings({ ...input, memoryBytes: machineMemoryBytes(), heapBytes });
   assertEnoughMemory(settings);
   return settings;
 }

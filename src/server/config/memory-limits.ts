@@ -53,12 +53,13 @@ export const CLIENT_MEMORY_BYTES: Setting<number> = {
     'Above the limit, the clients that hold most are disconnected and new watches are refused.',
   fallback: {
     type: 'derived',
-    from: '204 MiB on a machine or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more',
+    from: '204 MiB on a machine or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more; at most the heap limit of Node.js',
   },
 };
 
-export function clientMemoryFor(memoryBytes: number): number {
-  return Math.min(DEFAULT_LIMITS.clientMemoryBytes, divideMemory(memoryBytes).clients);
+/** Watches and open calls live on the heap, so a heap that was made small lowers the default too. */
+export function clientMemoryFor(memoryBytes: number, heapBytes: number = Infinity): number {
+  return Math.min(DEFAULT_LIMITS.clientMemoryBytes, divideMemory(memoryBytes).clients, heapBytes);
 }
 
 export function maxUnsentBytes({ clientMemoryBytes }: Pick<NodeLimits, 'clientMemoryBytes'>): number {

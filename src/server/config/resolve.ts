@@ -36,7 +36,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
   const { clusterName, peers } = resolveMembers(given, id, input);
   const own = ownAddress(id, peers);
   const clientListen = given.require(table.CLIENT);
-  const { memoryBytes = Infinity } = input;
+  const { memoryBytes = Infinity, heapBytes = Infinity } = input;
   const settings: NodeSettings = {
     id,
     dataDir,
@@ -56,7 +56,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     minElectionTimeoutMs: given.require(table.MIN_ELECTION_TIMEOUT_MS),
     maxElectionTimeoutMs: given.require(table.MAX_ELECTION_TIMEOUT_MS),
     watchProgressMs: given.require(table.WATCH_PROGRESS_MS),
-    limits: resolveLimits(given, memoryBytes),
+    limits: resolveLimits(given, memory.clientMemoryFor(memoryBytes, heapBytes)),
     diskReserveBytes: given.require(table.DISK_RESERVE_BYTES),
     memoryBytes,
     memoryBudgetBytes: given.get(memory.MEMORY_BUDGET_BYTES) ?? memory.memoryBudgetFor(memoryBytes),
@@ -160,7 +160,7 @@ function advertisedAddress(listen: HostPort, own: HostPort): HostPort {
   return listen.host === '0.0.0.0' || listen.host === '::' ? { host: own.host, port: listen.port } : listen;
 }
 
-function resolveLimits(given: UserSettings, memoryBytes: number): NodeLimits {
+function resolveLimits(given: UserSettings, defaultClientBytes: number): NodeLimits {
   const maxRequestBytes = given.require(table.MAX_REQUEST_BYTES);
   const maxValueBytes = given.get(table.MAX_VALUE_BYTES) ?? maxRequestBytes;
   return {
@@ -174,7 +174,7 @@ function resolveLimits(given: UserSettings, memoryBytes: number): NodeLimits {
     maxConnections: given.require(table.MAX_CONNECTIONS),
     maxInFlightPerConnection: given.require(table.MAX_IN_FLIGHT_PER_CONNECTION),
     maxWatchesPerConnection: given.require(table.MAX_WATCHES_PER_CONNECTION),
-    clientMemoryBytes: given.get(memory.CLIENT_MEMORY_BYTES) ?? memory.clientMemoryFor(memoryBytes),
+    clientMemoryBytes: given.get(memory.CLIENT_MEMORY_BYTES) ?? defaultClientBytes,
     principalWeights: given.require(table.PRINCIPAL_WEIGHTS),
   };
 }

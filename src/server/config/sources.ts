@@ -18,6 +18,8 @@ export interface SettingsInput {
   readonly options?: SettingsOptions;
   /** The machine's memory, or the container's limit if that is lower. If omitted, memory counts as unlimited. */
   readonly memoryBytes?: number;
+  /** The limit of V8's heap. If omitted, it counts as unlimited. */
+  readonly heapBytes?: number;
 }
 
 export interface SettingsFile {

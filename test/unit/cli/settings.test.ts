@@ -98,6 +98,11 @@ test.each([
   expect(Math.floor(settings.limits.clientMemoryBytes / 1_048_576)).toBe(clients);
 });
 
+test('clients get no more memory than the heap has', () => {
+  const heapBytes = 240 * 1_048_576;
+  expect(resolveSettings({ flags: ENOUGH, heapBytes }).settings.limits.clientMemoryBytes).toBe(heapBytes);
+});
+
 describe('the source of a setting', () => {
   const file = { path: 'n1.json', content: { ...ENOUGH, heartbeatMs: 20, logLevel: 'warn' } };
 
