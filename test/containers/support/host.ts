@@ -69,6 +69,7 @@ export class ContainerHost {
       podContainerId: plan.pod.containerId,
       command: nodeCommand({ ...plan, advertise: plan.client }),
       env: { ...machine?.env, NODE_OPTIONS: `--import=${script}`, QUORATE_TEST_BUSY: busyFile },
+      beforeStart: () => machine?.clearCrash(),
       volume: plan.podName,
       sharedFolder: shared,
     });

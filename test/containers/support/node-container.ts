@@ -25,6 +25,7 @@ export interface NodeContainerPlan {
   readonly volume: string;
   /** A folder with the same path inside the container. `env` refers to it. */
   readonly sharedFolder: string;
+  readonly beforeStart: () => void;
 }
 
 interface Life {
@@ -122,6 +123,7 @@ export class NodeContainer {
 
   async #begin(strategy: WaitStrategy): Promise<void> {
     if (this.alive) throw new Error(`${this.id} is already running`);
+    this.#plan.beforeStart();
     this.#count.starts += 1;
     this.#exitCode = null;
     this.#state = 'running';

@@ -32,6 +32,8 @@ const HOW = /** @type {const} */ ({
 const LIMITS = { maxFrameBytes: 64 * 1024 * 1024 };
 const DIALS_AT_A_TIME = 50;
 const RETRY_MS = 500;
+/** A node closes a connection that has sent nothing for 30 s, and a busy machine needs longer to open all of them. */
+const PING_MS = 15_000;
 
 /** @type {[string, number, number][]} */
 let heard = [];
@@ -64,6 +66,7 @@ function join() {
         ...watches,
       ]),
     );
+    setInterval(() => socket.send(encodeClientMessages([{ type: 'ping', nonce: 1 }])), PING_MS).unref();
   });
   socket.on('message', (/** @type {Buffer} */ data) => {
     const frame = decodeServerFrame(data, LIMITS);
