@@ -10,6 +10,9 @@ import type { CompletedOperations } from './completed-operations.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';
 
+/** Nodes also propose these by themselves, so they need no request of a client. */
+const PROPOSED_BY_NODES: ReadonlySet<string> = new Set(['compact', 'logbookWrite', 'accessChange']);
+
 export interface AckedWrite {
   readonly write: RecordedWriteOperation;
   readonly response: OperationResponse;
@@ -155,7 +158,7 @@ export function matchUnknown(
     if (first !== undefined && finished.before(first.callMs).position <= slot.position) {
       slot.owner = first;
       own?.shift();
-    } else if (slot.operation.type !== 'compact' && slot.operation.type !== 'logbookWrite') {
+    } else if (!PROPOSED_BY_NODES.has(slot.operation.type)) {
       orphans.push(slot);
     }
   }
