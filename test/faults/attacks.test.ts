@@ -16,12 +16,12 @@ import { testOverTrials } from '../support/trials.ts';
 /** Not a guarantee, only a timeout. On a busy machine it takes a minute to fill the memory of three nodes. */
 const TIMEOUT_MS = 240_000;
 /** The attack of `npm test`. */
-const SHORT = 'unread-http-answers';
+const SHORT = await attackNamed('unread-http-responses');
 
 for (const name of await attackNames()) {
   const attack = await attackNamed(name);
   if (attack.small === undefined) continue;
-  const options = { tags: name === SHORT ? ['linux'] : ['linux', 'long'], timeout: TIMEOUT_MS };
+  const options = { tags: attack.title === SHORT.title ? ['linux'] : ['linux', 'long'], timeout: TIMEOUT_MS };
   testOverTrials(`neither a node nor an honest client fails by ${attack.title}`, options, async (bound) => {
     const outcome = await runAttack(name, 'small');
     expect(faultsOf(outcome)).toEqual([]);
