@@ -3,21 +3,15 @@ import { cp, mkdtemp, rm, readdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { afterEach } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { MEMBERS } from './log-calls.ts';
 
-const cleanups: (() => Promise<void>)[] = [];
-
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
-});
-
 /** An empty directory that is deleted after the test. */
 export async function temporaryFolder(): Promise<string> {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-storage-'));
-  cleanups.push(() => rm(folder, { recursive: true, force: true }));
+  onTestFinished(() => rm(folder, { recursive: true, force: true }));
   return folder;
 }
 
@@ -28,7 +22,7 @@ const schedule = (delayMs: number, fn: () => void): void => {
 /** Opens the folder. It is closed at the end of the test at the latest. */
 export async function openFolder(folder: string, id = 'n1'): Promise<DataDirectory> {
   const directory = await openDataDirectory({ path: folder, nodeId: id, randomBytes, schedule });
-  cleanups.push(() => directory.close());
+  onTestFinished(() => directory.close());
   return directory;
 }
 
