@@ -76,7 +76,10 @@ export interface ListenerLimits {
    * these connections is closed (connection-limit.ts).
    */
   readonly maxPendingConnections: number;
-  /** How long the headers of a request may take to arrive. The TLS handshake has the same timeout. */
+  /**
+   * How long the headers of a request may take from their first byte. The wait for that byte and the TLS handshake
+   * each have the same timeout.
+   */
   readonly headersTimeoutMs: number;
   /** How long a whole request may take to arrive, even if its bytes keep coming. */
   readonly requestTimeoutMs: number;

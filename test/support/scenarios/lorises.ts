@@ -39,7 +39,8 @@ const KINDS: readonly Loris[] = [
 export const lorises: Scenario = {
   row: 61,
   name: `${EACH * KINDS.length} slow lorises on each port of the leader, behind TLS: in TCP, in TLS and in the header of HTTP`,
-  promise: 'the place of each is free again after 6 s at most, and neither peers nor clients notice',
+  promise:
+    'each is closed within 6 s of the first byte of its step, or of connecting if it is silent, and neither peers nor clients notice',
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -74,9 +75,11 @@ async function stayOf({ isSecure, says }: Loris, address: string, tls: string | 
   const since = performance.now();
   socket.resume();
   let said = 0;
-  const speaking = setInterval(() => {
+  const speak = (): void => {
     if (said < says.length) socket.write(says.subarray(said, (said += 1)));
-  }, BYTE_EVERY_MS);
+  };
+  speak();
+  const speaking = setInterval(speak, BYTE_EVERY_MS);
   await closed;
   clearInterval(speaking);
   return performance.now() - since;
