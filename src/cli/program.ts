@@ -48,9 +48,7 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addDoctorCommand(program, io, setExitCode);
   addTopCommand(program, io, setExitCode);
   addTransferCommand(program, io);
-  addDrillCommands(program, runWithSession, (command) => readClientFlags(command, io)).forEach(
-    addClientFlags,
-  );
+  addDrillCommands(program, runWithSession).forEach(addClientFlags);
   addMemberCommands(program, io);
   addPlacementCommands(program, (command, use) =>
     use({ ...readClientFlags(command, io), warn: (line) => void io.stderr.write(`${line}\n`) }),

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { quorate } from './cli-process.ts';
 
-test('a login with rights to only some keys can put a value from standard input', async () => {
+test('a login with rights to only some keys can put a value from standard input, and see its age', async () => {
   await using cluster = await Cluster.start();
   const env = { QUORATE_ENDPOINTS: cluster.endpoints, QUORATE_TIMEOUT: '30s' };
   for (const [line, input] of [
@@ -15,4 +15,6 @@ test('a login with rights to only some keys can put a value from standard input'
     const result = await quorate(line.split(' '), { env, input });
     expect(result.code, `${line}: ${JSON.stringify(result)}`).toBe(0);
   }
+  const { out } = await quorate('history app/x -o json --user ada:secret-word'.split(' '), { env });
+  expect(JSON.parse(out)).toMatchObject({ type: 'put', ageMs: expect.any(Number) });
 });

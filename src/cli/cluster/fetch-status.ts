@@ -1,5 +1,4 @@
 /** Requests the status of every node over HTTP. This works even if the cluster has no quorum. */
-import type { IncomingMessage } from 'node:http';
 import { TWO_CLUSTERS_HINT, describeTwoClusters } from '../../health/cluster-identity.ts';
 import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
@@ -11,8 +10,8 @@ import {
   parseEndpoints,
   errorFromTlsFailure,
 } from '../../server/cli-exports.ts';
-import { sendHttpRequest, readErrorResponse } from './http-request.ts';
-import type { ConnectionSettings, HttpMethod } from './http-request.ts';
+import { fetchResponseBody } from './http-request.ts';
+import type { ConnectionSettings } from './http-request.ts';
 
 /** The result of a status request to one address. */
 export interface StatusResult extends Omit<NodeReport, 'id'> {
@@ -20,8 +19,6 @@ export interface StatusResult extends Omit<NodeReport, 'id'> {
   readonly rejection?: QuorateError | null;
 }
 
-/** The largest response is that with the access rules. */
-const MAX_BODY_BYTES = 8 * 1024 * 1024;
 const ACCESS_DENIED_CODES: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
 
 export async function fetchNodeStatus(
@@ -45,29 +42,6 @@ export async function fetchNodeStatus(
     const isUntrusted = !isDenied && rejection?.code === 'UNAUTHENTICATED';
     return { client, status: null, error: why, rejection, isRunning, isUntrusted };
   }
-}
-
-/** Sends an HTTP request to a node and returns the response body. Rejects with the node's error unless it is a 200. */
-export async function fetchResponseBody(
-  connection: ConnectionSettings,
-  client: string,
-  path: string,
-  signal: AbortSignal,
-  method: HttpMethod = 'GET',
-): Promise<string> {
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    sendHttpRequest(connection, client, path, signal, resolve, method).on('error', reject);
-  });
-  if (response.statusCode !== 200) throw await readErrorResponse(response);
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response) {
-    if (!Buffer.isBuffer(chunk)) continue;
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes > MAX_BODY_BYTES) throw new Error('its response is too long for a Quorate node');
-  }
-  return Buffer.concat(chunks).toString('utf8');
 }
 
 function describeError(error: unknown): string {

@@ -110,3 +110,29 @@ function hintDetailsOf(error: object): ErrorDetails {
   const hasHint = typeof details === 'object' && details !== null && 'hint' in details;
   return hasHint ? { hint: String(details.hint) } : {};
 }
+
+/** The largest response is that with the access rules. */
+const MAX_BODY_BYTES = 8 * 1024 * 1024;
+
+/** Sends an HTTP request to a node and returns the response body. Rejects with the node's error unless it is a 200. */
+export async function fetchResponseBody(
+  connection: ConnectionSettings,
+  client: string,
+  path: string,
+  signal: AbortSignal,
+  method: HttpMethod = 'GET',
+): Promise<string> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    sendHttpRequest(connection, client, path, signal, resolve, method).on('error', reject);
+  });
+  if (response.statusCode !== 200) throw await readErrorResponse(response);
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response) {
+    if (!Buffer.isBuffer(chunk)) continue;
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > MAX_BODY_BYTES) throw new Error('its response is too long for a Quorate node');
+  }
+  return Buffer.concat(chunks).toString('utf8');
+}

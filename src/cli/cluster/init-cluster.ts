@@ -10,8 +10,8 @@ import {
   QuorateError,
   STATUS_TIMEOUT_MS,
 } from '../../server/cli-exports.ts';
-import type { ConnectionSettings } from './http-request.ts';
-import { type StatusResult, fetchNodeStatus, fetchResponseBody } from './fetch-status.ts';
+import { type ConnectionSettings, fetchResponseBody } from './http-request.ts';
+import { type StatusResult, fetchNodeStatus } from './fetch-status.ts';
 
 const resultSchema = v.pipe(
   v.string(),

@@ -5,8 +5,7 @@ import {
   parseEndpoints,
   QuorateError,
 } from '../../server/cli-exports.ts';
-import { fetchResponseBody } from './fetch-status.ts';
-import type { ConnectionSettings } from './http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from './http-request.ts';
 
 export interface RequestContext {
   readonly connection: ConnectionSettings;

@@ -122,7 +122,7 @@ export async function withClient(
   if (signal.aborted) close();
   try {
     const printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
-    await use({ db, out, stdin, printNotice, interrupt: signal, setExitCode });
+    await use({ db, connection, timeoutMs, out, stdin, printNotice, interrupt: signal, setExitCode });
   } catch (error) {
     throw withCliUnavailableHint(error);
   } finally {

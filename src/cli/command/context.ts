@@ -1,10 +1,11 @@
 /** The context in which a command that reads or writes data runs: a connection, an output, and standard input. */
 import type { Command } from 'commander';
 import type { Db } from '../../client/index.ts';
+import type { RequestContext } from '../cluster/json-request.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Output } from '../terminal/output.ts';
 
-export interface CommandContext {
+export interface CommandContext extends RequestContext {
   readonly db: Db;
   readonly out: Output;
   readonly stdin: () => Promise<Uint8Array>;

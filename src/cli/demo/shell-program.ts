@@ -56,6 +56,8 @@ export function buildShellProgram(context: ShellContext): Command {
     // In the shell, Ctrl-C ends the whole demo, so single commands get no interrupt signal.
     await use({
       db: context.db,
+      connection: { endpoints: context.cluster.url },
+      timeoutMs: DEFAULT_TIMEOUT_MS,
       out,
       stdin,
       printNotice: context.printNotice,
@@ -64,10 +66,7 @@ export function buildShellProgram(context: ShellContext): Command {
     });
   };
   addDataCommands(program, run).forEach(addOutputFlag);
-  addDrillCommands(program, run, () => ({
-    connection: { endpoints: context.cluster.url },
-    timeoutMs: DEFAULT_TIMEOUT_MS,
-  })).forEach(addOutputFlag);
+  addDrillCommands(program, run).forEach(addOutputFlag);
   addStatusCommand(program, context);
   addDoctorCommand(program, context);
   addPlacementCommands(program, (command, use) =>

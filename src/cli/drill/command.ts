@@ -3,7 +3,6 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { flagWithoutEnv, parseDuration, choiceParser } from '../command/flags.ts';
-import type { RequestContext } from '../cluster/json-request.ts';
 import { FAULT_MS, FAULTS, type FaultName } from '../../server/host/faults.ts';
 import type { RunWithClient } from '../command/context.ts';
 
@@ -12,14 +11,7 @@ interface DrillFlags {
   readonly dryRun?: boolean;
 }
 
-/**
- * Defines `drill` and `report`. `contextOf` returns the endpoints, credentials and timeout that a command's flags specify.
- */
-export function addDrillCommands(
-  parent: Command,
-  run: RunWithClient,
-  contextOf: (command: Command) => RequestContext,
-): readonly Command[] {
+export function addDrillCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const drill = parent
     .command('drill')
     .summary('make the leader fail for some seconds, and measure the effect on clients')
@@ -45,7 +37,7 @@ export function addDrillCommands(
       await run(command, async (session) => {
         const { runDrill } = await import('./run-drill.ts');
         const faultRequest = { fault, forMs: flags.for ?? FAULT_MS.default };
-        await runDrill(session, contextOf(command).connection, faultRequest, flags.dryRun === true);
+        await runDrill(session, faultRequest, flags.dryRun === true);
       });
     });
   const report = parent
@@ -61,12 +53,12 @@ export function addDrillCommands(
       '\nExamples:\n  quorate report\n  quorate report -o json | jq .worstRtoMs\n  quorate report -o json | jq .reliability.availability',
     )
     .action(async (_flags: object, command: Command) => {
-      await run(command, async ({ out }) => {
+      await run(command, async (session) => {
         const [{ readLogbook }, { printFailureHistory }] = await Promise.all([
           import('./logbook.ts'),
           import('./print-results.ts'),
         ]);
-        await printFailureHistory(out, await readLogbook(contextOf(command)), Date.now());
+        await printFailureHistory(session.out, await readLogbook(session), Date.now());
       });
     });
   return [drill, report];

@@ -29,22 +29,18 @@ const AFTER_FAULT_MS = 500;
 const RECOVERY_TIMEOUT_MS = 15_000;
 const RECOVERY_POLL_MS = 100;
 
-type DrillContext = Pick<CommandContext, 'db' | 'out' | 'printNotice' | 'interrupt' | 'setExitCode'>;
-
 interface DrillTarget {
-  readonly connection: ConnectionSettings;
   /** The status before the fault. */
   readonly report: ClusterReport;
   readonly leader: NodeReport;
 }
 
 export async function runDrill(
-  session: DrillContext,
-  connection: ConnectionSettings,
+  session: CommandContext,
   faultRequest: FaultRequest,
   dryRun: boolean,
 ): Promise<void> {
-  const { out, printNotice, setExitCode } = session;
+  const { connection, out, printNotice, setExitCode } = session;
   const report = await fetchClusterReport(connection, STATUS_TIMEOUT_MS);
   const leader = requireLeaderForDrill(report);
   await checkDrillAllowed(connection, leader.client, faultRequest);
@@ -52,7 +48,7 @@ export async function runDrill(
   if (dryRun)
     return printNotice(`a drill is possible now: ${description}, and the other nodes elect a new leader`);
   printNotice(`starting in 1 s: ${description}`);
-  const { record, problem } = await injectAndMeasure(session, faultRequest, { connection, report, leader });
+  const { record, problem } = await injectAndMeasure(session, faultRequest, { report, leader });
   await printDrill(out, record);
   if (problem !== null) printNotice(`the cluster has not recovered: ${problem}`);
   if (problem !== null || hasConsistencyViolation(record.measured)) setExitCode(EXIT.unhealthy);
@@ -70,9 +66,9 @@ interface DrillResult {
 }
 
 async function injectAndMeasure(
-  { db, printNotice, interrupt }: DrillContext,
+  { db, connection, printNotice, interrupt }: CommandContext,
   faultRequest: FaultRequest,
-  { connection, report, leader }: DrillTarget,
+  { report, leader }: DrillTarget,
 ): Promise<DrillResult> {
   const probe = await ProbeClient.start(db);
   try {

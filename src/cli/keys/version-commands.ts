@@ -12,7 +12,8 @@ export function addHistoryCommand(parent: Command, run: RunWithClient): Command 
     .summary('list the versions of a key')
     .description(
       'List the puts and deletions of a key that have not been compacted, newest first. An expiry is a deletion. ' +
-        'Exit code 3 if the store knows none.',
+        'The table has approximate times, and JSON has ageMs; a change before an outage appears too recent. ' +
+        'Exit code 3 if the store knows no version.',
     )
     .argument('<KEY>', '', utf8Parser('key'))
     .addOption(

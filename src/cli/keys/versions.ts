@@ -5,6 +5,7 @@ import type { CommandContext } from '../command/context.ts';
 import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-text.ts';
 import type { OutputRow } from '../terminal/output.ts';
 import { keyNotFoundError, toEntryJson } from './actions.ts';
+import { fetchAgesMs } from './revision-ages.ts';
 
 export interface HistoryFlags {
   readonly limit: number;
@@ -12,16 +13,19 @@ export interface HistoryFlags {
 }
 
 export async function printHistory(
-  { db, out, printNotice }: CommandContext,
+  context: CommandContext,
   key: string,
   { limit, maxRevision }: HistoryFlags,
 ): Promise<void> {
+  const { db, out, printNotice } = context;
   const { versions, more, compactRevision } = await db.history(key, { limit, maxRevision });
   const oldest = versions.at(-1);
   if (oldest === undefined) throw keyNotFoundError(key);
+  const revisions = versions.map(({ revision }) => revision);
+  const agesMs = await fetchAgesMs(context, out.format === 'raw' ? [] : revisions);
   await out.printMany(
-    ['REVISION', 'CHANGE', 'VALUE'],
-    versions.map((version) => toVersionRow(key, version)),
+    ['REVISION', 'AT ABOUT', 'CHANGE', 'VALUE'],
+    versions.map((version) => toVersionRow(key, version, agesMs.get(version.revision) ?? null)),
   );
   if (more)
     printNotice(`there are older versions: add --max-revision ${oldest.revision - 1}, or raise --limit`);
@@ -59,15 +63,20 @@ async function beforeLastChange(
   return { revision: previous.revision, conditions: { ifRevision: last.entry?.modRevision ?? 0 } };
 }
 
-function toVersionRow(key: string, { type, revision, entry }: KeyVersion): OutputRow {
+function toVersionRow(key: string, { type, revision, entry }: KeyVersion, ageMs: number | null): OutputRow {
   const value = entry?.value ?? new Uint8Array(0);
   return {
     json: {
       revision,
       type,
+      ageMs,
       ...(entry === undefined ? { key: bytesToJson(Buffer.from(key)) } : toEntryJson(entry)),
     },
     raw: Buffer.concat([Buffer.from(`${revision}\t${type}\t`), value]),
-    cells: [String(revision), type, bytesToPrintableText(value)],
+    cells: [String(revision), formatTime(ageMs), type, bytesToPrintableText(value)],
   };
+}
+
+function formatTime(ageMs: number | null): string {
+  return ageMs === null ? 'unknown' : `${new Date(Date.now() - ageMs).toISOString().slice(0, 19)}Z`;
 }

@@ -8,13 +8,13 @@ import {
   QuorateError,
   STATUS_TIMEOUT_MS,
 } from '../../server/cli-exports.ts';
-import { fetchClusterReport, fetchResponseBody } from '../cluster/fetch-status.ts';
+import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { memberSchema, registrationSchema } from '../../health/status.ts';
 import { awaitedMembersOf, currentMembers, currentPlacement } from '../../health/report.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { StatusMember } from '../../health/status.ts';
 import type { Output } from '../terminal/output.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
 import { requireLeader } from '../transfer/transfer.ts';
 
 interface MemberChange {

@@ -13,7 +13,7 @@ export async function printQueues({ db, out }: CommandContext, prefix: string): 
   await out.printMany(['NAME', 'WAITING', 'DELAYED', 'RUNNING', 'DEAD'], rows());
 }
 
-export async function printDeadJobs({ db, out }: CommandContext, name: string): Promise<void> {
+export async function printDeadJobs({ db, out, printNotice }: CommandContext, name: string): Promise<void> {
   async function* rows(): AsyncGenerator<OutputRow> {
     for await (const { id, type, attempts, error, value } of db.queue(name).deadJobs())
       yield toRow({ id, type, attempts, error, value: bytesToJson(value) }, [
@@ -24,7 +24,9 @@ export async function printDeadJobs({ db, out }: CommandContext, name: string): 
         value,
       ]);
   }
-  await out.printMany(['ID', 'TYPE', 'ATTEMPTS', 'ERROR', 'VALUE'], rows());
+  const count = await out.printMany(['ID', 'TYPE', 'ATTEMPTS', 'ERROR', 'VALUE'], rows());
+  if (count === 0 && out.format === 'table')
+    printNotice('no queue of this name has dead jobs; quorate queues lists the names');
 }
 
 export async function changeDeadJobs(

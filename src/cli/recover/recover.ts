@@ -10,8 +10,7 @@ import {
 import type { Assessment } from '../../server/recovery/assessment.ts';
 import { recover, type RecoveryOptions } from '../../server/recovery/procedure.ts';
 import type { RecoveryRequest, SurvivorReport } from '../../server/recovery/steps.ts';
-import { fetchResponseBody } from '../cluster/fetch-status.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { printAssessment, printResult } from './print-recovery.ts';

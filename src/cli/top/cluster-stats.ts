@@ -9,8 +9,8 @@ import {
   statusesOf,
   currentVoters,
 } from '../../health/report.ts';
-import { fetchClusterReport, fetchResponseBody } from '../cluster/fetch-status.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { fetchClusterReport } from '../cluster/fetch-status.ts';
+import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
 import { type NodeCounters, parseCounters, type RequestRates, ratesBetween } from './counters.ts';
 
 export interface ClusterSample {

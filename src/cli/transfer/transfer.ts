@@ -2,10 +2,9 @@
 import * as v from 'valibot';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { writeRejectionReason, unhealthyReason } from '../../health/diagnose.ts';
-import { fetchResponseBody } from '../cluster/fetch-status.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
 
 const responseSchema = v.looseObject({ leader: v.string(), term: v.number(), leaderlessMs: v.number() });
 

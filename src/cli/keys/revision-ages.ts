@@ -1,0 +1,46 @@
+/** Asks how long ago revisions were created. */
+import * as v from 'valibot';
+import { fetchResponseBody } from '../cluster/http-request.ts';
+import type { CommandContext } from '../command/context.ts';
+
+/** The limit of `GET /v1/ages`. */
+const REVISIONS_IN_REQUEST = 100;
+/** Ages only add to a result, so a silent node must not delay it for long. */
+const MAX_WAIT_MS = 2_000;
+
+const answerSchema = v.object({
+  ages: v.array(v.nullable(v.object({ minMs: v.number(), maxMs: v.number() }))),
+});
+
+/**
+ * Returns the approximate age in milliseconds of each revision that some node knows. It asks all nodes, because one
+ * that has restarted knows less. Never rejects.
+ */
+export async function fetchAgesMs(
+  { db, connection, timeoutMs }: CommandContext,
+  revisions: readonly number[],
+): Promise<ReadonlyMap<number, number>> {
+  const agesMs = new Map<number, number>();
+  const complete = new AbortController();
+  const timeout = AbortSignal.timeout(Math.min(timeoutMs, MAX_WAIT_MS));
+  timeout.addEventListener('abort', () => complete.abort());
+  const ask = async (address: string): Promise<void> => {
+    for (let first = 0; first < revisions.length; first += REVISIONS_IN_REQUEST) {
+      const asked = revisions.slice(first, first + REVISIONS_IN_REQUEST);
+      const body = await fetchResponseBody(
+        connection,
+        address,
+        `/v1/ages?revisions=${asked.join()}`,
+        complete.signal,
+      );
+      const { ages } = v.parse(answerSchema, JSON.parse(body));
+      for (const [index, revision] of asked.entries()) {
+        const age = ages[index] ?? null;
+        if (age !== null) agesMs.set(revision, Math.round((age.minMs + age.maxMs) / 2));
+      }
+    }
+    if (agesMs.size === revisions.length) complete.abort();
+  };
+  await Promise.allSettled(db.status().endpoints.map(({ address }) => ask(address)));
+  return agesMs;
+}
