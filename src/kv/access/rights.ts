@@ -10,12 +10,14 @@ export type Denial =
   | { readonly type: 'missing'; readonly missing: AccessRight };
 
 export interface Rights {
+  /** The rights as the rules grant them. Their ranges may overlap. */
+  readonly granted: readonly AccessRight[];
   /** Returns why a request that needs the rights in `required` is refused, or null if it is allowed. */
   check(required: readonly AccessRight[]): Denial | null;
 }
 
 export function noRights(type: Exclude<Denial['type'], 'missing'>): Rights {
-  return { check: () => ({ type }) };
+  return { granted: [], check: () => ({ type }) };
 }
 
 export function codeOfDenial({ type }: Denial): 'UNAUTHENTICATED' | 'PERMISSION_DENIED' {
@@ -44,12 +46,14 @@ export function rightsOfGrant(grant: Grant): readonly AccessRight[] {
 
 /** The rights of a user who does not have the right `all`. */
 export class GrantedRights implements Rights {
+  readonly granted: readonly AccessRight[];
   readonly #rights: ReadonlySet<AccessRight['right']>;
   readonly #readable: KeyRangeSet;
   readonly #writable: KeyRangeSet;
 
   constructor(grants: readonly Grant[]) {
     const granted = grants.flatMap(rightsOfGrant);
+    this.granted = granted;
     this.#rights = new Set(granted.map(({ right }) => right));
     this.#readable = rangesFor('read', granted);
     this.#writable = rangesFor('write', granted);

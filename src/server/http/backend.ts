@@ -76,6 +76,7 @@ export class HttpBackend
       | 'principal'
       | 'credential'
       | 'require'
+      | 'rights'
       | 'audit'
       | 'init'
       | 'recover'
@@ -123,6 +124,7 @@ export class HttpBackend
       drills: this.drills,
       bodies: this.bodies,
       require: (right, operation) => this.#require(caller, right, operation),
+      rights: () => this.#rightsOf(caller),
       readAccess: (timeoutMs) => this.readAccess(timeoutMs),
       readLogbook: (timeoutMs) => this.readLogbook(timeoutMs),
       audit: (action) => this.#owner.audit?.record({ audit: 'admin', principal, address, ...action }),
@@ -149,6 +151,13 @@ export class HttpBackend
       },
       recordBackupTime: (everyMs) => this.recordBackupTime(everyMs),
     };
+  }
+
+  #rightsOf(sender: Sender): readonly AccessRight[] {
+    const { state } = this.#owner.access;
+    if (state === null)
+      throw new QuorateError('UNAVAILABLE', 'the node does not know the rules yet; use another node');
+    return state.rightsOf(sender)?.granted ?? [{ right: 'all' }];
   }
 
   #require(sender: Omit<ClientInfo, 'protocol'>, right: AccessRight, operation: string): void {

@@ -46,6 +46,8 @@ export interface HttpNode {
    * requests.
    */
   require(right: AccessRight, operation: string): void;
+  /** Returns the principal's rights by this node's rules. Throws UNAVAILABLE while the node has none. */
+  rights(): readonly AccessRight[];
   /** Resolves with rules that include every change that was answered before the call. It checks no right. */
   readAccess(timeoutMs: number): Promise<AccessState>;
   /** Like `readAccess`, for the logbook. */

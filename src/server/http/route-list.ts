@@ -50,6 +50,7 @@ const OBSERVE: readonly Row[] = [
   ['GET /v1/status', 'observe', [], 'what this node knows, as JSON'],
   ['GET /v1/events', 'observe', PARAM_NAMES.events, 'recent events and load of this node'],
   ['GET /v1/clients', 'observe', PARAM_NAMES.clients, 'the clients of this node, and what they use'],
+  ['GET /v1/rights', 'any', [], 'the principal and rights of the caller, with ranges of keys in Base64'],
   ['GET /v1/ages', 'any', PARAM_NAMES.ages, 'how long ago up to 100 revisions were created'],
   ['GET /v1/members', 'observe', PARAM_NAMES.memberList, 'the members, with every change that was answered'],
   ['GET /v1/logbook', 'observe', PARAM_NAMES.memberList, 'the records of failovers, drills and backups'],

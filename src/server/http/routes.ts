@@ -15,7 +15,7 @@ import { FAULT_MS, FAULTS } from '../host/faults.ts';
 import { readBody } from './bodies.ts';
 import { runAudited } from './run-audited.ts';
 import { placementAuditTarget, servePlacement } from './serve-placement.ts';
-import { sendAccess, serveAccessChange } from './serve-access.ts';
+import { sendAccess, sendRights, serveAccessChange } from './serve-access.ts';
 import { serveBackup } from './serve-backup.ts';
 import { serveImport } from './serve-import.ts';
 import { serveLog } from './serve-log.ts';
@@ -274,6 +274,8 @@ function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode):
     case '/v1/clients':
       checkParamNames('clients', url);
       return sendJson(response, 200, sumUsage(node.clientUsage()));
+    case '/v1/rights':
+      return sendRights(response, node);
     case '/v1/ages':
       return sendJson(response, 200, { ages: revisionsParam(url).map((revision) => node.ageOf(revision)) });
     default:

@@ -61,3 +61,13 @@ export async function changeAccess(
     throw new Error(`a change of access was answered with ${response.type}`);
   return response.accessRevision;
 }
+
+/** Sends the caller's own rights. A range is `[start, end)` in Base64, and `end` is null if it has none. */
+export function sendRights(response: ServerResponse, node: HttpNode): void {
+  const rights = node.rights().map((each) => {
+    if (!('keys' in each)) return each;
+    const { start, end } = each.keys;
+    return { right: each.right, start: btoa(start), end: end === null ? null : btoa(end) };
+  });
+  sendJson(response, 200, { principal: node.principal, rights });
+}

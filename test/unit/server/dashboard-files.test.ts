@@ -40,6 +40,7 @@ const node: HttpNode = {
   readAccess: nobody,
   clientUsage: () => [],
   ageOf: () => null,
+  rights: () => [],
   isConsole: () => false,
   readLogbook: nobody,
   recordBackupTime: nobody,

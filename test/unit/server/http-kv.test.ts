@@ -64,6 +64,7 @@ const node: HttpNode = {
   readAccess: unasked,
   clientUsage: () => [],
   ageOf: () => null,
+  rights: () => [],
   isConsole: () => false,
   readLogbook: unasked,
   recordBackupTime: () => Promise.resolve(),
