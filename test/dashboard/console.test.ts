@@ -108,6 +108,12 @@ test('an edit or a deletion does not overwrite a change that the user has not se
   await click(page, 'Save');
   await reads(page, 'mine', '.value');
   expect((await db.get('draft'))?.remainingMs).toBeGreaterThan(0);
+  await page.getByRole('link', { name: 'Edit' }).click();
+  await page.locator('textarea').fill('lasting');
+  await page.getByLabel('Expires after').fill('0');
+  await click(page, 'Save');
+  await reads(page, 'lasting', '.value');
+  expect((await db.get('draft'))?.remainingMs).toBeUndefined();
 
   await click(page, 'Delete');
   await db.put('draft', 'newer');
@@ -192,7 +198,7 @@ test('recent changes reach back past the writes to other keys, and their pages l
   expect([seen.length, new Set(seen).size]).toEqual([250, 250]);
 });
 
-test('a new key does not replace one that exists, and a link does not discard what was typed', async () => {
+test('a new key does not replace one that exists, and neither a link nor Back discards what was typed', async () => {
   await db.put('taken', 'theirs');
   const page = await open('keys?tab=new');
   await page.getByLabel('Key', { exact: true }).fill('taken');
@@ -200,8 +206,12 @@ test('a new key does not replace one that exists, and a link does not discard wh
   await click(page, 'Save');
   expect.soft(await page.locator('.notice.bad').textContent()).toContain('exists already');
   await page.getByRole('link', { name: 'Locks' }).click();
-  expect(page.url()).toContain('tab=new');
   await click(page, 'Cancel', 'dialog');
+  await page.locator('dialog').waitFor({ state: 'detached' });
+  await page.evaluate('history.back()');
+  await click(page, 'Cancel', 'dialog');
+  await page.locator('dialog').waitFor({ state: 'detached' });
+  expect(page.url()).toContain('tab=new');
   expect(await page.locator('textarea').inputValue()).toBe('mine');
   await page.getByRole('link', { name: 'Locks' }).click();
   await click(page, 'Discard', 'dialog');
@@ -313,10 +323,13 @@ test('a user logs in with a form, has only the rights of the login, and every wr
   const trail = path.join(secured.backend.folder, 'audit.log');
   await Promise.all(secured.nodes.map((node) => node.start([...node.args, '--audit-file', trail])));
   const env = { QUORATE_ENDPOINTS: secured.endpoints, QUORATE_TIMEOUT: '30s' };
+  await quorate(['put', 'shared', 'for all'], { env });
   expect(await quorate(['access', 'password', 'root'], { env, input: 'secret-word' })).toMatchObject({
     code: 0,
   });
-  expect(await quorate(['access', 'apply', '-'], { env, input: 'user ada use app/*' })).toMatchObject({
+  expect(
+    await quorate(['access', 'apply', '-'], { env, input: 'user ada use app/* read shared' }),
+  ).toMatchObject({
     code: 0,
   });
   const asRoot = ['access', 'password', 'ada', '--user', 'root:secret-word'];
@@ -340,8 +353,15 @@ test('a user logs in with a form, has only the rights of the login, and every wr
     .toMatch(/"audit":"write","keys":\["app\/x"\],"principal":"user:ada"/u);
 
   await page.getByRole('link', { name: 'Locks' }).click();
-  expect.soft(await page.locator('.notice.bad').first().textContent()).toContain('Enter a prefix');
-  await page.goBack();
+  await reads(page, 'only these semaphores');
+  await look(page, 'few-locks');
+  await page.getByRole('link', { name: 'app/*' }).first().click();
+  await reads(page, 'No lock is in use');
+  await page.getByRole('link', { name: 'Keys' }).click();
+  await page.getByRole('link', { name: 'shared' }).click();
+  await reads(page, 'for all', '.value');
+  expect(await page.locator('.details .heading').textContent()).toBe('sharedRead only');
+  await look(page, 'few-keys');
   // Times go on although this login may not poll the nodes.
   const facts = await page.locator('.facts', { hasText: 'ago' }).textContent();
   await page.locator('.facts', { hasNotText: facts ?? '' }).waitFor();

@@ -19,7 +19,8 @@ import { ZonesTable } from '../views/zones-view.tsx';
 const EVENTS_SHOWN = 40;
 
 export function HealthPage(): VNode {
-  const { cluster, history } = useSession().health;
+  const { health, rights } = useSession();
+  const { cluster, history } = health;
   const now = performance.now();
   const { members } = cluster;
   const summary = summarizeHealth(cluster);
@@ -42,8 +43,8 @@ export function HealthPage(): VNode {
         <section class="wide">
           <div class="row heading">
             <h2>Nodes</h2>
-            <TransferButton leader={leader} />
-            <BackupButton />
+            {rights.has('all') && <TransferButton leader={leader} />}
+            {rights.has('snapshot') && <BackupButton />}
           </div>
           <NodesTable members={members} leader={leader} now={now} />
         </section>

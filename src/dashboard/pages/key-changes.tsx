@@ -20,7 +20,7 @@ export function KeyChanges({ params }: Pick<Address, 'params'>): VNode {
   return (
     <>
       <h2>Recent changes</h2>
-      <Loaded live={live} hasPrefix>
+      <Loaded live={live} subject="key">
         {({ changes, from, hasOlder }) => (
           <>
             <Changes changes={changes} prefix={prefix} />

@@ -21,7 +21,7 @@ const PAGE_VERSIONS = 10;
 const COMPARED_AT_ONCE_BYTES = 16 * 1_024;
 
 export function KeyDetails({ name, params }: Props): VNode {
-  const { db } = useSession();
+  const { db, rights } = useSession();
   const { ask } = useFeedback();
   const { prefix, q, from, tab } = params;
   const list = { prefix, q, from };
@@ -56,7 +56,8 @@ export function KeyDetails({ name, params }: Props): VNode {
         <h2 ref={heading} tabindex={-1}>
           <Name text={name} limit={4_096} />
         </h2>
-        {shown !== undefined && tab !== 'edit' && (
+        {!rights.mayWrite(name) && <span class="state">Read only</span>}
+        {shown !== undefined && tab !== 'edit' && rights.mayWrite(name) && (
           <>
             <a class="button" href={link('edit')}>
               Edit
@@ -83,7 +84,8 @@ export function KeyDetails({ name, params }: Props): VNode {
       <Loaded live={live}>
         {({ entry }) => {
           if (tab === 'history') return <History name={name} params={params} current={entry} />;
-          if (tab === 'edit') return <KeyEditor name={name} entry={entry} list={list} />;
+          if (tab === 'edit' && rights.mayWrite(name))
+            return <KeyEditor name={name} entry={entry} list={list} />;
           if (entry !== undefined)
             return (
               <>
@@ -157,7 +159,7 @@ function Versions({
   current,
   history,
 }: HistoryProps & { readonly history: KeyHistory }): VNode {
-  const { db } = useSession();
+  const { db, rights } = useSession();
   const { ask } = useFeedback();
   const { versions, compactRevision } = history;
   const page = versions.slice(0, PAGE_VERSIONS);
@@ -200,7 +202,8 @@ function Versions({
                 {revision === current?.modRevision ? (
                   <span class="state">Current</span>
                 ) : (
-                  entry !== undefined && (
+                  entry !== undefined &&
+                  rights.mayWrite(name) && (
                     <button type="button" onClick={() => revert(version)}>
                       Revert to this
                     </button>

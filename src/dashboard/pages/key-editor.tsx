@@ -1,6 +1,6 @@
 /** Creates a key, or changes it if it is still as it was when the editor opened. */
 import type { VNode } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type Entry, type PutOptions, QuorateError } from '../../client/exports.ts';
 import { formatBytes } from '../data/format.ts';
 import { Problem, useAction, useFeedback } from '../parts/feedback.tsx';
@@ -25,7 +25,11 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
   const [seconds, setSeconds] = useState('');
   const [draft, setDraft] = useState(() => draftOf(entry?.valueBytes ?? new Uint8Array()));
   const firstDraft = useRef(draft);
-  useLeaveWarning({ isChanged: draft !== firstDraft.current });
+  const allowLeaving = useLeaveWarning({ isChanged: draft !== firstDraft.current });
+  const leaveTo = (shown: string | undefined): void => {
+    allowLeaving();
+    location.hash = linkTo('keys', { ...list, key: shown });
+  };
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => form.current?.querySelector<HTMLElement>('input, textarea')?.focus(), []);
   const { submit, isRunning, error } = useAction(async () => {
@@ -34,7 +38,7 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
       throw isTaken ? new Error('a key of this name exists already; open it to change it', { cause }) : cause;
     });
     tell('The key was saved.');
-    location.hash = linkTo('keys', { ...list, key });
+    leaveTo(key);
   });
   const load = async (file: File | undefined): Promise<void> => {
     if (file !== undefined) setDraft(draftOf(new Uint8Array(await file.arrayBuffer())));
@@ -60,10 +64,10 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
         </label>
         {(base?.lease ?? 0n) === 0n && (
           <label>
-            Expires after (seconds)
+            Expires after (seconds; 0 for never)
             <input
               type="number"
-              min={1}
+              min={0}
               step={1}
               placeholder={base?.remainingMs === undefined ? 'never' : 'as before'}
               onInput={(event) => setSeconds(event.currentTarget.value)}
@@ -85,29 +89,29 @@ export function KeyEditor({ name, entry, list }: EditorProps): VNode {
         <button type="submit" class="filled" aria-busy={isRunning}>
           Save
         </button>
-        <a class="button" href={linkTo('keys', { ...list, key: base?.key })}>
+        <button type="button" onClick={() => leaveTo(base?.key)}>
           Cancel
-        </a>
+        </button>
       </div>
     </form>
   );
 }
 
-/** Asks before a link or a reload discards a changed value. The form's own link, Cancel, does not ask. */
-function useLeaveWarning({ isChanged }: { readonly isChanged: boolean }): void {
+/** Asks before another address or a reload discards a changed value. Returns a function that ends the asking. */
+function useLeaveWarning({ isChanged }: { readonly isChanged: boolean }): () => void {
   const { ask } = useFeedback();
+  const { href } = location;
+  const stop = useMemo(() => new AbortController(), [isChanged, href]);
   useLayoutEffect(() => {
-    const onClick = (event: MouseEvent): void => {
-      const link = event.target instanceof Element ? event.target.closest('a') : null;
-      const opensElsewhere = event.ctrlKey || event.metaKey || event.shiftKey;
-      if (link === null || link.closest('form') !== null || link.href === location.href || opensElsewhere)
-        return;
-      event.preventDefault();
-      const { href } = link;
-      const act = (): Promise<string> => {
-        location.assign(href);
-        return Promise.resolve('');
-      };
+    const act = (): Promise<string> => {
+      stop.abort();
+      history.back();
+      return Promise.resolve('');
+    };
+    const onLeft = (): void => {
+      if (location.href === href) return;
+      // Back cannot be prevented. So the editor's address returns before the page is drawn again.
+      history.pushState(null, '', href);
       ask({
         title: 'Discard your change?',
         body: <p>The value is not saved.</p>,
@@ -116,22 +120,22 @@ function useLeaveWarning({ isChanged }: { readonly isChanged: boolean }): void {
         act,
       });
     };
-    const stop = new AbortController();
     if (isChanged) {
-      addEventListener('click', onClick, { signal: stop.signal });
+      addEventListener('popstate', onLeft, { signal: stop.signal });
       addEventListener('beforeunload', (event) => event.preventDefault(), { signal: stop.signal });
     }
     return () => stop.abort();
-  }, [isChanged]);
+  }, [stop]);
+  return () => stop.abort();
 }
 
 /** An edit keeps the key's lease, and its expiry unless the user gives a new one. */
 function optionsFor(base: Entry | undefined, seconds: string): PutOptions {
-  const ttlMs = seconds === '' ? undefined : 1_000 * Number(seconds);
+  const ttlMs = Number(seconds) === 0 ? undefined : 1_000 * Number(seconds);
   if (base === undefined) return { ifAbsent: true, ttlMs };
   const ifRevision = base.modRevision;
   if (base.lease !== 0n) return { ifRevision, keepLease: true };
-  return ttlMs === undefined ? { ifRevision, keepTtl: true } : { ifRevision, ttlMs };
+  return seconds === '' ? { ifRevision, keepTtl: true } : { ifRevision, ttlMs };
 }
 
 function DraftField({

@@ -16,6 +16,7 @@ import { KeyEditor } from './key-editor.tsx';
 type Props = Pick<Address, 'params'>;
 
 export function KeysPage({ params }: Props): VNode {
+  const { rights } = useSession();
   const { prefix = '', q = '', from, key, tab } = params;
   const list = { prefix, q, from };
   const isOpen = key !== undefined || tab === 'new' || tab === 'changes';
@@ -29,9 +30,11 @@ export function KeysPage({ params }: Props): VNode {
           <a class="button" href={linkTo('keys', { ...list, tab: 'changes' })}>
             Recent changes
           </a>
-          <a class="button filled" href={linkTo('keys', { ...list, tab: 'new' })}>
-            New key
-          </a>
+          {rights.mayWriteSomeKey() && (
+            <a class="button filled" href={linkTo('keys', { ...list, tab: 'new' })}>
+              New key
+            </a>
+          )}
         </div>
         <SearchForm params={params} />
         <div class="tree" onKeyDown={moveFocus}>
@@ -145,7 +148,7 @@ function Folder({ prefix, params }: Props & { readonly prefix: string }): VNode 
           ↑ Up to {parent === '' ? 'all keys' : <Name text={parent} />}
         </a>
       )}
-      <Loaded live={live} hasPrefix>
+      <Loaded live={live} subject="key">
         {({ items, next }) => (
           <>
             {items.length === 0 && <p class="empty">There are no keys here.</p>}
@@ -212,7 +215,7 @@ function Matches({ params }: Props): VNode {
     [prefix, from, q],
   );
   return (
-    <Loaded live={live} hasPrefix>
+    <Loaded live={live} subject="key">
       {({ items, next }) => (
         <>
           {items.length === 0 && (

@@ -75,7 +75,7 @@ function OneLease({ id }: { readonly id: string }): VNode {
 }
 
 function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNode {
-  const { db } = useSession();
+  const { db, rights } = useSession();
   const { ask } = useFeedback();
   const revoke = ({ id, keyCount }: LeaseState): void =>
     ask({
@@ -108,11 +108,12 @@ function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNo
           </>
         ),
         Keys: ({ keyCount }) => formatCount(keyCount),
-        Action: (lease) => (
-          <button type="button" class="danger" onClick={() => revoke(lease)}>
-            Revoke
-          </button>
-        ),
+        Action: (lease) =>
+          rights.mayRevokeLeaseOf(lease.principal) && (
+            <button type="button" class="danger" onClick={() => revoke(lease)}>
+              Revoke
+            </button>
+          ),
       }}
     />
   );

@@ -1,6 +1,7 @@
 /** Locks, elections and semaphores: who holds each, and who waits for it. */
 import type { VNode } from 'preact';
 import type { Db } from '../../client/exports.ts';
+import { waitQueueNamePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount, formatDuration } from '../data/format.ts';
 import { Loaded, useFeedback } from '../parts/feedback.tsx';
 import { useLive, useSession } from '../parts/live.ts';
@@ -40,7 +41,7 @@ interface KindProps {
 }
 
 function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
-  const { db } = useSession();
+  const { db, rights } = useSession();
   const { ask } = useFeedback();
   const live = useLive((signal) => db.listLocks({ kind, prefix, after, limit: PAGE_LOCKS, signal }), 'poll', [
     kind,
@@ -88,7 +89,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
   return (
     <section>
       <h2>{title}</h2>
-      <Loaded live={live} hasPrefix>
+      <Loaded live={live} subject={kind}>
         {({ items, next }) => (
           <>
             <Table
@@ -112,11 +113,12 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
                     <a href={linkTo('leases', { id: String(lease) })}>{formatDuration(remainingMs)}</a>
                   ),
                 Waiting: ({ lock }) => <Waiters lock={lock} />,
-                Action: ({ lock, holder }) => (
-                  <button type="button" class="danger" onClick={() => release(lock, holder)}>
-                    Release
-                  </button>
-                ),
+                Action: ({ lock, holder }) =>
+                  rights.mayWrite(`${waitQueueNamePrefix(kind, lock.name)}#`) && (
+                    <button type="button" class="danger" onClick={() => release(lock, holder)}>
+                      Release
+                    </button>
+                  ),
               }}
             />
             <Pager

@@ -27,7 +27,7 @@ export function QueuesPage({ params }: Pick<Address, 'params'>): VNode {
       <PrefixForm page="queues" prefix={prefix} />
       <section>
         <h2>Queues</h2>
-        <Loaded live={live} hasPrefix>
+        <Loaded live={live} subject="queue">
           {({ items, next }) => (
             <>
               <Table
@@ -68,7 +68,7 @@ export function QueuesPage({ params }: Pick<Address, 'params'>): VNode {
 }
 
 function DeadJobs({ name }: { readonly name: string }): VNode {
-  const { db } = useSession();
+  const { db, rights } = useSession();
   const { ask } = useFeedback();
   const watch = { prefix: `${keyText(waitQueuePrefix('queue', name))}dead/` };
   const live = useLive((signal) => firstOf(db.queue(name).deadJobs({ signal }), JOBS_SHOWN), { watch }, [
@@ -114,16 +114,17 @@ function DeadJobs({ name }: { readonly name: string }): VNode {
                 Value: ({ value }) => <Name text={textOf(value) ?? '(binary)'} limit={100} />,
                 Attempts: ({ attempts }) => attempts,
                 'Last error': ({ error }) => <Name text={error} />,
-                Action: ({ id, value }) => (
-                  <span class="row end">
-                    <button type="button" onClick={() => offer('Retry', id, value)}>
-                      Retry
-                    </button>
-                    <button type="button" class="danger" onClick={() => offer('Remove', id, value)}>
-                      Remove
-                    </button>
-                  </span>
-                ),
+                Action: ({ id, value }) =>
+                  rights.mayWrite(watch.prefix) && (
+                    <span class="row end">
+                      <button type="button" onClick={() => offer('Retry', id, value)}>
+                        Retry
+                      </button>
+                      <button type="button" class="danger" onClick={() => offer('Remove', id, value)}>
+                        Remove
+                      </button>
+                    </span>
+                  ),
               }}
             />
             {more && (

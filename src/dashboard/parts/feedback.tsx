@@ -2,7 +2,8 @@
 import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { QuorateError } from '../../client/exports.ts';
-import type { Live } from './live.ts';
+import type { ListSubject } from '../store/rights.ts';
+import { type Live, useSession } from './live.ts';
 import { Name } from './text.tsx';
 
 export function Problem({ error }: { readonly error: unknown }): VNode | null {
@@ -28,26 +29,45 @@ function describe(error: unknown): string {
 /** Renders the value once it is loaded. If a later load fails, the old value stays below the error. */
 export function Loaded<T>({
   live,
-  hasPrefix = false,
+  subject,
   children,
 }: {
   readonly live: Live<T>;
-  /** Whether the page has a field for a prefix, with which a login narrows the list to its rights. */
-  readonly hasPrefix?: boolean;
+  /** What the value lists. A login that may not list it all is offered the parts that it may. */
+  readonly subject?: ListSubject;
   readonly children: (value: T) => ComponentChildren;
 }): VNode {
-  if (hasPrefix && QuorateError.is(live.error) && live.error.code === 'PERMISSION_DENIED')
-    return (
-      <p class="notice bad" role="alert">
-        Your login may not list all of these. Enter a prefix that its rights cover, such as app/ for app/*.
-      </p>
-    );
+  if (subject !== undefined && QuorateError.is(live.error) && live.error.code === 'PERMISSION_DENIED')
+    return <ReadableParts subject={subject} />;
   return (
     <>
       <Problem error={live.error} />
       {live.value === undefined
         ? live.error === undefined && <p class="empty">Loading…</p>
         : children(live.value)}
+    </>
+  );
+}
+
+function ReadableParts({ subject }: { readonly subject: ListSubject }): VNode {
+  const parts = useSession().rights.readableParts(subject);
+  if (parts.length === 0) return <p class="empty">Your login may not list these {subject}s.</p>;
+  return (
+    <>
+      <p class="quiet">Your login may read only these {subject}s:</p>
+      <ul>
+        {parts.map(({ label, link }) => (
+          <li key={label}>
+            {link === null ? (
+              <Name text={label} />
+            ) : (
+              <a class="item" href={link}>
+                <Name text={label} />
+              </a>
+            )}
+          </li>
+        ))}
+      </ul>
     </>
   );
 }

@@ -1,6 +1,6 @@
 /** The table of the pages that list things. On a narrow screen each row becomes a card. */
 import type { ComponentChildren, VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { linkTo } from '../store/address.ts';
 
 interface TableProps<Row> {
@@ -54,6 +54,7 @@ export function Pager({ first, next }: Readonly<Record<'first' | 'next', string 
 /** Narrows a list to the names with a prefix. A login that may use only some names needs that to see them. */
 export function PrefixForm({ page, prefix }: Readonly<Record<'page' | 'prefix', string>>): VNode {
   const [text, setText] = useState(prefix);
+  useEffect(() => setText(prefix), [prefix]);
   const submit = (event: Event): void => {
     event.preventDefault();
     location.hash = linkTo(page, { prefix: text });

@@ -3,10 +3,12 @@ import { connect, type Db, type ReadOptions } from '../../client/index.browser.t
 import { CONSOLE_CLIENT_NAME } from '../../wire/versions.ts';
 import { HealthMonitor } from '../data/health-monitor.ts';
 import { type Login, NodeHttpClient } from '../data/node-http-client.ts';
+import { LoginRights } from './rights.ts';
 
 export interface Session {
   /** Null if the cluster needs no login, or the browser has a certificate. */
   readonly login: Login | null;
+  readonly rights: LoginRights;
   readonly db: Db;
   readonly nodes: NodeHttpClient;
   readonly health: HealthMonitor;
@@ -15,14 +17,14 @@ export interface Session {
 /** Returns null if the node refuses the login. Calls `onEnded` if it does so later, for example after a revocation. */
 export async function openSession(login: Login | null, onEnded: () => void): Promise<Session | null> {
   const first = { isRefused: false };
-  // Every login may make this request, whatever its rights.
-  await new NodeHttpClient(login, () => (first.isRefused = true)).fetchJson(null, 'v1/ages?revisions=0');
+  const answer = await new NodeHttpClient(login, () => (first.isRefused = true)).fetchJson(null, 'v1/rights');
   if (first.isRefused) return null;
   const [scheme, port] = location.protocol === 'https:' ? ['quorates', '443'] : ['quorate', '80'];
   const url = `${scheme}://${location.hostname}:${location.port || port}`;
   const db = await connect(url, { ...login, lazy: true, clientName: CONSOLE_CLIENT_NAME });
   const nodes = new NodeHttpClient(login, onEnded);
-  return { login, db, nodes, health: new HealthMonitor(nodes) };
+  const rights = new LoginRights('json' in answer ? answer.json : undefined);
+  return { login, rights, db, nodes, health: new HealthMonitor(nodes) };
 }
 
 /** Returns the options of a read of keys. While the cluster has no leader, one node answers from its own state. */

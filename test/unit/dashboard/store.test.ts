@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { linkTo, parseAddress } from '../../../src/dashboard/store/address.ts';
+import { LoginRights } from '../../../src/dashboard/store/rights.ts';
 import { bytesOf, draftOf, showValue } from '../../../src/dashboard/store/values.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -20,4 +21,26 @@ test('a value that a text area would change is edited in Base64', () => {
     expect(draftOf(value).format).toBe('base64');
     expect(bytesOf(draftOf(value))).toEqual(value);
   }
+});
+
+test.each([
+  ['key', 'app/', 'app0', 'app/*', '#/keys?prefix=app/'],
+  ['key', 'db', 'db\0', 'db', '#/keys?key=db'],
+  ['key', 'a', 'c', 'from a to before c', null],
+  ['queue', '~queue/a%23/', '~queue/a%230', 'a#/*', '#/queues?prefix=a%23/'],
+  ['queue', '~queue/one#', '~queue/one$', 'one', '#/queues?queue=one'],
+  ['lock', '~lock/', '~lock0', '*', '#/locks'],
+  ['lock', '~lock/one#', '~lock/one$', 'one', '#/keys?prefix=~lock/one%23'],
+] as const)(
+  'the right to read each %s from %j to %j is offered as %j',
+  (subject, start, end, label, link) => {
+    const rights = new LoginRights({ rights: [{ right: 'read', start: btoa(start), end: btoa(end) }] });
+    expect(rights.readableParts(subject)).toEqual([{ label, link }]);
+    expect([rights.readableParts('election'), rights.mayWrite(start)]).toEqual([[], false]);
+  },
+);
+
+test('a login may write from the start of its range to before its end', () => {
+  const rights = new LoginRights({ rights: [{ right: 'write', start: btoa('b'), end: btoa('d') }] });
+  expect(['a', 'b', 'c', 'd'].filter((key) => rights.mayWrite(key))).toEqual(['b', 'c']);
 });

@@ -1,0 +1,91 @@
+/** What the login may do, so that the page offers only that. The nodes still decide each request. */
+import { compareKeys, keyText, rangeBoundBytes } from '../../client/arguments/keys.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
+import { parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
+import { asArray, asObject, asString } from '../data/json.ts';
+import { linkTo } from './address.ts';
+
+/** What a list shows: ordinary keys, or the locks, queues and so on of one kind. */
+export type ListSubject = 'key' | WaitQueueKind;
+
+export interface ReadablePart {
+  readonly label: string;
+  /** Null for a range that no view can list. */
+  readonly link: string | null;
+}
+
+interface Right {
+  readonly right: string;
+  readonly start: Uint8Array;
+  /** Empty if the range has no end. */
+  readonly end: Uint8Array;
+}
+
+export class LoginRights {
+  readonly #principal: string;
+  readonly #rights: readonly Right[];
+
+  /** `json` is the answer to `GET /v1/rights`. Without one, the page offers everything. */
+  constructor(json: unknown = { rights: [{ right: 'all' }] }) {
+    this.#principal = asString(asObject(json)['principal']);
+    this.#rights = asArray(asObject(json)['rights'])
+      .map(asObject)
+      .map(({ right, start, end }) => ({ right: asString(right), start: decode(start), end: decode(end) }));
+  }
+
+  has(wanted: 'snapshot' | 'all'): boolean {
+    return this.#rights.some(({ right }) => right === wanted || right === 'all');
+  }
+
+  mayRevokeLeaseOf(owner: string): boolean {
+    return this.has('all') || owner === this.#principal;
+  }
+
+  /** The keys of locks and queues do not count. */
+  mayWriteSomeKey(): boolean {
+    return (
+      this.has('all') || this.#rights.some(({ right, start }) => right === 'write' && ownerOf(start) === null)
+    );
+  }
+
+  mayWrite(key: string): boolean {
+    const bytes = rangeBoundBytes(key);
+    const covers = ({ right, start, end }: Right): boolean =>
+      right === 'write' &&
+      compareKeys(start, bytes) <= 0 &&
+      (end.length === 0 || compareKeys(bytes, end) < 0);
+    return this.has('all') || this.#rights.some(covers);
+  }
+
+  /** Returns where a login that may not list everything can go instead. */
+  readableParts(subject: ListSubject): readonly ReadablePart[] {
+    const parts = this.#rights
+      .filter(({ right, start }) => right === 'read' && (ownerOf(start)?.kind ?? 'key') === subject)
+      .map(toPart);
+    return [...new Map(parts.map((part) => [part.label, part])).values()];
+  }
+}
+
+function toPart({ start, end }: Right): ReadablePart {
+  const first = keyText(start);
+  if (keyText(end) === `${first}\0`) return { label: first, link: linkTo('keys', { key: first }) };
+  if (compareKeys(end, prefixRange(start).end ?? end) !== 0)
+    return { label: `from ${first}${end.length === 0 ? '' : ` to before ${keyText(end)}`}`, link: null };
+  const owner = ownerOf(start);
+  if (owner?.kind === 'queue' && first.includes('#'))
+    return { label: owner.name, link: linkTo('queues', { queue: owner.name }) };
+  // The right to one lock does not cover the names that begin with its name, so only its keys can be listed.
+  if (owner === null || first.includes('#'))
+    return { label: owner?.name ?? `${first}*`, link: linkTo('keys', { prefix: first }) };
+  const prefix = owner.name.slice(0, -1);
+  return { label: owner.name, link: linkTo(owner.kind === 'queue' ? 'queues' : 'locks', { prefix }) };
+}
+
+/** If `start` has only the beginning of a name, the name that is returned ends with `*`. */
+function ownerOf(start: Uint8Array): ReturnType<typeof parseWaitQueue> {
+  return parseWaitQueue(`${keyText(start)}*#`);
+}
+
+function decode(base64: unknown): Uint8Array {
+  return Uint8Array.from(atob(asString(base64)), (character) => character.charCodeAt(0));
+}
