@@ -138,5 +138,9 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   expect(await page.isVisible('#token')).toBe(false);
   await nodes[0]?.kill9();
   await reads(page, 'Serves, but tolerates no further failure', '.headline');
+  await page.evaluate(`location.hash = '#/keys?key=secret&tab=edit'`);
+  await page.locator('textarea').fill('over TLS');
+  await page.getByRole('button', { name: 'Save' }).click();
+  await reads(page, 'over TLS', '.value');
   await page.close();
 });

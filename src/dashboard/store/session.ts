@@ -22,6 +22,8 @@ export async function openSession(login: Login | null, onEnded: () => void): Pro
   const [scheme, port] = location.protocol === 'https:' ? ['quorates', '443'] : ['quorate', '80'];
   const url = `${scheme}://${location.hostname}:${location.port || port}`;
   const db = await connect(url, { ...login, lazy: true, clientName: CONSOLE_CLIENT_NAME });
+  // A first call makes the client learn the other nodes while this one still runs. The views report failures.
+  db.txn({ do: [] }).catch(() => {});
   const nodes = new NodeHttpClient(login, onEnded);
   const rights = new LoginRights('json' in answer ? answer.json : undefined);
   return { login, rights, db, nodes, health: new HealthMonitor(nodes) };
