@@ -15,5 +15,5 @@ export type { HistoryInfo } from './history/compaction.ts';
 export type { PageLimits, CommittedRequest } from './contract/request.ts';
 export { STATE_DIGEST_FORMAT } from './digest/state-hash.ts';
 export type { StateRow } from './contract/state-row.ts';
-export type { SessionLimits } from './sessions/session-table.ts';
+export type { StateLimits } from './cost/limits.ts';
 export type { ValueStorageStats } from './rows/value-blocks.ts';

@@ -10,7 +10,7 @@ import { ChangeLog, type ChangePosition } from './records/change-log.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import type { HistoryInfo } from './history/compaction.ts';
 import { runFenceQuery } from './fences/fence-operations.ts';
-import { toLatin1Range } from './tables/key-text.ts';
+import { keyToLatin1, toLatin1Range } from './tables/key-text.ts';
 import { runLeaseQuery } from './leases/lease-operations.ts';
 import { type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
 import type { Principal } from './contract/principal.ts';
@@ -35,7 +35,7 @@ import { executeEntryRequests } from './operations/execute-operations.ts';
 import { runKeyHistoryQuery } from './records/key-history.ts';
 import { isFenceQuery, isLeaseQuery, isSessionQuery } from './contract/query-kinds.ts';
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
-import { SESSION_LIMITS, type SessionLimits } from './sessions/session-table.ts';
+import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
 import type { Logbook } from './logbook/logbook-table.ts';
 import { runSessionQuery } from './sessions/session-operations.ts';
 import type { StateMachine, TableOccupancies } from './state-machine.ts';
@@ -43,6 +43,7 @@ import { KvState } from './state/state.ts';
 import { runReadTxn, TXN_PAGE_LIMITS } from './operations/txn.ts';
 import { runToCompletion, type Resumable } from './entry/unfinished-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
+import { Tally } from './cost/meter.ts';
 
 /**
  * The default for the `term` argument of `apply`. No leader has term 0, so with this default `leaseExpire` and
@@ -54,18 +55,20 @@ const NO_TERM = 0;
  * values for defragmentation. With this ratio, both jobs take about equally long.
  */
 const DEFRAG_COST_PER_EVENT = 10;
+/** `estimateKeyCount` stops counting after this much work. An operation that needs more has many large ranges. */
+const MAX_ESTIMATE_US = 100;
 
 /**
- * Creates an empty state machine. Only tests should override `sessionLimits`, because all nodes must use the same
+ * Creates an empty state machine. Only tests should override `stateLimits`, because all nodes must use the same
  * limits. `memory` may differ between nodes: no response or digest depends on it. `firstRules` are the encoded
  * access changes with which the cluster was founded.
  */
 export function createStateMachine(
-  sessionLimits: SessionLimits = SESSION_LIMITS,
+  stateLimits: StateLimits = STATE_LIMITS,
   memory: MemoryOptions = ALL_IN_MEMORY,
   firstRules?: Uint8Array,
 ): StateMachine {
-  const state = new KvState(sessionLimits, memory);
+  const state = new KvState(stateLimits, memory);
   if (firstRules !== undefined) {
     const rejection = state.tables.access.change({
       type: 'accessChange',
@@ -155,17 +158,36 @@ class KvStateMachine implements StateMachine {
     return this.#state.unfinished.hasWork;
   }
 
-  advance(maxSteps: number): number {
-    return this.#state.unfinished.advance(maxSteps);
+  advance(maxUs: number): void {
+    this.#state.unfinished.advance(maxUs);
   }
 
-  estimateKeyCount(operation: Operation | TxnStep): number {
-    const { records, leases } = this.#state.tables;
-    const within = (range: KeyRange): number =>
-      range.end === null ? 0 : records.count(toLatin1Range(range));
+  get workUs(): number {
+    return this.#state.meter.workUs;
+  }
+
+  get appliedTally(): Readonly<Tally> {
+    return this.#state.unfinished.tally;
+  }
+
+  get addedHistoryBytes(): number {
+    return this.#state.tables.history.events.appendedBytes;
+  }
+
+  estimateKeyCount(operation: Operation, max: number): number {
+    const untilUs = this.workUs + MAX_ESTIMATE_US;
+    const within = (range: KeyRange): number => {
+      if (range.end === null) return 0;
+      return this.workUs < untilUs ? this.#state.tables.records.count(toLatin1Range(range)) : max;
+    };
+    return Math.min(max, this.#countKeys(operation, within));
+  }
+
+  #countKeys(operation: Operation | TxnStep, within: (range: KeyRange) => number): number {
+    const { leases } = this.#state.tables;
     if (operation.type === 'txn') {
       const ofSteps = (steps: readonly TxnStep[]): number =>
-        sum(steps.map((step) => this.estimateKeyCount(step)));
+        sum(steps.map((step) => this.#countKeys(step, within)));
       const compared = sum(operation.when.map(({ target }) => within(target)));
       return compared + Math.max(ofSteps(operation.do), ofSteps(operation.otherwise));
     }
@@ -188,6 +210,10 @@ class KvStateMachine implements StateMachine {
 
   get leaseCount(): number {
     return this.#state.tables.leases.size;
+  }
+
+  hasKey(key: Uint8Array): boolean {
+    return this.#state.tables.records.find(keyToLatin1(key)) !== undefined;
   }
 
   leaseOwner(id: bigint): Principal | null {
@@ -219,21 +245,22 @@ class KvStateMachine implements StateMachine {
   query(query: SessionQuery, limits: PageLimits): SessionResult;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult {
-    return runToCompletion(this.#runQuery(query, limits, 0));
+    return runToCompletion(this.queryInSteps(query, limits));
   }
 
   queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
   queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs?: number): Resumable<AnyQueryResult>;
   queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs = 0): Resumable<AnyQueryResult> {
     const work = this.#runQuery(query, limits, clusterTimeMs);
-    return 'next' in work ? this.#assertUnchangedBetweenSteps(work) : work;
+    return 'next' in work ? this.#stepQuery(work) : work;
   }
 
-  *#assertUnchangedBetweenSteps<T>(work: Generator<unknown, T>): Generator<unknown, T> {
+  *#stepQuery<T>(work: Generator<unknown, T>): Generator<unknown, T> {
     const index = this.appliedIndex;
+    const tally = new Tally();
     for (;;) {
       invariant(index === this.appliedIndex, 'no entry may be applied while a query runs in steps');
-      const { done, value } = work.next();
+      const { done, value } = this.#state.meter.step(work, tally);
       if (done === true) return value;
       yield;
     }
@@ -258,6 +285,7 @@ class KvStateMachine implements StateMachine {
       revision,
       clusterTimeMs,
       eventCount: events.next - events.front,
+      revisionKeeping: (keptBytes) => tables.history.revisionKeeping(keptBytes),
       revisionAt: (timeMs) => times.revisionAt(timeMs),
     };
   }

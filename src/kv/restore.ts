@@ -13,7 +13,7 @@ import { NO_LEASE } from '../ops/records.ts';
 import { stateMachineFromState } from './kv-state-machine.ts';
 import type { Revision } from './contract/operation-and-query-types.ts';
 import { EMPTY_STORE_REVISION } from './entry/apply-progress.ts';
-import { SESSION_LIMITS, type SessionLimits } from './sessions/session-table.ts';
+import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
 import type { StateMachine } from './state-machine.ts';
 import type { ScalarsRow, StateRow, TableRows } from './contract/state-row.ts';
 import { KvState } from './state/state.ts';
@@ -29,9 +29,9 @@ export class StateRestorer {
    */
   readonly #endedLeases = new IdMap<bigint, true>();
 
-  /** `sessionLimits` must be the limits of the state machine from which the snapshot was taken. */
-  constructor(sessionLimits: SessionLimits = SESSION_LIMITS, memory: MemoryOptions = ALL_IN_MEMORY) {
-    this.#state = new KvState(sessionLimits, memory);
+  /** `stateLimits` must be the limits of the state machine from which the snapshot was taken. */
+  constructor(stateLimits: StateLimits = STATE_LIMITS, memory: MemoryOptions = ALL_IN_MEMORY) {
+    this.#state = new KvState(stateLimits, memory);
   }
 
   /** Adds the next row of the snapshot. Throws if the row contradicts earlier rows. */

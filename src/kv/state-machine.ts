@@ -27,6 +27,7 @@ import type {
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import type { Resumable } from './entry/unfinished-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
+import type { Tally } from './cost/meter.ts';
 
 /**
  * The replicated state machine: it applies log entries and returns responses. It is deterministic: it uses no
@@ -88,15 +89,30 @@ export interface StateMachine {
    */
   readonly isUnfinished: boolean;
 
-  /** Continues a partly executed entry for at most `maxSteps` steps of about 2 µs. Returns the number of steps run. */
-  advance(maxSteps: number): number;
+  /** Continues a partly executed entry until `workUs` has grown by `maxUs`. The last step may exceed that. */
+  advance(maxUs: number): void;
 
   /**
-   * Estimates the cost of an operation, as the number of keys that it would delete, compare or scan if it ran now.
+   * The estimated processor time of all work so far, in microseconds (cost/meter.ts). The cost of any call is the
+   * difference that it makes here.
+   */
+  readonly workUs: number;
+
+  /** What the applied entries have read and written. An entry adds the same figures on every node. */
+  readonly appliedTally: Readonly<Tally>;
+
+  /** The bytes that were ever added to the history of this state machine, including those that are compacted. */
+  readonly addedHistoryBytes: number;
+
+  /**
+   * Predicts how many keys an operation would delete, compare or scan if it ran now, but at most `max`.
    * Counts only the keys in ranges and the keys of a revoked lease; single keys count as 0. For a transaction, counts
    * the branch with more keys. Unlike most reads, this method leaves a partly executed log entry unfinished.
    */
-  estimateKeyCount(operation: Operation): number;
+  estimateKeyCount(operation: Operation, max: number): number;
+
+  /** Whether the key exists. During a partly executed entry, which it does not finish, the answer is provisional. */
+  hasKey(key: Uint8Array): boolean;
 
   /**
    * Returns the identity of the client that a lease was granted to, or null if there is no such lease. Unlike most
@@ -140,8 +156,8 @@ export interface StateMachine {
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
 
   /**
-   * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in steps of
-   * about 2 µs. No log entry may be applied until the generator has finished.
+   * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in short
+   * steps. No log entry may be applied until the generator has finished.
    *
    * The remaining time of keys, leases and sessions is measured from `clusterTimeMs`, if that is later than the last
    * entry.
@@ -158,7 +174,7 @@ export interface StateMachine {
   /**
    * Reclaims memory, without affecting any response or digest. Call this method when the node is idle.
    *
-   * - Frees at most `maxEvents` history events (key changes) that compaction has made unreadable, at about 0.1 µs each,
+   * - Frees at most `maxEvents` history events (key changes) that compaction has made unreadable, fewer if keys are long,
    *   and returns how many were freed. Events at position `before` or later are kept.
    * - Spends about as much time again on defragmenting the storage of values (rows/value-blocks.ts).
    */

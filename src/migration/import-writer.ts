@@ -12,6 +12,7 @@ import type { ImportOperation } from '../ops/index.ts';
 import type { KvRecord, Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { showKey } from './reporter.ts';
+import { DEFAULT_LIMITS } from '../wire/defaults.ts';
 
 /** Sends an operation until the cluster has answered it. Rejects if the answer is a failure, or if it gives up. */
 export type SendOperation = (operation: ImportOperation) => Promise<void>;
@@ -156,6 +157,9 @@ function withLargestRecord(error: unknown, records: readonly KvRecord[]): unknow
   const part = error.code === 'KEY_TOO_LARGE' ? 'key' : 'value';
   const [largest] = records.toSorted((one, other) => other[part].length - one[part].length);
   if (largest === undefined) return error;
-  const hint = 'raise the limit on all nodes (docs/limits.md), or delete the key in etcd';
+  const hint =
+    largest.key.length > DEFAULT_LIMITS.maxKeyBytes
+      ? 'a key has at most 32 KiB: rename or delete this one in etcd'
+      : 'raise the limit on all nodes (docs/limits.md), or delete the key in etcd';
   return new QuorateError(error.code, `${showKey(largest.key)}: ${error.message}`, { details: { hint } });
 }

@@ -27,6 +27,8 @@ export const keyExpire = defineOp({
  * Returns the record as a client gets it at the cluster time `nowMs`: with the time that it has left, if it expires.
  */
 export function withRemainingMs(record: KvRecord, nowMs: number): KvRecord {
-  const { deadlineMs } = record;
-  return deadlineMs === undefined ? record : { ...record, remainingMs: Math.max(0, deadlineMs - nowMs) };
+  const { key, value, createRevision, modRevision, version, lease, deadlineMs } = record;
+  if (deadlineMs === undefined) return record;
+  const remainingMs = Math.max(0, deadlineMs - nowMs);
+  return { key, value, createRevision, modRevision, version, lease, deadlineMs, remainingMs };
 }

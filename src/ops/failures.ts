@@ -69,7 +69,9 @@ export type StepFailure =
   | { readonly code: 'LEASE_NOT_FOUND'; readonly lease: bigint }
   /** A step of a transaction changes a key that an earlier step has already changed. */
   | { readonly code: 'DUPLICATE_KEY' }
-  /** The records in the result exceed the size limit for one response, which is `limit` bytes. */
+  /** The earlier comparisons and steps of the transaction have read more than `limit` bytes of stored data. */
+  | { readonly code: 'TOO_MANY_OPERATIONS'; readonly limit: number }
+  /** The result exceeds `limit` bytes: the size limit for one response, or the room that its session has. */
   | { readonly code: 'RESULT_TOO_LARGE'; readonly limit: number };
 
 /**

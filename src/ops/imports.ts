@@ -10,6 +10,12 @@
 import { NO_LEASE } from './records.ts';
 import { defineOp } from './spec.ts';
 
+/**
+ * The highest revision or version of an import. Both grow with later writes, and must stay below 2^53. A restore must
+ * also be able to raise the revision (kv/state/new-cluster.ts).
+ */
+const MAX_IMPORTED_NUMBER = 4e15;
+
 /** Begins an import. If another one is running, its data is discarded, and its further operations are rejected. */
 export const importBegin = defineOp({
   tag: 19,
@@ -41,6 +47,8 @@ export const importBatch = defineOp({
   response: {},
   check({ leases, records }) {
     if (leases.some(({ id }) => id === NO_LEASE)) return 'an imported lease cannot have the id 0';
+    if (records.some(({ modRevision, version }) => Math.max(modRevision, version) > MAX_IMPORTED_NUMBER))
+      return 'the version and the revisions of an imported record must be at most 4e15';
     const areValid = records.every(
       ({ createRevision, modRevision, version }) =>
         createRevision >= 1 && modRevision >= createRevision && version >= 1,
@@ -48,9 +56,6 @@ export const importBatch = defineOp({
     return areValid ? null : 'an imported record needs a version and revisions from 1, in their order';
   },
 });
-
-/** It leaves 10^15 revisions below 2^53. */
-const MAX_IMPORTED_REVISION = 8e15;
 
 /**
  * Ends the import, if the cluster has `leaseCount` leases and records with the hash `digest`, in hexadecimal. The store
@@ -72,7 +77,7 @@ export const importFinish = defineOp({
   },
   response: {},
   check: ({ revision }) =>
-    revision <= MAX_IMPORTED_REVISION ? null : 'an imported revision must be at most 8e15',
+    revision <= MAX_IMPORTED_NUMBER ? null : 'an imported revision must be at most 4e15',
 });
 
 /** Discards the data of the running import, if there is one. */

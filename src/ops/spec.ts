@@ -47,7 +47,7 @@ export interface BasicRequestFieldTypes {
   leases: readonly { readonly id: bigint; readonly ttlMs: number }[];
 }
 
-/** The types of a response's fields. Stored data is returned only as records, because responses are limited by them. */
+/** The types of a response's fields. */
 export interface NonRecursiveResponseTypes {
   count: number;
   /** It must be the last field of its response. */

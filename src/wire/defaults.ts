@@ -8,15 +8,15 @@ const MIB = 1024 * KIB;
 /** The client port that is used if an address has none, as in `quorate://host`. */
 export const DEFAULT_CLIENT_PORT = 7400;
 
-/** The highest value of the settings `maxKeyBytes`, `maxValueBytes` and `maxRequestBytes`. */
+/** The highest value of the settings `maxValueBytes` and `maxRequestBytes`. */
 export const REQUEST_BYTES_HARD_LIMIT = 16 * MIB;
 
 export const DEFAULT_LIMITS = {
-  /** Maximum size of a key, in bytes; 16 to 16 MiB. Every node keeps all keys in memory. */
-  maxKeyBytes: 1.5 * MIB,
+  /** Maximum size of a key, in bytes; 16 to 32 KiB. Every node keeps all keys in its heap, and hashes one for each use. */
+  maxKeyBytes: 32 * KIB,
   /** Maximum size of a value, in bytes; 1 to 16 MiB. A large value delays all later entries in the log. */
   maxValueBytes: 1.5 * MIB,
-  /** Maximum size of a request, in bytes; 1 KiB to 16 MiB. As in etcd, only this limits keys and values by default. */
+  /** Maximum size of a request, in bytes; 1 KiB to 16 MiB. As in etcd, only this limits values by default. */
   maxRequestBytes: 1.5 * MIB,
   /**
    * Maximum length of each list of a transaction; 128 to 10,000. As in etcd, a nested transaction gets what the longest
@@ -60,7 +60,7 @@ export const DEFAULT_HISTORY = {
   keptMs: 3_600_000,
   /** How many revisions of history are kept; 1 to 1,000,000,000. */
   keptRevisions: 1_000_000,
-  /** How many bytes of writes the history spans; 1 MiB to 1 TiB. A small disk lowers this (auto-compactor.ts). */
+  /** How many bytes of keys and replaced values the history holds; 1 MiB to 1 TiB. A small disk lowers this. */
   keptBytes: KIB * KIB * KIB,
 } as const;
 

@@ -41,8 +41,17 @@ export function errorFromFailure(failure: Failure): QuorateError {
     }
     case 'RESULT_TOO_LARGE': {
       const { limit } = failure;
+      const hint =
+        'read fewer keys at once, or use a scan. Below 8 MiB, the limit is the room that is left for the ' +
+        'responses of this user: see quorate session list';
       return new QuorateError('RESULT_TOO_LARGE', `the result is larger than ${limit} bytes`, {
-        details: { limit, hint: 'read fewer keys at once, or use a scan' },
+        details: { limit, hint },
+      });
+    }
+    case 'TOO_MANY_OPERATIONS': {
+      const { limit } = failure;
+      return new QuorateError('TOO_MANY_OPERATIONS', `the transaction reads more than ${limit} bytes`, {
+        details: { limit, hint: 'compare or scan fewer or smaller ranges' },
       });
     }
     case 'LEASE_NOT_FOUND':

@@ -121,15 +121,18 @@ test('the steps of a transaction return large records as they were at that step'
   });
 }, 120_000);
 
-test('only the size of a request limits keys and values', async () => {
-  for (const length of [5_000, 65_534, 65_535, 65_536, 1_500_000]) {
+test('a key may have 32 KiB, and only the size of a request limits values', async () => {
+  for (const length of [5_000, 16_384, 32 * KIB]) {
     const key = 'k'.repeat(length);
     await same(PUT, put(key, 'long key'));
     await same(TXN, { success: [ops.range(key)] });
   }
   await same(PUT, put('kv', 'v'.repeat(1_570_000)));
   await same(PUT, put('kv', 'v'.repeat(1_573_000)), 'etcdserver: request is too large');
-  await same(DELETE, { ...keys('k'.repeat(65_536)), prev_kv: true });
+  await same(DELETE, { ...keys('k'.repeat(32 * KIB)), prev_kv: true });
+  // docs/etcd.md lists this difference.
+  for (const length of [32 * KIB + 1, 1_500_000])
+    await expect(servers[1]?.call(PUT, put('k'.repeat(length), ''))).rejects.toThrow('request is too large');
   await same(RANGE, keys('k', 'l'));
 });
 
@@ -157,7 +160,7 @@ test('raised limits apply on every node, and long keys survive a restart', async
   await using raised = await Cluster.start({ nodes: 3, args });
   const leader = await raised.leader();
   const follower = raised.nodes.find((node) => node !== leader) ?? leader;
-  const key = 'k'.repeat(2_000_000);
+  const key = 'k'.repeat(32 * KIB);
   {
     using connection = new EtcdConnection(follower.client);
     await connection.call(TXN, { success: ops.puts(5_000, 'p') });

@@ -264,8 +264,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'When a lease ends, each of its keys is deleted at a separate revision, so reads and watches see a part of them.',
     file: 'src/kv/leases/lease-operations.ts',
-    find: 'if (size > 0) state.deferWork(records.removeKeys(keys, state.allocateRevision()));',
-    replace: `for (const text of [...keys].toSorted()) {
+    find: 'if (size > 0) state.deferWork(records.removeKeys(keys.keys(ALL_KEYS, size), state.allocateRevision()));',
+    replace: `for (const text of keys.keys(ALL_KEYS, size)) {
     state.startNewRevision();
     Array.from(records.removeKeys(new Set([text]), state.allocateRevision()));
   }`,
@@ -311,9 +311,9 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'A value that was moved to another block is read at its old position, so a key has the value of another key.',
     file: 'src/kv/rows/record-layout.ts',
-    find: `const { block, offset } = values.add(value);
+    find: `const { block, offset } = values.move(from, value);
   fields.setUint32(at + VALUE_OFFSET, offset, true);`,
-    replace: 'const { block } = values.add(value);',
+    replace: 'const { block } = values.move(from, value);',
     finder: { simulator: { watches: 'never', minutes: 0.2 } },
   },
   {
@@ -330,8 +330,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'A read at a revision returns the state before it, so a write is missing in a read at its own revision.',
     file: 'src/kv/history/event-ring.ts',
-    find: 'if (this.revision(middle) <= revision) low = middle + 1;',
-    replace: 'if (this.revision(middle) < revision) low = middle + 1;',
+    find: 'this.revision(number) > revision',
+    replace: 'this.revision(number) >= revision',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
@@ -427,9 +427,9 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     name: 'kv-session-forgets-rejections',
     effect: 'A session does not store rejections, so a late copy of a refused request takes effect.',
     file: 'src/kv/operations/execute-operations.ts',
-    find: 'if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response);',
+    find: 'if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response, bytes);',
     replace:
-      "if (isInSession && response.type !== 'failure') state.tables.sessions.storeResponse(session, request.sequence, response);",
+      "if (isInSession && response.type !== 'failure') state.tables.sessions.storeResponse(session, request.sequence, response, bytes);",
     finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
   },
   {

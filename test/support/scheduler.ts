@@ -1,5 +1,6 @@
-import { Scheduler, type SchedulerOptions, STEP_US } from '../../src/server/scheduling/scheduler.ts';
+import { Scheduler, type SchedulerOptions } from '../../src/server/scheduling/scheduler.ts';
 import { systemClock } from '../../src/transport/index.ts';
+import { MIN_STEP_US } from '../../src/kv/cost/meter.ts';
 
 export const hostClock: SchedulerOptions['clock'] = {
   now: systemClock.now,
@@ -17,6 +18,6 @@ export function newScheduler(options: Partial<SchedulerOptions> = {}): Scheduler
 
 /** Returns budgets with which the state machine executes this many steps in a turn. */
 export function stepBudgets(stepsPerTurn: number): SchedulerOptions['budgets'] {
-  const budget = { maxUs: stepsPerTurn * STEP_US };
+  const budget = { maxUs: stepsPerTurn * MIN_STEP_US };
   return { apply: budget, longReads: budget };
 }

@@ -104,7 +104,8 @@ interface PutRow extends Lifetime {
   readonly type: 'put';
   readonly revision: Revision;
   readonly key: Bytes;
-  readonly value: Bytes;
+  /** `keep` if the put left the value of the key unchanged. */
+  readonly value: Bytes | 'keep';
 }
 
 interface DeleteRow {

@@ -1,9 +1,11 @@
 /**
- * Encodes a response as canonical bytes, which are used only to hash the response and to measure its size. Each value
+ * Encodes a response as canonical bytes, which are used only to hash the response. Each value
  * is a type tag followed by its content; lists and objects begin with their length. Object fields are sorted by name,
  * so that the encoding does not depend on how the object was built.
  */
 import { InvariantError } from '../contract/assert.ts';
+import type { KvRecord } from '../../ops/records.ts';
+import { isBytes, isRecord } from '../../ops/response-size.ts';
 
 const TAG = {
   null: 0,
@@ -15,6 +17,7 @@ const TAG = {
   bytes: 6,
   list: 7,
   object: 8,
+  record: 9,
 } as const;
 const INITIAL_BUFFER_BYTES = 1_024;
 /**
@@ -36,7 +39,7 @@ export class CanonicalEncoder {
   #length = 0;
   /**
    * Cache of sorted and encoded field names, keyed by an object's list of field names. The cache pays off because one
-   * response may contain a hundred thousand records that all have the same fields.
+   * response may contain ten thousand results that all have the same fields.
    */
   readonly #fields = new Map<string, readonly EncodedFieldName[]>();
 
@@ -68,7 +71,7 @@ export class CanonicalEncoder {
     else if (typeof value === 'number') this.#writeNumber(value);
     else if (typeof value === 'bigint') this.#writeBigint(value);
     else if (typeof value === 'string') this.#writeString(value);
-    else if (isByteView(value)) this.#writeBytes(value);
+    else if (isBytes(value)) this.#writeBytes(value);
     else if (typeof value === 'object') this.#writeListOrObject(value);
     else throw new InvariantError(`cannot encode a value of type ${typeof value} in a response`);
   }
@@ -79,6 +82,7 @@ export class CanonicalEncoder {
       for (const member of value) this.#writeValue(member);
       return;
     }
+    if (isRecord(value)) return this.#writeRecord(value);
     const fields = this.#sortedFieldNames(Object.keys(value));
     this.#writeTagAndLength(TAG.object, fields.length);
     for (const { name, encoded } of fields) {
@@ -86,6 +90,19 @@ export class CanonicalEncoder {
       this.#buffer.set(encoded, at);
       this.#writeValue(Reflect.get(value, name));
     }
+  }
+
+  /** Records have fixed fields without names, because one response may contain 30,000 of them. */
+  #writeRecord(record: KvRecord): void {
+    this.#writeByte(TAG.record);
+    this.#writeBytes(record.key);
+    this.#writeBytes(record.value);
+    this.#writeNumber(record.createRevision);
+    this.#writeNumber(record.modRevision);
+    this.#writeNumber(record.version);
+    this.#writeBigint(record.lease);
+    this.#writeValue(record.deadlineMs ?? null);
+    this.#writeValue(record.remainingMs ?? null);
   }
 
   #sortedFieldNames(names: readonly string[]): readonly EncodedFieldName[] {
@@ -157,9 +174,4 @@ export class CanonicalEncoder {
     this.#setBuffer(new Uint8Array(2 * this.#length));
     this.#buffer.set(before);
   }
-}
-
-/** A response has no views other than bytes. `instanceof` would miss bytes from another JavaScript realm. */
-function isByteView(value: unknown): value is Uint8Array {
-  return ArrayBuffer.isView(value);
 }

@@ -13,7 +13,7 @@ import type { ClusterOrigin, ImportProgress, TableRows } from '../contract/state
  * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their
  * digests only if they have the same version.
  */
-export const STATE_DIGEST_FORMAT = 3;
+export const STATE_DIGEST_FORMAT = 4;
 
 const SEEDS = {
   scalars: 0,
@@ -30,6 +30,7 @@ const SEEDS = {
   leaseLimit: 11,
   import: 12,
   expiringRecord: 13,
+  value: 14,
 } as const;
 
 /** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and its lease or deadline. */
@@ -37,6 +38,8 @@ const RECORD_NUMBERS_BYTES = 32;
 const SCALARS_BYTES = 40;
 /** Size of what is hashed for a deletion: the hash of the deleted record, and the revision of the deletion. */
 const REMOVAL_BYTES = 24;
+
+type RecordFields = Omit<KvRecord, 'value'>;
 
 export class RecordHasher {
   readonly #murmur = new Murmur128();
@@ -47,18 +50,35 @@ export class RecordHasher {
    */
   #view: DataView = new DataView(new ArrayBuffer(0));
 
-  /** Returns the hash of a record. The result is overwritten by the next call. */
+  /**
+   * Returns the hash of a record: the hash of its value, XOR the hash of its other fields. The result is overwritten by
+   * the next call.
+   */
   hash(record: KvRecord): Hash128 {
+    this.#murmur.start(SEEDS.value);
+    this.#absorb(record.value);
+    return this.#xorWithFields(this.#murmur, record);
+  }
+
+  /** Like `hash(after)`, for a record with the same value as `before`. It needs the hash of `before`, but no value. */
+  rehash(hash: Hash128, before: RecordFields, after: RecordFields): Hash128 {
+    return this.#xorWithFields(this.#xorWithFields(hash, before), after);
+  }
+
+  #xorWithFields({ a, b, c, d }: Hash128, record: RecordFields): Hash128 {
     const { deadlineMs } = record;
     this.#murmur.start(deadlineMs === undefined ? SEEDS.record : SEEDS.expiringRecord);
     this.#absorb(record.key);
-    this.#absorb(record.value);
     this.#numbers.setFloat64(0, record.createRevision, true);
     this.#numbers.setFloat64(8, record.modRevision, true);
     this.#numbers.setFloat64(16, record.version, true);
     if (deadlineMs === undefined) this.#numbers.setBigInt64(24, record.lease, true);
     else this.#numbers.setFloat64(24, deadlineMs, true);
     this.#murmur.absorb(this.#numbers, 0, RECORD_NUMBERS_BYTES);
+    this.#murmur.a ^= a;
+    this.#murmur.b ^= b;
+    this.#murmur.c ^= c;
+    this.#murmur.d ^= d;
     return this.#murmur;
   }
 

@@ -1,5 +1,7 @@
+import { type Meter, Tally } from '../cost/meter.ts';
+
 /**
- * Either a finished result, or a generator that computes the result in steps of about 2 µs each. A generator does no
+ * Either a finished result, or a generator that computes the result in short steps. A generator does no
  * work before its first step.
  */
 export type Resumable<T> = T | Generator<unknown, T>;
@@ -19,7 +21,14 @@ export function runToCompletion<T extends object>(work: Resumable<T>): T {
  * that reads the state must call `finish` first.
  */
 export class UnfinishedEntry {
+  /** What all entries have read and written. */
+  readonly tally = new Tally();
+  readonly #meter: Meter;
   #work: Iterator<unknown> | null = null;
+
+  constructor(meter: Meter) {
+    this.#meter = meter;
+  }
 
   get hasWork(): boolean {
     return this.#work !== null;
@@ -35,13 +44,12 @@ export class UnfinishedEntry {
     this.advance(1);
   }
 
-  /** Continues the partly applied entry for at most `maxSteps` steps of about 2 µs. Returns the number of steps run. */
-  advance(maxSteps: number): number {
-    let steps = 0;
-    for (; this.#work !== null && steps < maxSteps; steps += 1) {
-      if (this.#work.next().done === true) this.#work = null;
+  /** Continues the partly applied entry until it has done `maxUs` of work. The last step may exceed that. */
+  advance(maxUs: number): void {
+    const untilUs = this.#meter.workUs + maxUs;
+    while (this.#work !== null && this.#meter.workUs < untilUs) {
+      if (this.#meter.step(this.#work, this.tally).done === true) this.#work = null;
     }
-    return steps;
   }
 
   finish(): void {

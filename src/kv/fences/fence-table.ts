@@ -13,6 +13,7 @@ import type { Bytes, FencedPrefixWithCreator } from '../contract/operation-and-q
 import { SetDigest } from '../digest/set-digest.ts';
 import { FenceHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
 
 /** Maximum number of fenced prefixes. It must be the same on every node, because it affects responses. */
 export const MAX_FENCES = 1_024;
@@ -51,6 +52,11 @@ export class FenceTable {
   readonly #hasher = new FenceHasher();
   /** The last recorded write that lacked a fencing token; shown in the node's status. It is not replicated. */
   #lastFencedWrite: RefusedFencedWrite | null = null;
+  readonly #meter: Meter;
+
+  constructor(meter: Meter) {
+    this.#meter = meter;
+  }
 
   get size(): number {
     return this.#rows.size;
@@ -87,6 +93,7 @@ export class FenceTable {
   }
 
   #updatePrefixLengths(): void {
+    this.#meter.charge(COST_US.row * this.size);
     const lengths = [...this.#rows.keys()].map(({ length }) => length);
     this.#lengths = [...new Set(lengths)].toSorted((left, right) => right - left);
   }
@@ -126,6 +133,7 @@ export class FenceTable {
   waitQueuesForRange(range: TextRange): ReadonlySet<string> {
     const waitQueues = new Set<string>();
     if (range.end !== null && range.end <= range.start) return waitQueues;
+    this.#meter.charge(COST_US.row * this.size);
     for (const { prefix, waitQueue } of this.#rows.values())
       if (inRange(prefix, range)) waitQueues.add(waitQueue);
     for (const { prefix, waitQueue } of this.#matchingFences(range.start)) {
@@ -138,6 +146,7 @@ export class FenceTable {
   /** Yields the fenced prefixes that match the key `text`, longest first. */
   *#matchingFences(text: string): Generator<FenceRow> {
     for (const length of this.#lengths) {
+      this.#meter.charge(COST_US.element + (length <= text.length ? COST_US.keyByte * length : 0));
       const row = length <= text.length ? this.#rows.get(text.slice(0, length)) : undefined;
       if (row !== undefined) yield row;
     }
@@ -147,6 +156,7 @@ export class FenceTable {
   list(): readonly FencedPrefixWithCreator[] {
     const sorted = [...this.#rows.values()].toSorted((left, right) => (left.prefix < right.prefix ? -1 : 1));
     return sorted.map(({ prefix, waitQueue, owner: { principal } }) => {
+      this.#meter.charge(COST_US.row + COST_US.keyByte * (prefix.length + waitQueue.length));
       return { prefix: latin1ToBytes(prefix), waitQueue: latin1ToBytes(waitQueue), principal };
     });
   }

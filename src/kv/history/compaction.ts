@@ -5,22 +5,22 @@ export interface HistoryRetention {
   /** A change stays in history until it is older than `keptMs` milliseconds or `keptRevisions` revisions. */
   readonly keptMs: number;
   readonly keptRevisions: number;
-  /** It also leaves once this many bytes were written after it. The leader counts them (auto-compactor.ts). */
+  /** It also leaves once the later changes hold this many bytes: their keys, and the values that they replaced. */
   readonly keptBytes: number;
 }
 
 /**
  * Returns the revision to compact history to, or null if no compaction is due. A change is discarded once it exceeds
- * either the age limit or the revision limit. If even the newest change is too old, returns the current revision plus
+ * any of the limits. If even the newest change is too old, returns the current revision plus
  * one, which discards all history.
  */
 export function dueCompactRevision(
   history: HistoryInfo,
-  { keptMs, keptRevisions }: Omit<HistoryRetention, 'keptBytes'>,
+  { keptMs, keptRevisions, keptBytes }: HistoryRetention,
 ): Revision | null {
   const reached = history.revisionAt(history.clusterTimeMs - keptMs);
   const old = reached === history.revision ? reached + 1 : reached;
-  const due = Math.max(old, history.revision - keptRevisions);
+  const due = Math.max(old, history.revision - keptRevisions, history.revisionKeeping(keptBytes));
   return due > history.compactRevision && due > 0 ? due : null;
 }
 
@@ -31,6 +31,8 @@ export interface HistoryInfo {
   readonly clusterTimeMs: number;
   /** Number of history events (key changes) in memory, including compacted events that are not freed yet. */
   readonly eventCount: number;
+  /** Returns the revision to compact to, so that history holds about `keptBytes`; 0 if it holds less. */
+  revisionKeeping(keptBytes: number): Revision;
   /**
    * Returns the revision that the store had at the given time, accurate to about ten seconds; 0 if unknown. The result
    * differs between nodes, so use it only to decide what to propose, never to apply an entry.

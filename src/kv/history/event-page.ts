@@ -5,6 +5,8 @@
  *         8  previous event   uint32, distance back to the key's previous event; 0 if none is known
  *        12  skip pointer     uint32, distance back to a much earlier event of the key (event-ring.ts)
  *        16  digest           4 × int32, the running hash of all events up to and including this one
+ *        32  held bytes       float64, the running total of the bytes that the events before this one hold
+ *        40  keeps value      uint8, 1 if the change kept the value of its key
  *
  * A second buffer holds the record that each event replaced or deleted (64 bytes, record-layout.ts). There, a
  * modRevision of 0 means that the key did not exist. That buffer is allocated on demand, because events that create a
@@ -34,7 +36,9 @@ export const REVISION = 0;
 export const PREVIOUS = 8;
 export const SKIP_POINTER = 12;
 export const DIGEST = 16;
-export const EVENT_BYTES = 32;
+export const HELD_BYTES = 32;
+export const KEEPS_VALUE = 40;
+export const EVENT_BYTES = 44;
 /**
  * An event points to an earlier event by storing how many events back it lies. This is the largest distance that fits
  * in the 32-bit field. The history never holds nearly that many events.

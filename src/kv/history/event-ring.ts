@@ -18,6 +18,8 @@ import {
   DIGEST,
   emptyPage,
   EVENT_BYTES,
+  HELD_BYTES,
+  KEEPS_VALUE,
   SKIP_POINTER,
   hasNoPreviousRecord,
   emptyPreviousRecords,
@@ -41,6 +43,7 @@ import type { RecordRows, RowNumber } from '../rows/record-rows.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
 import type { ValueOwnerTable } from '../rows/value-defragmenter.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
 
 export type EventNumber = number;
 
@@ -64,6 +67,7 @@ export class EventRing implements ValueOwnerTable {
   readonly total = new SetDigest();
   /** Notified of appended and undone events while a snapshot is being written; null at other times. */
   listener: HistoryEventListener | null = null;
+  readonly #meter: Meter;
   readonly #values: ValueBlocks;
   readonly #pages: EventPage[] = [];
   /** The event number of the first slot of the first page. */
@@ -74,8 +78,10 @@ export class EventRing implements ValueOwnerTable {
   #spare: EventPage | null = null;
   #lastRevision: Revision = 0;
   #ordinal = 0;
+  #appendedBytes = 0;
 
-  constructor(values: ValueBlocks) {
+  constructor(meter: Meter, values: ValueBlocks) {
+    this.#meter = meter;
     this.#values = values;
   }
 
@@ -88,26 +94,57 @@ export class EventRing implements ValueOwnerTable {
     return this.#next;
   }
 
+  /**
+   * The bytes that all events hold or have held. An event holds its own fields, its key, and the value that it has
+   * replaced or deleted.
+   */
+  get appendedBytes(): number {
+    return this.#appendedBytes;
+  }
+
+  /** Returns the bytes that the event `number` and all later ones hold. */
+  bytesFrom(number: EventNumber): number {
+    if (number === this.#next) return 0;
+    const at = this.#slotInPage(number) * EVENT_BYTES + HELD_BYTES;
+    return this.#appendedBytes - this.#pageOf(number).fields.getFloat64(at, true);
+  }
+
   /** Adds an event for the creation of a key. `previous` is the event that last deleted the key; 0 if unknown. */
   appendCreation(keyTextOf: string, revision: Revision, previous: EventNumber, hash: Hash128): EventNumber {
-    const { before, texts } = this.#append(revision, previous, hash);
+    const { before } = this.#append(keyTextOf, revision, previous, hash);
     const slot = this.#slotInPage(this.#next - 1);
     before?.rows.setFloat64(slot * ROW_BYTES + MOD_REVISION, 0, true);
-    texts[slot] = keyTextOf;
     return this.#next - 1;
   }
 
   /** Adds an event that saves the record in `row`. Call it before that record is replaced or deleted. */
   appendReplacement(rows: RecordRows, row: RowNumber, revision: Revision, hash: Hash128): EventNumber {
-    const page = this.#append(revision, rows.lastEvent(row), hash);
+    const number = this.#appendWithRecord(rows, row, revision, hash);
+    this.#appendedBytes += rows.valueBytes(row);
+    return number;
+  }
+
+  /** Like `appendReplacement`, for a change that keeps the value. The event shares the value with the row. */
+  appendKeepingValue(rows: RecordRows, row: RowNumber, revision: Revision, hash: Hash128): EventNumber {
+    rows.shareValue(row);
+    const number = this.#appendWithRecord(rows, row, revision, hash);
+    this.#pageOf(number).fields.setUint8(this.#slotInPage(number) * EVENT_BYTES + KEEPS_VALUE, 1);
+    return number;
+  }
+
+  keepsValue(number: EventNumber): boolean {
+    return this.#pageOf(number).fields.getUint8(this.#slotInPage(number) * EVENT_BYTES + KEEPS_VALUE) === 1;
+  }
+
+  #appendWithRecord(rows: RecordRows, row: RowNumber, revision: Revision, hash: Hash128): EventNumber {
+    const page = this.#append(rows.keyTextOf(row), revision, rows.lastEvent(row), hash);
     const slot = this.#slotInPage(this.#next - 1);
     page.before ??= emptyPreviousRecords();
     page.before.blocks[slot] = rows.copy(row, page.before.rows, slot * ROW_BYTES);
-    page.texts[slot] = rows.keyTextOf(row);
     return this.#next - 1;
   }
 
-  #append(revision: Revision, previous: EventNumber, hash: Hash128): EventPage {
+  #append(text: string, revision: Revision, previous: EventNumber, hash: Hash128): EventPage {
     const number = this.#next;
     if (number - this.#base === this.#pages.length * PAGE_EVENTS) this.#addPage();
     this.#next += 1;
@@ -124,6 +161,11 @@ export class EventRing implements ValueOwnerTable {
       true,
     );
     writeHash128(page.fields, at + DIGEST, this.total);
+    page.fields.setFloat64(at + HELD_BYTES, this.#appendedBytes, true);
+    page.fields.setUint8(at + KEEPS_VALUE, 0);
+    page.texts[this.#slotInPage(number)] = text;
+    this.#appendedBytes += EVENT_BYTES + ROW_BYTES + text.length;
+    this.#meter.countWrite();
     this.listener?.onAppend(number, previous);
     return page;
   }
@@ -171,6 +213,7 @@ export class EventRing implements ValueOwnerTable {
 
   /** Returns the record that this event replaced or deleted; null if the event created the key. */
   recordBefore(number: EventNumber, key: Bytes, wanted: ValueReadMode = 'value'): KvRecord | null {
+    this.#meter.charge(COST_US.keyByte * key.length);
     const { before } = this.#pageOf(number);
     const slot = this.#slotInPage(number);
     if (before === null || hasNoPreviousRecord(before, slot)) return null;
@@ -201,12 +244,17 @@ export class EventRing implements ValueOwnerTable {
 
   /** Returns the first event whose revision is greater than `revision`; `next` if there is no such event. */
   firstEventAfterRevision(revision: Revision): EventNumber {
+    return this.firstEventWhere((number) => this.revision(number) > revision);
+  }
+
+  /** Returns the first event for which `holds` is true, or else `next`. It must be true for all later events too. */
+  firstEventWhere(holds: (number: EventNumber) => boolean): EventNumber {
     let low = this.#front;
     let high = this.#next;
     while (low < high) {
       const middle = low + Math.floor((high - low) / 2);
-      if (this.revision(middle) <= revision) low = middle + 1;
-      else high = middle;
+      if (holds(middle)) high = middle;
+      else low = middle + 1;
     }
     return low;
   }
@@ -218,6 +266,7 @@ export class EventRing implements ValueOwnerTable {
   earliestKeyEventFrom(last: EventNumber, boundary: EventNumber): EventNumber {
     let number = last;
     for (;;) {
+      this.#meter.charge(COST_US.element);
       const far = this.#followPointer(number, SKIP_POINTER);
       const back = far >= boundary ? far : this.previous(number);
       if (back < boundary) return number;
@@ -227,8 +276,9 @@ export class EventRing implements ValueOwnerTable {
 
   dropFront(): void {
     invariant(this.#front < this.#next, 'cannot drop an event from an empty history');
-    const { before } = this.#pageOf(this.#front);
+    const { before, texts } = this.#pageOf(this.#front);
     const slot = this.#slotInPage(this.#front);
+    texts[slot] = '';
     const block = before?.blocks[slot] ?? NO_BLOCK;
     if (before !== null && block !== NO_BLOCK) {
       this.#values.release(block, before.rows.getUint32(slot * ROW_BYTES + VALUE_LENGTH, true));
@@ -238,7 +288,6 @@ export class EventRing implements ValueOwnerTable {
     const page = this.#pages.shift();
     this.#base += PAGE_EVENTS;
     page?.before?.blocks.fill(NO_BLOCK);
-    page?.texts.fill('');
     this.#spare = page ?? null;
   }
 
@@ -257,10 +306,12 @@ export class EventRing implements ValueOwnerTable {
    */
   removeLast(): void {
     invariant(this.#front < this.#next, 'cannot roll back an event of an empty history');
+    this.#appendedBytes -= this.bytesFrom(this.#next - 1);
     this.#next -= 1;
     this.listener?.onRollBack(this.previous(this.#next));
     this.#lastRevision = 0;
-    const { before } = this.#pageOf(this.#next);
+    const { before, texts } = this.#pageOf(this.#next);
+    texts[this.#slotInPage(this.#next)] = '';
     if (before !== null) before.blocks[this.#slotInPage(this.#next)] = NO_BLOCK;
   }
 

@@ -23,6 +23,7 @@ import type { Revision } from '../contract/operation-and-query-types.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import type { ValueBlocks } from '../rows/value-blocks.ts';
+import type { Meter } from '../cost/meter.ts';
 
 /** A point in history to which a failed transaction can be rolled back. */
 export interface Savepoint {
@@ -48,11 +49,15 @@ export function unwrapEventNumber(end: number, front: EventNumber): EventNumber 
 /** The value of `compactRevision` (the oldest readable revision) while history has never been compacted. */
 export const NO_COMPACT_REVISION: Revision = 0;
 
+/** The work that `freeCompactedEvents` allows for each event. A key of 600 bytes needs that much. */
+const MAX_FREE_US = 8;
+
 export class KeyHistory {
   readonly events: EventRing;
   /** Maps each deleted key to the number of the event that deleted it, modulo `EVENT_NUMBER_MODULUS`. */
   readonly #tombstones: KeyHashTable;
-  readonly #orderedTombstones = new OrderedKeys();
+  readonly #orderedTombstones: OrderedKeys;
+  readonly #meter: Meter;
   readonly #totalAtCompactRevision = new SetDigest();
   #compactRevision: Revision = NO_COMPACT_REVISION;
   /**
@@ -62,10 +67,12 @@ export class KeyHistory {
   #pinnedFrom: EventNumber | null = null;
 
   /** `keySeed` seeds the hash table of deleted keys (see `MemoryOptions`). */
-  constructor(values: ValueBlocks, keySeed: number) {
-    const events = new EventRing(values);
+  constructor(meter: Meter, values: ValueBlocks, keySeed: number) {
+    const events = new EventRing(meter, values);
+    this.#meter = meter;
+    this.#orderedTombstones = new OrderedKeys(meter);
     this.events = events;
-    this.#tombstones = new KeyHashTable(keySeed, (end) =>
+    this.#tombstones = new KeyHashTable(meter, keySeed, (end) =>
       events.keyTextOf(unwrapEventNumber(end, events.front)),
     );
   }
@@ -103,7 +110,7 @@ export class KeyHistory {
   /**
    * Lists the deleted keys in the range that a read of a past revision could still see. Returns at most `max` keys, in
    * ascending order or, with `reverse`, in descending order. Skips keys that were deleted at or before the oldest
-   * readable revision. There may be a million such keys, so the generator yields after skipping each one.
+   * readable revision. There may be a million such keys, so the generator yields after each key.
    */
   *deletedKeys(range: TextRange, reverse: boolean, max: number): Generator<unknown, string[]> {
     const found: string[] = [];
@@ -116,7 +123,7 @@ export class KeyHistory {
         // Look the key up again: `freeCompactedEvents` may have removed it while this generator was paused.
         const event = this.deletionEventOf(text);
         if (event !== 0 && this.events.revision(event) > this.#compactRevision) found.push(text);
-        else yield;
+        yield;
       }
       const last = some.at(-1);
       if (last === undefined || some.length < max) break;
@@ -191,18 +198,33 @@ export class KeyHistory {
     return front < events.next && events.revision(front) < this.#compactRevision;
   }
 
-  /** Frees at most `maxEvents` compacted events, except those that a snapshot needs. Returns how many were freed. */
+  /**
+   * Frees at most `maxEvents` compacted events, and fewer if their keys are long. Keeps those that a snapshot needs.
+   * Returns how many were freed.
+   */
   freeCompactedEvents(maxEvents: number): number {
+    const untilUs = this.#meter.workUs + maxEvents * MAX_FREE_US;
     const { events } = this;
     const end = Math.min(events.next, this.#pinnedFrom ?? Infinity, events.front + maxEvents);
     let freed = 0;
-    while (events.front < end && this.hasCompactedEvents) {
+    while (events.front < end && this.hasCompactedEvents && this.#meter.workUs < untilUs) {
       const text = events.keyTextOf(events.front);
       if (this.deletionEventOf(text) === events.front) this.#removeTombstone(text);
       events.dropFront();
       freed += 1;
     }
     return freed;
+  }
+
+  /**
+   * Returns the revision to compact to, so that history holds `keptBytes`; 0 if it holds less. The revision that crosses
+   * the limit and the state before it stay readable. Otherwise a large deletion would be compacted before its watches
+   * have got it.
+   */
+  revisionKeeping(keptBytes: number): Revision {
+    const { events } = this;
+    const crossing = events.firstEventWhere((event) => events.bytesFrom(event) <= keptBytes) - 1;
+    return crossing < events.front ? 0 : events.revision(crossing) - 1;
   }
 
   savepoint(): Savepoint {

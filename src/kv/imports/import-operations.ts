@@ -116,7 +116,7 @@ function* finishImport(state: ImportState, finish: OperationOf<'importFinish'>):
       revision: state.revision,
       failure: { code: 'ACCESS_CHANGE_REJECTED', ...refused },
     };
-  for (const lease of leases.idsAfter(null, leases.size)) {
+  for (const lease of leases.eachId()) {
     leases.renew(lease, state.clusterTimeMs + (leases.find(lease)?.ttlMs ?? 0));
     yield;
   }
@@ -137,7 +137,7 @@ export function* abortImport(state: ImportState): Generator<unknown, void> {
 function* discardData(state: ImportState): Generator<unknown, void> {
   const { records, leases } = state.tables;
   yield* records.removeRange({ start: '', end: null }, EMPTY_STORE_REVISION).work;
-  for (const id of leases.idsAfter(null, leases.size)) {
+  for (const id of leases.eachId()) {
     leases.remove(id);
     yield;
   }

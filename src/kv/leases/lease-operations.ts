@@ -1,6 +1,6 @@
 /** Executes the operations and queries of leases. */
 import type { HandlerResult, OperationHandlers, LeaseName, ResponseOf } from '../../ops/index.ts';
-import { keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
+import { ALL_KEYS, keyAfter, keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 import type { AccessTable } from '../access/access-table.ts';
 import type { LeaseLimit } from './lease-limit.ts';
 import { mayUseLease } from './lease-rights.ts';
@@ -35,7 +35,10 @@ function findLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease
   const rights = state.tables.access.current.rightsOf({ principal });
   const mayUse =
     rights === null ||
-    mayUseLease({ principal, rights }, { owner: owner.principal, keyCount: keys.size, keys });
+    mayUseLease(
+      { principal, rights },
+      { owner: owner.principal, keyCount: keys.size, keys: keys.each(ALL_KEYS) },
+    );
   return mayUse ? lease : null;
 }
 
@@ -50,11 +53,14 @@ export function findRenewableLease(state: StateWithTables<LeaseTables>, id: bigi
 
 export const LEASE_HANDLERS: OperationHandlers<LeaseTableState, LeaseName> = {
   leaseGrant: (state, { id, ttlMs }) => grantLease(state, id, ttlMs),
-  leaseRenew: (state, { ids }) => ({
-    type: 'leaseRenew',
-    revision: state.revision,
-    ttlsMs: ids.map((id) => renewLease(state, id)),
-  }),
+  *leaseRenew(state, { ids }) {
+    const ttlsMs: number[] = [];
+    for (const id of ids) {
+      if (ttlsMs.length > 0 && state.meter.isStepFull) yield;
+      ttlsMs.push(renewLease(state, id));
+    }
+    return { type: 'leaseRenew', revision: state.revision, ttlsMs };
+  },
   leaseRevoke: (state, { id }) => revokeLease(state, id),
   leaseExpire: (state, { ids, term }) => expireLeases(state, ids, term),
   leaseLimitSet: (state, { maxLeases }) => {
@@ -120,7 +126,7 @@ function removeLease(state: LeaseTableState, { id, keys }: StoredLease): number 
   const { records, leases } = state.tables;
   const { size } = keys;
   leases.remove(id);
-  if (size > 0) state.deferWork(records.removeKeys(keys, state.allocateRevision()));
+  if (size > 0) state.deferWork(records.removeKeys(keys.keys(ALL_KEYS, size), state.allocateRevision()));
   return size;
 }
 
@@ -141,8 +147,11 @@ export function runLeaseQuery(
   if (query.type === 'leaseInspect') {
     const lease = leases.find(query.id);
     if (lease === null) return { type: 'leaseInspect', lease: null, keys: [] };
-    const after = query.after === null ? '' : keyToLatin1(query.after);
-    const texts = firstPage(smallestKeys(lease.keys, after, limits.maxPageRecords), limits.maxPageBytes);
+    const start = query.after === null ? '' : keyAfter(keyToLatin1(query.after));
+    const texts = firstPage(
+      lease.keys.keys({ start, end: null }, limits.maxPageRecords),
+      limits.maxPageBytes,
+    );
     return { type: 'leaseInspect', lease: toLeaseInfo(lease, nowMs), keys: texts.map(latin1ToBytes) };
   }
   const { limit, after } = query;
@@ -152,23 +161,6 @@ export function runLeaseQuery(
   const found = ids.slice(0, max).map((id) => leases.find(id));
   const infos = found.filter((lease) => lease !== null).map((lease) => toLeaseInfo(lease, nowMs));
   return { type: 'leaseList', leases: infos, more: ids.length > max };
-}
-
-/**
- * Returns the `max` smallest keys above `after` in order, without sorting all keys: a lease may have a million, and
- * clients may ask often.
- */
-function smallestKeys(texts: Iterable<string>, after: string, max: number): readonly string[] {
-  let found: string[] = [];
-  let last: string | undefined;
-  for (const text of texts) {
-    if (text <= after || (last !== undefined && text > last)) continue;
-    found.push(text);
-    if (found.length < 2 * max) continue;
-    found = found.toSorted().slice(0, max);
-    last = found.at(-1);
-  }
-  return found.toSorted().slice(0, max);
 }
 
 /** Returns the first keys, up to the one that reaches `maxBytes`. */

@@ -8,7 +8,7 @@ import type { Principal } from '../contract/principal.ts';
 import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
 import { DeadlineHeap } from '../tables/deadline-heap.ts';
 import { IdMap } from '../tables/id-map.ts';
-import { KeySet, type ReadonlyKeySet } from '../tables/key-set.ts';
+import { OrderedKeys, type ReadonlyOrderedKeys } from '../tables/ordered-keys.ts';
 import { DEFAULT_MAX_LEASES } from '../../ops/leases.ts';
 import { NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
@@ -16,6 +16,7 @@ import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type LeaseFields, LeaseHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
 
 /** etcd does not record who was granted a lease, so an imported lease has this owner, which no client can have. */
 export const IMPORTED_LEASE_OWNER: Principal = 'node';
@@ -28,7 +29,7 @@ export interface StoredLease {
   readonly isInherited: boolean;
   /** The identity and quota usage of the client that the lease was granted to. */
   readonly owner: Readonly<QuotaUsage>;
-  readonly keys: ReadonlyKeySet;
+  readonly keys: ReadonlyOrderedKeys;
 }
 
 interface LeaseRow extends StoredLease, CopyOnWriteRow {
@@ -37,7 +38,7 @@ interface LeaseRow extends StoredLease, CopyOnWriteRow {
   isInherited: boolean;
   readonly owner: QuotaUsage;
   hash: Hash128;
-  readonly keys: KeySet;
+  readonly keys: OrderedKeys;
 }
 
 export class LeaseTable {
@@ -47,18 +48,26 @@ export class LeaseTable {
     this.#rows,
     toSnapshotRows,
   );
-  readonly #order = new OrderedIds();
+  readonly #order: OrderedIds;
+  readonly #meter: Meter;
   readonly quotas = new PrincipalQuotas(DEFAULT_MAX_LEASES);
   readonly #deadlines = new DeadlineHeap();
   readonly #hasher = new LeaseHasher();
   /** The most recently removed lease. Its keys are deleted after its removal, and `detach` still needs its key set. */
-  #lastRemoved: Pick<LeaseRow, 'id' | 'keys'> = { id: NO_LEASE, keys: new KeySet() };
+  #lastRemoved: Pick<LeaseRow, 'id' | 'keys'>;
+
+  constructor(meter: Meter) {
+    this.#meter = meter;
+    this.#order = new OrderedIds(meter);
+    this.#lastRemoved = { id: NO_LEASE, keys: new OrderedKeys(meter) };
+  }
 
   get size(): number {
     return this.#rows.size;
   }
 
   find(id: bigint): StoredLease | null {
+    this.#meter.charge(COST_US.row);
     return this.#rows.get(id) ?? null;
   }
 
@@ -68,7 +77,8 @@ export class LeaseTable {
     const owner = this.quotas.add(principal);
     const hash = this.#hashOf(lease, owner);
     const { capture } = this.captured;
-    this.#rows.set(id, { id, ttlMs, deadlineMs, isInherited, owner, hash, keys: new KeySet(), capture });
+    const keys = new OrderedKeys(this.#meter);
+    this.#rows.set(id, { id, ttlMs, deadlineMs, isInherited, owner, hash, keys, capture });
     this.#order.insert(id);
     this.#deadlines.set(id, deadlineMs);
     this.digest.add(hash);
@@ -118,14 +128,14 @@ export class LeaseTable {
   }
 
   attach(id: bigint, text: string): void {
-    if (id !== NO_LEASE) this.#keysOf(id).add(text);
+    if (id !== NO_LEASE) this.#keysOf(id).insert(text);
   }
 
   detach(id: bigint, text: string): void {
-    if (id !== NO_LEASE) this.#keysOf(id).delete(text);
+    if (id !== NO_LEASE) this.#keysOf(id).remove(text);
   }
 
-  #keysOf(id: bigint): KeySet {
+  #keysOf(id: bigint): OrderedKeys {
     const lease = this.#rows.get(id) ?? this.#lastRemoved;
     invariant(lease.id === id, 'the lease of a key must exist, or be the one that was just removed');
     return lease.keys;
@@ -153,6 +163,11 @@ export class LeaseTable {
     return this.#order.after(after, max);
   }
 
+  /** Yields all ids in ascending order. Leases may be removed meanwhile. */
+  *eachId(): Generator<bigint> {
+    for (let [id] = this.idsAfter(null, 1); id !== undefined; [id] = this.idsAfter(id, 1)) yield id;
+  }
+
   #requireRow(id: bigint): LeaseRow {
     const row = this.#rows.get(id);
     invariant(row !== undefined, 'a lease to change must exist');
@@ -160,6 +175,7 @@ export class LeaseTable {
   }
 
   #hashOf(lease: LeaseFields, owner: QuotaUsage): Hash128 {
+    this.#meter.countWrite();
     const { a, b, c, d } = this.#hasher.hash(lease, owner.hash);
     return { a, b, c, d };
   }

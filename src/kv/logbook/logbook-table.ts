@@ -6,6 +6,7 @@ import type { TableRows } from '../contract/state-row.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashLogbookRecord } from '../digest/state-hash.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
 
 /** How many records of each kind are kept. The limits must be the same on every node. */
 export const MAX_LOGBOOK_RECORDS: Readonly<Record<LogbookKind, number>> = {
@@ -22,6 +23,11 @@ export type Logbook = Readonly<Record<LogbookKind, readonly LogbookRecord[]>>;
 export class LogbookTable {
   readonly digest = new SetDigest();
   #current: Logbook = { backup: [], drill: [], failover: [] };
+  readonly #meter: Meter;
+
+  constructor(meter: Meter) {
+    this.#meter = meter;
+  }
 
   /** Every change replaces this object. */
   get current(): Logbook {
@@ -39,6 +45,8 @@ export class LogbookTable {
     const place = before.findIndex((other) => other.atMs === atMs);
     const after =
       place < 0 ? [...before, record].slice(-MAX_LOGBOOK_RECORDS[kind]) : before.with(place, record);
+    for (const each of [...before, ...after])
+      this.#meter.charge(COST_US.row + COST_US.valueByte * each.details.length);
     before.forEach((each, position) => this.digest.subtract(hashLogbookRecord(position, each)));
     after.forEach((each, position) => this.digest.add(hashLogbookRecord(position, each)));
     this.#current = { ...this.#current, [kind]: after };

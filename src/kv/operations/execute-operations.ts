@@ -11,7 +11,6 @@ import {
 import { executeAccessChange } from '../access/access-table.ts';
 import { requiredRights } from '../access/required-rights.ts';
 import { codeOfDenial } from '../access/rights.ts';
-import { ResponseSizeLimiter, resultTooLarge } from '../records/response-size.ts';
 import { unreachable } from '../contract/assert.ts';
 import { isInt64, parseCounter, formatCounter } from '../records/counter.ts';
 import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
@@ -40,21 +39,20 @@ import type {
 import type { RowNumber } from '../rows/record-rows.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { CommittedRequest } from '../contract/request.ts';
-import {
-  storedResponseOrRejection,
-  isSessionOperation,
-  SESSION_HANDLERS,
-} from '../sessions/session-operations.ts';
+import { admitToSession, isSessionOperation, SESSION_HANDLERS } from '../sessions/session-operations.ts';
 import type { KvState } from '../state/state.ts';
 import { withSequentialSuffix } from './sequential-key.ts';
 import { performTxn } from './txn.ts';
 import type { Resumable } from '../entry/unfinished-entry.ts';
+import { COST_US } from '../cost/meter.ts';
+import { ResponseBudget } from '../cost/response-budget.ts';
+import { responseBytes } from '../../ops/response-size.ts';
 
 /**
- * Applying an entry is split into steps, and reading this many bytes of values from disk counts as one step. The server
- * runs about 2,000 steps per event-loop turn. So one turn reads at most 8 MiB, plus the values of one response.
+ * An entry pauses between two requests after this much work. A full batch of small puts needs less, which matters
+ * because reads and new writes wait while an entry is partly applied.
  */
-const COPIED_BYTES_PER_STEP = 4_096;
+const MAX_UNPAUSED_US = 8_192;
 
 /**
  * Executes the requests of a log entry in order, and yields between the steps of a long request. The state must not be
@@ -70,13 +68,16 @@ export function* executeEntryRequests(
   let ordinal = 0;
   for (const request of requests) {
     if (state.isStopped) return;
+    if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
     const { session, operation } = request;
     const isInSession = session !== 0n && !isSessionOperation(operation);
     const rights = state.tables.access.current.rightsOf(request);
     state.beginOperation(ordinal, isInSession || isAwaited(ordinal) ? 'value' : 'length', request, rights);
-    const copiedBytes = state.values.coldReadBytes;
-    let response = isInSession ? storedResponseOrRejection(state, request) : null;
-    if (response === null) {
+    const admitted = isInSession ? admitToSession(state, request) : Number.POSITIVE_INFINITY;
+    let response: OperationResponse;
+    let bytes: number;
+    if (typeof admitted === 'number') {
+      const start = state.savepoint();
       // This follows the session's check: a repeated write that was applied must not be reported as denied.
       const denial = rights?.check(requiredRights(operation)) ?? null;
       const done =
@@ -84,19 +85,35 @@ export function* executeEntryRequests(
           ? executeOperation(state, operation)
           : failureResponse(state, { code: codeOfDenial(denial) });
       response = 'next' in done ? yield* done : done;
-      if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response);
+      const budget = new ResponseBudget(state.limits, admitted);
+      const tooLarge = budget.add(response);
+      ({ bytes } = budget);
+      if (tooLarge !== null && canBeUndone(response)) {
+        yield* state.rollBack(start);
+        response = failureResponse(state, tooLarge);
+        bytes = responseBytes(response);
+      }
+      if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response, bytes);
+    } else {
+      response = admitted;
+      bytes = responseBytes(response);
     }
+    state.meter.charge(COST_US.row + COST_US.responseByte * bytes);
+    // The server encodes a response as soon as it appears. For a large one, that must not add to storing it.
+    if (COST_US.responseByte * bytes >= MAX_UNPAUSED_US) yield;
     responses.push(response);
     const rest = state.takeDeferredWork();
     if (rest !== null) yield* rest;
-    // Yield once for every `COPIED_BYTES_PER_STEP` bytes of values that this request read from disk. The server can
-    // then send these values to the client before the next request loads more of them into memory.
-    for (let bytes = state.values.coldReadBytes - copiedBytes; bytes >= COPIED_BYTES_PER_STEP; ) {
-      bytes -= COPIED_BYTES_PER_STEP;
-      yield;
-    }
     ordinal += 1;
   }
+}
+
+/**
+ * Only changes of records can be undone. The other operations have responses that fit into the reserve of a session
+ * (test/property/kv/costs), or that are never stored.
+ */
+function canBeUndone({ type }: OperationResponse): boolean {
+  return type === 'failure' || OPS[type].permission === 'keys';
 }
 
 /** What each operation does. A write reaches its handler only after its fence has been checked. */
@@ -163,11 +180,10 @@ function executePut(
   if (wanted !== 'keep' && wanted !== NO_LEASE && findRenewableLease(state, wanted) === null) {
     return failureResponse(state, { code: 'LEASE_NOT_FOUND', lease: wanted });
   }
-  const written = value === 'keep' ? valueOf(records, row) : value;
-  if (written === null) return conflictResponse(state, row, key);
+  if (value === 'keep' && row === undefined) return conflictResponse(state, row, key);
   const revision = state.allocateRevision();
   const deadlineMs = ttlMs === 'keep' ? deadlineOf(records, row) : deadlineAfter(state, ttlMs);
-  records.put(text, row, key, written, revision, lifetimeOf(lease, deadlineMs));
+  records.put(text, row, key, value, revision, lifetimeOf(lease, deadlineMs));
   return { type: 'put', revision, previous: returnPrevious ? current : null };
 }
 
@@ -194,10 +210,6 @@ function conflictResponse(state: KvState, row: RowNumber | undefined, key: Bytes
   return failureResponse(state, { code: 'CONFLICT', current });
 }
 
-function valueOf(records: RecordTable, row: RowNumber | undefined): Bytes | null {
-  return row === undefined ? null : records.value(row);
-}
-
 function leaseOf(records: RecordTable, row: RowNumber | undefined): bigint {
   return row === undefined ? NO_LEASE : records.lease(row);
 }
@@ -217,9 +229,8 @@ function lifetimeOf(lease: bigint, deadlineMs: number | undefined): Lifetime {
 function expireKeys(state: KvState, { limit }: OperationOf<'keyExpire'>): HandlerResult<'keyExpire'> {
   const { records } = state.tables;
   const due = records.expiring.dueKeys(state.clusterTimeMs, limit);
-  const keys = { size: due.length, [Symbol.iterator]: () => due.values() };
-  if (keys.size > 0) state.deferWork(records.removeKeys(keys, state.allocateRevision()));
-  return { type: 'keyExpire', revision: state.revision, deleted: keys.size };
+  if (due.length > 0) state.deferWork(records.removeKeys(due, state.allocateRevision()));
+  return { type: 'keyExpire', revision: state.revision, deleted: due.length };
 }
 
 function executeDelete(state: KvState, operation: DeleteOperation): HandlerResult<'delete'> {
@@ -264,11 +275,12 @@ function* removeRangeWithPrevious(
   range: TextRange,
 ): Generator<unknown, ResponseOf<'delete'> | FailureResponse> {
   const { records } = state.tables;
-  const size = new ResponseSizeLimiter();
+  const budget = new ResponseBudget(state.limits);
   const found: KvRecord[] = [];
   for (const text of records.eachKey(range)) {
     const record = records.read(records.rowOf(text), latin1ToBytes(text), state.valueMode);
-    if (!size.addAndCheckLimit(record)) return failureResponse(state, resultTooLarge());
+    const tooLarge = budget.add(record);
+    if (tooLarge !== null) return failureResponse(state, tooLarge);
     found.push(withRemainingMs(record, state.clusterTimeMs));
     yield;
   }
@@ -306,9 +318,9 @@ function executeIncrement(
     const lifetime = lifetimeOf(leaseOf(records, row), deadlineMs);
     records.put(text, row, key, formatCounter(value), state.allocateRevision(), lifetime);
   }
-  const response = { type: 'increment', revision: state.revision, value } as const;
-  if (deadlineMs === undefined) return response;
-  return { ...response, remainingMs: Math.max(0, deadlineMs - state.clusterTimeMs) };
+  const { revision } = state;
+  if (deadlineMs === undefined) return { type: 'increment', revision, value };
+  return { type: 'increment', revision, value, remainingMs: Math.max(0, deadlineMs - state.clusterTimeMs) };
 }
 
 /**

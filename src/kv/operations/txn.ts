@@ -5,9 +5,7 @@
  */
 import { declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
 import { isRead } from '../../ops/index.ts';
-import { recordsIn } from '../../ops/response-records.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
-import { ResponseSizeLimiter, resultTooLarge } from '../records/response-size.ts';
 import { runRead } from '../records/reads.ts';
 import { InvariantError } from '../contract/assert.ts';
 import { evaluateCompare } from '../records/compare.ts';
@@ -32,15 +30,14 @@ import type { PageLimits } from '../contract/request.ts';
 import type { KvState } from '../state/state.ts';
 import { withSequentialSuffix } from './sequential-key.ts';
 import type { Resumable } from '../entry/unfinished-entry.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
+import { ResponseBudget } from '../cost/response-budget.ts';
 
 /**
  * Page limits for scans in a transaction. They are fixed, because a replicated result must not depend on a node's
  * settings.
  */
 export const TXN_PAGE_LIMITS: PageLimits = { maxPageRecords: 1_000, maxPageBytes: 1 << 20 };
-
-/** A transaction pauses after this many single-key comparisons or operations, so that the node can do other work. */
-const ITEMS_PER_STEP = 4;
 
 /** The steps of the branch that a transaction's comparisons selected. A nested transaction appears as its own plan. */
 interface TxnPlan {
@@ -50,7 +47,8 @@ interface TxnPlan {
 
 type NonTxnStep = WriteOperation | Read;
 type TxnStepOutcome = StepResult | { readonly type: 'failure'; readonly failure: Failure };
-type TxnOutcome = TxnResponse | Extract<Failure, { code: 'TXN_FAILED' }>;
+type TxnFailure = Extract<Failure, { code: 'TXN_FAILED' }>;
+type TxnOutcome = TxnResponse | TxnFailure;
 
 export function* performTxn(
   state: KvState,
@@ -58,8 +56,8 @@ export function* performTxn(
   write: (operation: WriteOperation) => Resumable<WriteResponse | FailureResponse>,
 ): Generator<unknown, TxnResponse | FailureResponse> {
   const start = state.savepoint();
-  const changes = new DuplicateKeyDetector(state.tables.records, start.next);
-  const outcome = yield* runTxnSteps(yield* selectTxnBranches(state.tables.records, txn), '', {
+  const changes = new DuplicateKeyDetector(state.meter, state.tables.records, start.next);
+  const outcome = yield* runTxn(state.readView(), txn, {
     revision: () => state.revision,
     takeRest: () => state.takeDeferredWork(),
     perform: (planned) => {
@@ -69,62 +67,96 @@ export function* performTxn(
         ? { type: 'failure', failure: { code: 'DUPLICATE_KEY' } }
         : write(step);
     },
-    size: new ResponseSizeLimiter(),
   });
   if ('type' in outcome) return outcome;
-  const rest = state.takeDeferredWork();
-  if (rest !== null) yield* rest;
   yield* state.rollBack(start);
   return { type: 'failure', revision: state.revision, failure: outcome };
 }
 
 /** Answers a transaction that only reads, outside of the log. */
 export function* runReadTxn(state: ReadView, txn: ReadTxn): Generator<unknown, QueryResult> {
-  const outcome = yield* runTxnSteps(yield* selectTxnBranches(state.records, txn), '', {
+  const outcome = yield* runTxn(state, txn, {
     revision: () => state.revision,
     takeRest: () => null,
     perform: (step) => {
       if (isRead(step)) return runRead(state, step, TXN_PAGE_LIMITS);
       throw new InvariantError('a read-only transaction must not contain a write');
     },
-    size: new ResponseSizeLimiter(),
   });
   return 'type' in outcome ? outcome : { type: 'failure', failure: outcome };
 }
 
-function* selectTxnBranches(records: RecordTable, txn: TxnOperation): Generator<unknown, TxnPlan> {
+/** How the steps of a transaction are executed: in the log, or as a query. */
+interface StepExecutor {
+  readonly revision: () => number;
+  readonly perform: (step: NonTxnStep) => Resumable<TxnStepOutcome>;
+  /** Returns the work that the previous operation deferred, such as the deletions of a range; null for none. */
+  readonly takeRest: () => Iterable<unknown> | null;
+}
+
+interface TxnContext {
+  readonly view: ReadView;
+  readonly executor: StepExecutor;
+  readonly budget: ResponseBudget;
+  /** The meter's count of read bytes when the transaction began. */
+  readonly readBytesBefore: number;
+}
+
+function* runTxn(view: ReadView, txn: TxnOperation, executor: StepExecutor): Generator<unknown, TxnOutcome> {
+  const budget = new ResponseBudget(view.limits);
+  const context = { view, executor, budget, readBytesBefore: view.meter.tally.readBytes };
+  const plan = yield* selectTxnBranches(txn, '', context);
+  return 'code' in plan ? plan : yield* runTxnSteps(plan, '', context);
+}
+
+/**
+ * Returns a failure if the transaction has read too much to read more. All other writes wait for it, and thousands of
+ * comparisons of one large range would take hours. The first comparison of a range may have any size.
+ */
+function checkReadLimit({ view: { meter, limits }, readBytesBefore }: TxnContext): StepFailure | null {
+  const limit = limits.maxTxnReadBytes;
+  return meter.tally.readBytes - readBytesBefore > limit ? { code: 'TOO_MANY_OPERATIONS', limit } : null;
+}
+
+function* selectTxnBranches(
+  txn: TxnOperation,
+  path: string,
+  context: TxnContext,
+): Generator<unknown, TxnPlan | TxnFailure> {
+  const { records, meter } = context.view;
   let branch: TxnPlan['branch'] = 'do';
   for (const [number, compare] of txn.when.entries()) {
-    if (number % ITEMS_PER_STEP === ITEMS_PER_STEP - 1) yield;
+    if (number > 0 && meter.isStepFull) yield;
+    meter.charge(COST_US.row);
+    const cause = checkReadLimit(context);
+    if (cause !== null) return { code: 'TXN_FAILED', at: `${path}when[${number}]`, cause };
     const holds = evaluateCompare(records, compare);
     if (typeof holds === 'boolean' ? holds : yield* holds) continue;
     branch = 'otherwise';
     break;
   }
   const steps: (NonTxnStep | TxnPlan)[] = [];
-  for (const step of txn[branch])
-    steps.push(step.type === 'txn' ? yield* selectTxnBranches(records, step) : step);
+  for (const [number, step] of txn[branch].entries()) {
+    if (step.type === 'txn' && meter.isStepFull) yield;
+    const planned =
+      step.type === 'txn' ? yield* selectTxnBranches(step, `${path}${branch}[${number}].`, context) : step;
+    if ('code' in planned) return planned;
+    steps.push(planned);
+  }
   return { branch, steps };
 }
 
-/** The callbacks and the response size counter that `runTxnSteps` uses to execute the steps of a transaction. */
-interface TxnContext {
-  readonly revision: () => number;
-  readonly perform: (step: NonTxnStep) => Resumable<TxnStepOutcome>;
-  /** Returns the work that the previous operation deferred, such as the deletions of a range; null for none. */
-  readonly takeRest: () => Iterable<unknown> | null;
-  /** Counts the total size of the transaction's results, to enforce the limit for one response. */
-  readonly size: ResponseSizeLimiter;
-}
-
-/**
- * Executes the steps of a transaction's chosen branch in order. Yields after each record that is read, because one log
- * entry may read a very large number of records.
- */
+/** Executes the steps of a transaction's chosen branch in order. */
 function* runTxnSteps(plan: TxnPlan, path: string, context: TxnContext): Generator<unknown, TxnOutcome> {
+  const {
+    view: { meter },
+    executor,
+    budget,
+  } = context;
   const results: StepResult[] = [];
   for (const [number, step] of plan.steps.entries()) {
-    if (number % ITEMS_PER_STEP === ITEMS_PER_STEP - 1) yield;
+    if (number > 0 && meter.isStepFull) yield;
+    meter.charge(COST_US.row);
     const at = `${path}${plan.branch}[${number}]`;
     if ('branch' in step) {
       const outcome = yield* runTxnSteps(step, `${at}.`, context);
@@ -132,18 +164,18 @@ function* runTxnSteps(plan: TxnPlan, path: string, context: TxnContext): Generat
       results.push(outcome);
       continue;
     }
-    const rest = context.takeRest();
+    const rest = executor.takeRest();
     if (rest !== null) yield* rest;
-    const work = context.perform(step);
+    const tooMuch = isRead(step) ? checkReadLimit(context) : null;
+    if (tooMuch !== null) return { code: 'TXN_FAILED', at, cause: tooMuch };
+    const work = executor.perform(step);
     const done = 'next' in work ? yield* work : work;
     if (done.type === 'failure') return { code: 'TXN_FAILED', at, cause: asStepFailure(done.failure) };
-    for (const record of recordsIn(done)) {
-      if (!context.size.addAndCheckLimit(record)) return { code: 'TXN_FAILED', at, cause: resultTooLarge() };
-      if (record !== null) yield;
-    }
+    const tooLarge = budget.add(done);
+    if (tooLarge !== null) return { code: 'TXN_FAILED', at, cause: tooLarge };
     results.push(done);
   }
-  return { type: 'txn', revision: context.revision(), succeeded: plan.branch === 'do', results };
+  return { type: 'txn', revision: executor.revision(), succeeded: plan.branch === 'do', results };
 }
 
 function asStepFailure(failure: Failure): StepFailure {
@@ -175,6 +207,7 @@ function asStepFailure(failure: Failure): StepFailure {
     case 'DUPLICATE_KEY':
     case 'LEASE_NOT_FOUND':
     case 'RESULT_TOO_LARGE':
+    case 'TOO_MANY_OPERATIONS':
       return failure;
   }
 }
@@ -188,9 +221,10 @@ class DuplicateKeyDetector {
   readonly #records: RecordTable;
   /** The number of the first history event that this transaction creates. */
   readonly #start: number;
-  readonly #put = new OrderedKeys();
+  readonly #put: OrderedKeys;
 
-  constructor(records: RecordTable, start: number) {
+  constructor(meter: Meter, records: RecordTable, start: number) {
+    this.#put = new OrderedKeys(meter);
     this.#records = records;
     this.#start = start;
   }

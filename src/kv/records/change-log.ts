@@ -46,6 +46,8 @@ export interface ChangeSearchResult {
   readonly isMidRevision: boolean;
 }
 
+const ORDINARY_KEY_BYTES = 512;
+
 export class ChangeLog {
   readonly #records: RecordTable;
   readonly #history: KeyHistory;
@@ -80,13 +82,16 @@ export class ChangeLog {
 
   /**
    * Finds the changes whose keys pass `isWanted`, starting at position `from`. Examines at most `maxExamined` changes,
-   * at about 0.05 µs each. The search normally stops between two revisions. It stops inside a revision only if that
+   * at about 0.05 µs each; a change of a long key counts as several.
+   * The search normally stops between two revisions. It stops inside a revision only if that
    * revision alone has more than `maxExamined` changes left.
    */
   find(from: ChangePosition, maxExamined: number, isWanted: (text: string) => boolean): ChangeSearchResult {
     this.#unfinished.finish();
     const { events } = this.#history;
-    const most = from + maxExamined;
+    let most = from;
+    for (let examined = 0; examined < maxExamined && most < events.next; most += 1)
+      examined += this.weightOf(most);
     const isAll = most >= events.next;
     const begin = isAll ? events.next : events.firstEventAfterRevision(events.revision(most) - 1);
     const isMidRevision = !isAll && begin <= from;
@@ -95,6 +100,11 @@ export class ChangeLog {
     for (let position = from; position < next; position += 1)
       if (isWanted(events.keyTextOf(position))) positions.push(position);
     return { positions, next, isMidRevision };
+  }
+
+  /** Returns how many ordinary changes take as long to examine and read as the change at `position`. */
+  weightOf(position: ChangePosition): number {
+    return Math.ceil(this.#history.events.keyTextOf(position).length / ORDINARY_KEY_BYTES);
   }
 
   /**

@@ -3,7 +3,6 @@
  * current state. A historical scan merges the current keys with the deleted keys.
  */
 import { withRemainingMs } from '../../ops/expiry.ts';
-import { getWithinSizeLimitInSteps } from './response-size.ts';
 import type { KeyHistory } from '../history/history.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
 import type {
@@ -20,6 +19,9 @@ import type { RecordTable } from './record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
 import type { Resumable } from '../entry/unfinished-entry.ts';
 import type { ValueReadMode } from '../rows/value-blocks.ts';
+import type { StateLimits } from '../cost/limits.ts';
+import type { Meter } from '../cost/meter.ts';
+import { ResponseBudget } from '../cost/response-budget.ts';
 
 /**
  * A scan at a past revision examines at most `KEYS_EXAMINED_PER_RECORD * maxPageRecords` keys per page. It must examine
@@ -38,6 +40,8 @@ interface ReadFailureResult {
 export interface ReadView {
   readonly records: RecordTable;
   readonly history: KeyHistory;
+  readonly meter: Meter;
+  readonly limits: StateLimits;
   /** The store's current revision. */
   readonly revision: Revision;
   /** Whether the response needs the bytes of record values, only their lengths, or neither. */
@@ -72,15 +76,23 @@ export function runHistoricalQuery(
     return found && withRemainingMs(found, view.nowMs);
   };
   if (read.type === 'scan') return scanAtRevision(view, find, read, limits);
-  return getAtRevision(find, read.keys);
+  return getAtRevision(find, read.keys, new ResponseBudget(view.limits));
 }
 
 function* getAtRevision(
   find: RecordLookup,
   keys: readonly Bytes[],
+  budget: ResponseBudget,
 ): Generator<unknown, HistoricalResult | ReadFailureResult> {
-  const result = yield* getWithinSizeLimitInSteps(keys, (key) => find(keyToLatin1(key)));
-  return result.type === 'failure' ? result : { type: 'historical', result, resume: null };
+  const records: (KvRecord | null)[] = [];
+  for (const key of keys) {
+    const record = find(keyToLatin1(key));
+    const failure = budget.add(record);
+    if (failure !== null) return { type: 'failure', failure };
+    records.push(record);
+    yield;
+  }
+  return { type: 'historical', result: { type: 'get', records }, resume: null };
 }
 
 /**
@@ -148,7 +160,7 @@ function* scanAtRevision(
  * has.
  */
 function* listCurrentAndDeletedKeys(
-  { records, history }: ReadView,
+  { records, history, meter }: ReadView,
   { range, reverse }: ScanQuery,
   max: number,
 ): Generator<unknown, string[]> {
@@ -156,14 +168,21 @@ function* listCurrentAndDeletedKeys(
   const present = records.keys(within, reverse, max);
   const deleted = yield* history.deletedKeys(within, reverse, max);
   if (deleted.length === 0) return present;
-  const all = [...present, ...deleted].toSorted(reverse ? descending : ascending);
-  return all.slice(0, max);
-}
-
-function ascending(left: string, right: string): number {
-  return left < right ? -1 : 1;
-}
-
-function descending(left: string, right: string): number {
-  return left < right ? 1 : -1;
+  const all: string[] = [];
+  let taken = 0;
+  for (const text of deleted) {
+    meter.countRead(text.length);
+    for (
+      let next = present[taken];
+      next !== undefined && (reverse ? next > text : next < text);
+      next = present[taken]
+    ) {
+      all.push(next);
+      taken += 1;
+      meter.countRead(next.length);
+    }
+    all.push(text);
+    if (meter.isStepFull) yield;
+  }
+  return [...all, ...present.slice(taken)].slice(0, max);
 }

@@ -3,7 +3,6 @@
  * a past revision can take longer, so it runs in small steps.
  */
 import { withRemainingMs } from '../../ops/expiry.ts';
-import { getWithinSizeLimit } from './response-size.ts';
 import { invariant } from '../contract/assert.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
 import type {
@@ -18,6 +17,7 @@ import type {
 import { runHistoricalQuery, type ReadView } from './historical-reads.ts';
 import type { PageLimits } from '../contract/request.ts';
 import type { Resumable } from '../entry/unfinished-entry.ts';
+import { ResponseBudget } from '../cost/response-budget.ts';
 
 /** Answers a get or a scan, of the current state or a past revision. Reads within transactions use it too. */
 export function runRead(
@@ -27,9 +27,25 @@ export function runRead(
 ): Resumable<Exclude<QueryResult, TxnResponse>> {
   const { records } = state;
   if (query.type === 'historical') return runHistoricalQuery(state, query, limits);
-  if (query.type === 'get') return getWithinSizeLimit(query.keys, (key) => getCurrentRecord(state, key));
+  if (query.type === 'get') return getCurrentRecords(state, query.keys);
   if (!query.countOnly) return scanPage(state, query, limits);
   return { type: 'scan', records: [], count: records.count(toLatin1Range(query.range)), more: false };
+}
+
+/**
+ * Returns the record of every key, or a failure if the records do not fit in one response. It never returns a partial
+ * result, because the client would take an omitted record to mean that the key does not exist.
+ */
+function getCurrentRecords(view: ReadView, keys: readonly Bytes[]): Exclude<QueryResult, TxnResponse> {
+  const budget = new ResponseBudget(view.limits);
+  const records: (KvRecord | null)[] = [];
+  for (const key of keys) {
+    const record = getCurrentRecord(view, key);
+    const failure = budget.add(record);
+    if (failure !== null) return { type: 'failure', failure };
+    records.push(record);
+  }
+  return { type: 'get', records };
 }
 
 function getCurrentRecord({ records, wanted, nowMs }: ReadView, key: Bytes): KvRecord | null {

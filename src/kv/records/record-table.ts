@@ -8,11 +8,10 @@ import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory, Savepoint } from '../history/history.ts';
 import { KeyDeadlines } from '../tables/key-deadlines.ts';
 import { KeyHashTable } from '../tables/key-hash-table.ts';
-import { keyToLatin1, type TextRange } from '../tables/key-text.ts';
+import { ALL_KEYS, keyToLatin1, type TextRange } from '../tables/key-text.ts';
 import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation-and-query-types.ts';
-import type { ReadonlyKeySet } from '../tables/key-set.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { withDeadline } from '../rows/record-layout.ts';
 import { RecordRows, type RowNumber } from '../rows/record-rows.ts';
@@ -20,10 +19,11 @@ import { SetDigest } from '../digest/set-digest.ts';
 import { RecordHasher } from '../digest/state-hash.ts';
 import type { ValueBlocks, ValueReadMode } from '../rows/value-blocks.ts';
 import { ValueDefragmenter } from '../rows/value-defragmenter.ts';
+import type { Meter } from '../cost/meter.ts';
 
 /** Stands for "no history event". Real events are numbered from 1. */
 const NO_EVENT: EventNumber = 0;
-const MAX_KEYS_SORTED_AT_ONCE = 16;
+const UNREAD_VALUE: Bytes = new Uint8Array(0);
 
 /** The index of each lease's keys, which the record table keeps up to date. */
 interface LeaseKeyIndex {
@@ -32,6 +32,7 @@ interface LeaseKeyIndex {
 }
 
 interface RecordTableOptions {
+  readonly meter: Meter;
   readonly history: KeyHistory;
   readonly leases: LeaseKeyIndex;
   readonly values: ValueBlocks;
@@ -45,10 +46,11 @@ export class RecordTable {
   readonly #history: KeyHistory;
   readonly #leases: LeaseKeyIndex;
   readonly #rowOf: KeyHashTable;
-  readonly #order = new OrderedKeys();
-  readonly #deadlines = new KeyDeadlines();
+  readonly #order: OrderedKeys;
+  readonly #meter: Meter;
+  readonly #deadlines: KeyDeadlines;
   /** The keys that expire. Each record has its own deadline, so this is only an index, and not part of the digest. */
-  readonly expiring: Omit<KeyDeadlines, 'move'> = this.#deadlines;
+  readonly expiring: Omit<KeyDeadlines, 'move'>;
   readonly #rows: RecordRows;
   readonly #hasher = new RecordHasher();
   /** Defragments value storage: moves the values of current records and of history out of mostly empty blocks. */
@@ -56,13 +58,17 @@ export class RecordTable {
   /** Number of keys that `removeKeys` has scheduled for deletion but not deleted yet. */
   #pendingDeletes = 0;
 
-  constructor({ history, leases, values, keySeed }: RecordTableOptions) {
+  constructor({ meter, history, leases, values, keySeed }: RecordTableOptions) {
     const rows = new RecordRows(values);
+    this.#meter = meter;
+    this.#order = new OrderedKeys(meter);
+    this.#deadlines = new KeyDeadlines(meter);
+    this.expiring = this.#deadlines;
     this.#history = history;
     this.#leases = leases;
     this.#rows = rows;
     this.defragmenter = new ValueDefragmenter(values, [rows, history.events]);
-    this.#rowOf = new KeyHashTable(keySeed, (row) => rows.keyTextOf(row));
+    this.#rowOf = new KeyHashTable(meter, keySeed, (row) => rows.keyTextOf(row));
   }
 
   get size(): number {
@@ -86,16 +92,21 @@ export class RecordTable {
    */
   get(row: RowNumber, key: Bytes, wanted: ValueReadMode): KvRecord {
     return wanted === 'value'
-      ? this.#rows.read(row, key, this.#rows.readValueAndMaybeCache(row))
+      ? this.#rows.read(row, key, this.#counted(row, this.#rows.readValueAndMaybeCache(row)))
       : this.read(row, key, wanted);
   }
 
   read(row: RowNumber, key: Bytes, wanted: ValueReadMode = 'value'): KvRecord {
-    return this.#rows.read(row, key, this.#rows.value(row, wanted));
+    return this.#rows.read(row, key, this.#counted(row, this.#rows.value(row, wanted)));
   }
 
   value(row: RowNumber): Bytes {
-    return this.#rows.value(row);
+    return this.#counted(row, this.#rows.value(row));
+  }
+
+  #counted(row: RowNumber, value: Bytes): Bytes {
+    this.#meter.countRead(this.#rows.keyTextOf(row).length + value.length);
+    return value;
   }
 
   lease(row: RowNumber): bigint {
@@ -151,30 +162,38 @@ export class RecordTable {
     const row = this.#rowOf.find(text);
     const last = row === undefined ? this.#history.deletionEventOf(text) : this.#rows.lastEvent(row);
     const { events } = this.#history;
-    if (last >= boundary)
-      return events.recordBefore(events.earliestKeyEventFrom(last, boundary), key, wanted);
-    return row === undefined ? null : this.read(row, key, wanted);
+    if (last < boundary && row !== undefined) return this.read(row, key, wanted);
+    const record =
+      last < boundary ? null : events.recordBefore(events.earliestKeyEventFrom(last, boundary), key, wanted);
+    this.#meter.countRead(text.length + (record?.value.length ?? 0));
+    return record;
   }
 
-  /** Creates or overwrites the key's record. `row` must be the result of `find(text)`. */
+  /** Creates or overwrites the key's record. `row` must be the result of `find(text)`, and must exist for `keep`. */
   put(
     text: string,
     row: RowNumber | undefined,
     key: Bytes,
-    value: Bytes,
+    value: Bytes | 'keep',
     revision: Revision,
     { lease, deadlineMs }: Lifetime,
   ): void {
     const modRevision = revision;
     if (row === undefined) {
+      invariant(value !== 'keep', 'a key whose value is kept must exist');
       const created = { key, value, createRevision: revision, modRevision, version: 1, lease };
       this.#insert(text, withDeadline(created, deadlineMs), revision);
       return;
     }
     const createRevision = this.#rows.createRevision(row);
     const version = this.#rows.version(row) + 1;
-    const changed = { key, value, createRevision, modRevision, version, lease };
-    this.#replace(text, row, withDeadline(changed, deadlineMs), revision);
+    const bytes = value === 'keep' ? UNREAD_VALUE : value;
+    const changed = withDeadline(
+      { key, value: bytes, createRevision, modRevision, version, lease },
+      deadlineMs,
+    );
+    if (value === 'keep') this.#replaceKeepingValue(row, changed, revision);
+    else this.#replace(row, changed, revision);
   }
 
   /** Creates or overwrites a record with the given revisions and version. Its history event gets `revision`. */
@@ -182,17 +201,32 @@ export class RecordTable {
     const text = keyToLatin1(record.key);
     const row = this.find(text);
     if (row === undefined) this.#insert(text, record, revision);
-    else this.#replace(text, row, record, revision);
+    else this.#replace(row, record, revision);
   }
 
-  #replace(text: string, row: RowNumber, record: KvRecord, revision: Revision): void {
+  #replace(row: RowNumber, record: KvRecord, revision: Revision): void {
     const hash = this.#hasher.hash(record);
+    const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
+    this.#reindex(row, record, hash);
+    this.#rows.write(row, record, hash, event);
+  }
+
+  /** Neither reads nor stores the value, so the cost does not depend on its size. */
+  #replaceKeepingValue(row: RowNumber, record: KvRecord, revision: Revision): void {
+    const before = this.#rows.read(row, record.key, UNREAD_VALUE);
+    const hash = this.#hasher.rehash(this.#rows.hash(row), before, record);
+    const event = this.#history.events.appendKeepingValue(this.#rows, row, revision, hash);
+    this.#reindex(row, record, hash);
+    this.#rows.writeKeepingValue(row, record, hash, event);
+  }
+
+  /** Updates the digest, the leases and the deadlines for the record that is about to replace the one in `row`. */
+  #reindex(row: RowNumber, record: KvRecord, hash: Hash128): void {
+    const text = this.#rows.keyTextOf(row);
     this.digest.subtract(this.#rows.hash(row));
     this.digest.add(hash);
-    const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
     this.#moveKeyBetweenLeases(text, this.#rows.lease(row), record.lease);
     this.#deadlines.move(text, this.#rows.deadlineMs(row), record.deadlineMs);
-    this.#rows.write(row, record, hash, event);
   }
 
   #moveKeyBetweenLeases(text: string, from: bigint, to: bigint): void {
@@ -236,13 +270,18 @@ export class RecordTable {
    * Returns an iterator that deletes the keys in key order, one per step. All the keys must exist. The table's `size`
    * drops by the number of keys immediately, even before the iterator runs.
    */
-  removeKeys(texts: ReadonlyKeySet, revision: Revision): Iterable<unknown> {
-    this.#pendingDeletes += texts.size;
+  removeKeys(texts: readonly string[], revision: Revision): Iterable<unknown> {
+    this.#pendingDeletes += texts.length;
     return this.#removeKeysInSteps(texts, revision);
   }
 
-  *#removeKeysInSteps(texts: ReadonlyKeySet, revision: Revision): Generator<void> {
-    for (const text of yield* sortKeys(texts)) {
+  *#removeKeysInSteps(texts: readonly string[], revision: Revision): Generator<void> {
+    const ordered = new OrderedKeys(this.#meter);
+    for (const text of texts) {
+      ordered.insert(text);
+      yield;
+    }
+    for (const text of ordered.each(ALL_KEYS)) {
       this.remove(text, this.rowOf(text), revision);
       this.#pendingDeletes -= 1;
       yield;
@@ -322,15 +361,4 @@ export class RecordTable {
     this.#moveKeyBetweenLeases(text, lease, this.#rows.lease(restored));
     this.#deadlines.move(text, deadlineMs, this.#rows.deadlineMs(restored));
   }
-}
-
-/** Returns the keys in sorted order. A small set is sorted at once; for a large set the generator yields per key. */
-function* sortKeys(texts: ReadonlyKeySet): Generator<void, Iterable<string>> {
-  if (texts.size <= MAX_KEYS_SORTED_AT_ONCE) return [...texts].toSorted();
-  const ordered = new OrderedKeys();
-  for (const text of texts) {
-    ordered.insert(text);
-    yield;
-  }
-  return ordered.each({ start: '', end: null });
 }

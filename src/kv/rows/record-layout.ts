@@ -28,13 +28,8 @@ export const VALUE_OFFSET = 48;
 export const VALUE_LENGTH = 52;
 export const LAST_EVENT = 56;
 
-export function writeRecord(
-  fields: DataView,
-  at: number,
-  record: KvRecord,
-  valueOffset: number,
-  hash: Hash128,
-): void {
+/** Writes all fields of a record but the place of its value. */
+export function writeRecord(fields: DataView, at: number, record: KvRecord, hash: Hash128): void {
   fields.setFloat64(at + CREATE_REVISION, record.createRevision, true);
   fields.setFloat64(at + MOD_REVISION, record.modRevision, true);
   const { version, lease, deadlineMs } = record;
@@ -42,8 +37,6 @@ export function writeRecord(
   if (deadlineMs === undefined) fields.setBigInt64(at + LEASE, lease, true);
   else fields.setFloat64(at + LEASE, deadlineMs, true);
   writeHash128(fields, at + HASH, hash);
-  fields.setUint32(at + VALUE_OFFSET, valueOffset, true);
-  fields.setUint32(at + VALUE_LENGTH, record.value.length, true);
 }
 
 export function readRecord(fields: DataView, at: number, key: Bytes, value: Bytes): KvRecord {
@@ -58,9 +51,14 @@ export function readRecord(fields: DataView, at: number, key: Bytes, value: Byte
   return withDeadline(record, readDeadline(fields, at));
 }
 
-/** Adds the field only if there is a deadline, because the hash of a stored response covers every field. */
+/**
+ * Adds the field only if there is a deadline. It names each field, because on Node.js 20 a spread that adds a field
+ * leaves garbage in the old generation.
+ */
 export function withDeadline(record: KvRecord, deadlineMs: number | undefined): KvRecord {
-  return deadlineMs === undefined ? record : { ...record, deadlineMs };
+  if (deadlineMs === undefined) return record;
+  const { key, value, createRevision, modRevision, version, lease } = record;
+  return { key, value, createRevision, modRevision, version, lease, deadlineMs };
 }
 
 export function readVersion(fields: DataView, at: number): number {
@@ -99,8 +97,7 @@ export function moveValue(
   from: BlockNumber,
   value: Bytes = readValue(fields, at, values, from),
 ): BlockNumber {
-  values.release(from, value.length);
-  const { block, offset } = values.add(value);
+  const { block, offset } = values.move(from, value);
   fields.setUint32(at + VALUE_OFFSET, offset, true);
   return block;
 }

@@ -26,6 +26,7 @@ import {
   readVersion,
   ROW_BYTES,
   VALUE_LENGTH,
+  VALUE_OFFSET,
   writeRecord,
 } from './record-layout.ts';
 import { type BlockNumber, NO_BLOCK, type ValueBlocks, type ValueReadMode } from './value-blocks.ts';
@@ -126,8 +127,24 @@ export class RecordRows implements ValueOwnerTable {
     const at = slotInPage(row) * ROW_BYTES;
     const { block, offset } = this.#values.add(record.value);
     blocks[slotInPage(row)] = block;
-    writeRecord(fields, at, record, offset, hash);
+    fields.setUint32(at + VALUE_OFFSET, offset, true);
+    fields.setUint32(at + VALUE_LENGTH, record.value.length, true);
+    this.writeKeepingValue(row, record, hash, lastEvent);
+  }
+
+  /** Like `write`, but ignores `record.value`. */
+  writeKeepingValue(row: RowNumber, record: KvRecord, hash: Hash128, lastEvent: number): void {
+    const { fields } = this.#pageOf(row);
+    const at = slotInPage(row) * ROW_BYTES;
+    writeRecord(fields, at, record, hash);
     fields.setFloat64(at + LAST_EVENT, lastEvent, true);
+  }
+
+  /** Lets the row remain an owner of its value after the next `copy`. */
+  shareValue(row: RowNumber): void {
+    const { fields, blocks } = this.#pageOf(row);
+    const offset = fields.getUint32(slotInPage(row) * ROW_BYTES + VALUE_OFFSET, true);
+    blocks[slotInPage(row)] = this.#values.share(this.blockOf(row), offset);
   }
 
   releaseValue(row: RowNumber): void {

@@ -9,13 +9,16 @@
  * A value keeps its block number and offset when its block moves to disk. Reading does not load a block back into
  * memory, so a scan cannot evict other values. Only `RecordRows.readValueAndMaybeCache` moves single values back.
  *
- * Each value has one owner, a record's row or a history event, which must release it. A block is freed when its last
- * value is released. Until then released values waste space in the block; `ValueDefragmenter` moves the live values
- * out.
+ * A value is owned by a record's row or a history event, which must release it. A block is freed when its last value
+ * is released. Until then released values waste space in the block; `ValueDefragmenter` moves the live values out.
+ *
+ * A write that keeps its value gives the value another owner (`share`). In place of a block number, all owners then
+ * hold the number of a `SharedValue`, so that the value can be moved without finding them.
  */
 import { invariant } from '../contract/assert.ts';
 import type { ColdBlockHandle, ColdBlockStore, MemoryOptions } from './memory-options.ts';
 import type { Bytes } from '../contract/operation-and-query-types.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
 
 export type BlockNumber = number;
 
@@ -36,6 +39,15 @@ interface ValueBlock {
   content: ArrayBufferLike | null;
   cold: ColdBlockHandle;
 }
+
+interface SharedValue {
+  block: BlockNumber;
+  offset: number;
+  owners: number;
+}
+
+/** Numbers from this one on refer to a `SharedValue`. */
+const FIRST_SHARED: BlockNumber = 2 ** 30;
 
 export interface ValueStorageStats {
   /** Total size of the value blocks in memory, including the space of values that were already released. */
@@ -89,6 +101,9 @@ export class ValueBlocks {
   readonly #released: BlockNumber[] = [];
   /** The blocks in memory, oldest first, except the block that is being filled. */
   readonly #inMemory = new Set<BlockNumber>();
+  readonly #shared: (SharedValue | null)[] = [];
+  readonly #releasedShared: number[] = [];
+  readonly #meter: Meter;
   #open: ValueBlock = newBlock(0);
   #openNumber: BlockNumber = NO_BLOCK;
   #openContent: Bytes = NOTHING;
@@ -100,7 +115,6 @@ export class ValueBlocks {
   #coldBytes = 0;
   #memoryReads = 0;
   #coldReads = 0;
-  #coldReadBytes = 0;
   #coldPointReads = 0;
   /**
    * A buffer of zeros; `zeroFilledValue` returns slices of it. It is never written to, so it takes hardly any physical
@@ -113,7 +127,8 @@ export class ValueBlocks {
    */
   #spillAboveBytes: number;
 
-  constructor({ blockBytes, spill }: MemoryOptions) {
+  constructor(meter: Meter, { blockBytes, spill }: MemoryOptions) {
+    this.#meter = meter;
     this.#blockBytes = blockBytes;
     this.#cold = spill?.cold ?? null;
     this.#budgetBytes = spill?.budgetBytes ?? Number.POSITIVE_INFINITY;
@@ -133,6 +148,7 @@ export class ValueBlocks {
   add(value: Bytes): ValueLocation {
     const { length } = value;
     if (length === 0) return NO_LOCATION;
+    this.#meter.charge(COST_US.valueByte * length);
     this.#liveBytes += length;
     if (length > this.#openContent.length - this.#filled) {
       if (length > this.#blockBytes * LARGE_VALUE_FRACTION) return this.#addInOwnBlock(value);
@@ -143,6 +159,37 @@ export class ValueBlocks {
     this.#filled += length;
     this.#open.liveBytes += length;
     return { block: this.#openNumber, offset };
+  }
+
+  /** Gives a value one more owner. Returns the number that the caller and the new owner must use for it from now on. */
+  share(number: BlockNumber, offset: number): BlockNumber {
+    if (number === NO_BLOCK) return NO_BLOCK;
+    const shared = this.#sharedValue(number);
+    if (shared !== null) {
+      shared.owners += 1;
+      return number;
+    }
+    const place = this.#releasedShared.pop() ?? this.#shared.length;
+    this.#shared[place] = { block: number, offset, owners: 2 };
+    return FIRST_SHARED + place;
+  }
+
+  /** Moves a value, whose bytes are `value`, to the newest block. Returns the location that its owner must store. */
+  move(number: BlockNumber, value: Bytes): ValueLocation {
+    const shared = this.#sharedValue(number);
+    this.release(shared?.block ?? number, value.length);
+    const location = this.add(value);
+    if (shared === null) return location;
+    shared.block = location.block;
+    shared.offset = location.offset;
+    return { block: number, offset: 0 };
+  }
+
+  #sharedValue(number: BlockNumber): SharedValue | null {
+    if (number < FIRST_SHARED) return null;
+    const shared = this.#shared[number - FIRST_SHARED] ?? null;
+    invariant(shared !== null, 'a shared value must exist while it has an owner');
+    return shared;
   }
 
   #addInOwnBlock(value: Bytes): ValueLocation {
@@ -207,6 +254,9 @@ export class ValueBlocks {
   /** Returns a value's bytes, from memory or disk. The caller must not modify them: they may be a view of the block. */
   read(number: BlockNumber, offset: number, length: number): Bytes {
     if (length === 0) return new Uint8Array(0);
+    const shared = this.#sharedValue(number);
+    if (shared !== null) return this.read(shared.block, shared.offset, length);
+    this.#meter.charge(COST_US.valueByte * length);
     const { content, cold } = this.#requireBlock(number);
     if (content !== null) {
       this.#memoryReads += 1;
@@ -214,7 +264,7 @@ export class ValueBlocks {
     }
     invariant(this.#cold !== null, 'a value block on disk needs a cold block store');
     this.#coldReads += 1;
-    this.#coldReadBytes += length;
+    this.#meter.charge(COST_US.coldRead + COST_US.valueByte * length);
     return this.#cold.read(cold, offset, length);
   }
 
@@ -222,11 +272,6 @@ export class ValueBlocks {
   zeroFilledValue(length: number): Bytes {
     if (length > this.#zeros.length) this.#zeros = new Uint8Array(2 * length);
     return this.#zeros.subarray(0, length);
-  }
-
-  /** Bytes of values read from disk since startup. Each such read allocates a copy. */
-  get coldReadBytes(): number {
-    return this.#coldReadBytes;
   }
 
   isCold(number: BlockNumber): boolean {
@@ -249,6 +294,14 @@ export class ValueBlocks {
    */
   release(number: BlockNumber, length: number): void {
     if (length === 0) return;
+    const shared = this.#sharedValue(number);
+    if (shared !== null) {
+      shared.owners -= 1;
+      if (shared.owners > 0) return;
+      this.#shared[number - FIRST_SHARED] = null;
+      this.#releasedShared.push(number - FIRST_SHARED);
+      return this.release(shared.block, length);
+    }
     const block = this.#requireBlock(number);
     block.liveBytes -= length;
     this.#liveBytes -= length;
@@ -288,9 +341,9 @@ export class ValueBlocks {
 
   /** Whether live values fill less than half of the block. Always false for the block that is being filled. */
   isSparse(number: BlockNumber): boolean {
-    if (number === NO_BLOCK || number === this.#openNumber) return false;
-    const { liveBytes, bytes } = this.#requireBlock(number);
-    return 2 * liveBytes < bytes;
+    if (number === NO_BLOCK) return false;
+    const block = this.#requireBlock(number);
+    return block !== this.#open && 2 * block.liveBytes < block.bytes;
   }
 
   /** Frees the blocks on disk. This object must not be used afterwards. */
@@ -299,7 +352,7 @@ export class ValueBlocks {
   }
 
   #requireBlock(number: BlockNumber): ValueBlock {
-    const block = this.#blocks[number];
+    const block = this.#blocks[this.#sharedValue(number)?.block ?? number];
     invariant(
       block !== undefined && block !== null,
       'the block number of a value must refer to an allocated block',

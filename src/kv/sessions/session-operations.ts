@@ -21,13 +21,13 @@ type SessionTableState = StateWithTables<{ readonly sessions: SessionTable }>;
 
 /**
  * Deduplicates a request that belongs to a session. Returns the stored response if the request was executed before, or
- * a failure if the session refuses the request. Returns null if the request is new: it must then be executed, and its
- * response stored.
+ * a failure if the session refuses the request. If the request is new, returns the room for its response in bytes: it
+ * must then be executed, and its response stored.
  */
-export function storedResponseOrRejection(
+export function admitToSession(
   state: SessionTableState,
   request: CommittedRequest,
-): OperationResponse | null {
+): OperationResponse | number {
   const { session: id, sequence } = request;
   const { sessions } = state.tables;
   const session = findOwnSession(state, id);
@@ -39,10 +39,11 @@ export function storedResponseOrRejection(
   }
   const stored = session.responses.get(sequence);
   if (stored !== undefined) return stored.response ?? failureResponse(state, { code: 'RESOLVED_NEVER' });
-  if (!sessions.canStoreResponse(id, sequence, state.weight)) {
+  const roomBytes = sessions.roomFor(session, sequence, state.weight);
+  if (roomBytes === 0 || sessions.isFullFor(session, sequence)) {
     return failureResponse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
   }
-  return null;
+  return roomBytes;
 }
 
 /** Returns the session with this id, or a failure if the session does not exist or belongs to another client. */
@@ -151,9 +152,9 @@ function lookUpOrCancelRequest(
   const stored = session.responses.get(sequence);
   if (stored === undefined) {
     // The request was not applied, so cancel it by storing a null response. The session then refuses the request if it
-    // arrives later. The session's byte limits are ignored here, because a null response is small and the client will
-    // soon acknowledge it. Only the limit on unacknowledged sequence numbers applies.
-    if (!sessions.isWithinSequenceWindow(id, sequence)) {
+    // arrives later. The limit for one session is ignored here, because a null response is small and the client will
+    // soon acknowledge it.
+    if (sessions.roomFor(session, sequence, state.weight) === 0) {
       return failureResponse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
     }
     sessions.storeResponse(id, sequence, null);

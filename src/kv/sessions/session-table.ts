@@ -5,45 +5,29 @@
  *   sessions                 10,000; a client may open another only while it owns fewer sessions than the table
  *                            has free slots (principal-quotas.ts)
  *   responses per session    sequence numbers up to 1,024 above the last acknowledged number
- *   bytes per session        1 MiB; only 26 KiB once the client's sessions together use at least as many bytes as
- *                            remain free for all sessions
- *   bytes of all sessions    256 MiB, plus those 26 KiB for each session: 510 MiB
+ *   bytes per session        a session with 1 MiB admits only its oldest unacknowledged request
+ *   bytes of all sessions    256 MiB
  *
- * A session that has reached its byte limit refuses new requests without executing them, but always admits its oldest
- * unacknowledged request. So it may exceed the limit by two responses: the response that crossed the limit, and the
- * response to that oldest request. The values in a response are copied, because a slice would keep its whole buffer in
- * memory.
+ * Half of these 256 MiB is a reserve of 13 KiB for the oldest unacknowledged request of each session. Acknowledgements
+ * are cumulative, so the client needs that response before it can free any other. The other half is shared: a principal
+ * may use as much of it as then remains free.
  */
 import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
 import type { Principal } from '../contract/principal.ts';
 import { type CopyOnWriteRow, CopyOnWriteRows } from '../tables/copy-on-write-rows.ts';
 import { DeadlineHeap } from '../tables/deadline-heap.ts';
-import { copyResponse } from '../../ops/response-records.ts';
+import { copyResponse } from '../../ops/copy-response.ts';
 import { IdleMapLimiter } from '../tables/idle-map-limiter.ts';
 import { IdMap } from '../tables/id-map.ts';
-import { NO_LEASE } from '../../ops/records.ts';
-import type { KvRecord, OperationResponse } from '../contract/operation-and-query-types.ts';
+import type { OperationResponse } from '../contract/operation-and-query-types.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SequenceMap } from '../tables/sequence-map.ts';
-import { CanonicalEncoder } from '../digest/canonical-encoder.ts';
 import { type HashedResponse, SessionDigest, type HashedSession } from './session-digest.ts';
 import type { SetDigest } from '../digest/set-digest.ts';
 import type { TableRows } from '../contract/state-row.ts';
-
-/** Limits of the session table. They must be the same on every node, because they decide which requests are refused. */
-export interface SessionLimits {
-  readonly maxSessions: number;
-  readonly maxUnacknowledged: number;
-  readonly maxSessionBytes: number;
-  readonly maxAllBytes: number;
-}
-
-export const SESSION_LIMITS: SessionLimits = {
-  maxSessions: 10_000,
-  maxUnacknowledged: 1_024,
-  maxSessionBytes: 1 << 20,
-  maxAllBytes: 256 << 20,
-};
+import type { StateLimits } from '../cost/limits.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
+import { responseBytes } from '../../ops/response-size.ts';
 
 /**
  * Upper limit for a session's time to live, in milliseconds; ten times what the SDK uses. It is long enough for a
@@ -83,21 +67,8 @@ interface SessionTableRow extends StoredSession, HashedSession, CopyOnWriteRow {
   readonly responses: SequenceMap<HashedResponse>;
 }
 
-/** Approximate memory overhead of one stored response, in bytes, in addition to its encoded size. */
+/** Approximate memory overhead of one stored response, in bytes, in addition to its size. */
 const RESPONSE_CHARGE_BYTES = 256;
-const PLAIN_PUT_BYTES = encodedSizeOf({
-  type: 'put',
-  revision: 1,
-  previous: null,
-} satisfies OperationResponse);
-const EMPTY_RECORD_BYTES = encodedSizeOf({
-  key: new Uint8Array(0),
-  value: new Uint8Array(0),
-  createRevision: 1,
-  modRevision: 1,
-  version: 1,
-  lease: NO_LEASE,
-} satisfies KvRecord);
 
 export class SessionTable {
   readonly #digest = new SessionDigest();
@@ -109,16 +80,18 @@ export class SessionTable {
   readonly quotas: PrincipalQuotas;
   /** Sessions by their public number. `#rows` has the same sessions by their secret id. */
   readonly #byNumber = new IdMap<bigint, SessionTableRow>();
-  readonly #order = new OrderedIds();
+  readonly #order: OrderedIds;
   readonly #deadlines = new DeadlineHeap();
   readonly #idleLimiter = new IdleMapLimiter();
-  readonly #limits: SessionLimits;
-  readonly #responseBytes = new CanonicalEncoder();
+  readonly #limits: StateLimits;
+  readonly #meter: Meter;
   /** Cache of the last session looked up. Consecutive requests often share a session, and bigint map keys are slow. */
   #last: SessionTableRow | undefined;
   #allBytes = 0;
 
-  constructor(limits: SessionLimits) {
+  constructor(meter: Meter, limits: StateLimits) {
+    this.#meter = meter;
+    this.#order = new OrderedIds(meter);
     this.#limits = limits;
     this.quotas = new PrincipalQuotas(limits.maxSessions);
   }
@@ -136,7 +109,9 @@ export class SessionTable {
   }
 
   #find(id: bigint): SessionTableRow | undefined {
-    if (this.#last?.id !== id) this.#last = this.#rows.get(id);
+    if (this.#last?.id === id) return this.#last;
+    this.#meter.charge(COST_US.row);
+    this.#last = this.#rows.get(id);
     return this.#last;
   }
 
@@ -172,6 +147,7 @@ export class SessionTable {
     const row = this.#find(id);
     if (row === undefined) return false;
     this.captured.copyBeforeChange(row);
+    this.#meter.charge(COST_US.row * row.responses.size);
     for (const stored of row.responses.values()) this.#digest.removeResponse(stored);
     // Clear the map of responses so that they can be garbage collected. The map itself may outlive the session, because
     // `#idleLimiter` can still refer to it.
@@ -191,6 +167,7 @@ export class SessionTable {
     const row = this.#find(id);
     if (row === undefined) return;
     this.captured.copyBeforeChange(row);
+    this.#meter.countWrite();
     row.deadlineMs = deadlineMs;
     this.#deadlines.set(id, deadlineMs);
     this.#digest.markDirty(row);
@@ -204,6 +181,7 @@ export class SessionTable {
     // A session stores responses for at most `maxUnacknowledged` sequence numbers after the last acknowledged one. So
     // the loop can stop there, even if `through` is far higher.
     const last = Math.min(through, row.acknowledgedThrough + this.#limits.maxUnacknowledged);
+    this.#meter.charge(COST_US.element * (last - row.acknowledgedThrough));
     for (let sequence = row.acknowledgedThrough + 1; sequence <= last; sequence += 1) {
       this.#dropResponse(row, sequence);
     }
@@ -211,32 +189,36 @@ export class SessionTable {
     this.#digest.markDirty(row);
   }
 
-  /** Whether `sequence` is at most `maxUnacknowledged` above the session's last acknowledged sequence. */
-  isWithinSequenceWindow(id: bigint, sequence: number): boolean {
-    const through = this.#find(id)?.acknowledgedThrough ?? 0;
-    return sequence <= through + this.#limits.maxUnacknowledged;
-  }
-
   /**
-   * Whether the session's limits allow storing a response for `sequence`. `weight` multiplies the client's byte quota.
+   * Returns the size of the largest response that the session can store for `sequence`. Returns 0 if the client must
+   * first acknowledge earlier responses. `weight` multiplies the principal's share.
    */
-  canStoreResponse(id: bigint, sequence: number, weight: number): boolean {
-    const row = this.#find(id);
-    if (row === undefined || !this.isWithinSequenceWindow(id, sequence)) return false;
-    // Always admit the oldest unacknowledged request. Acknowledgements are cumulative, so the client needs this
-    // response before it can acknowledge later responses and free their space.
-    if (sequence === row.acknowledgedThrough + 1) return true;
-    const { maxSessions, maxSessionBytes, maxAllBytes } = this.#limits;
-    const isWithinShare = row.owner.bytes < weight * (maxAllBytes - this.#allBytes);
-    const maxBytes = isWithinShare ? maxSessionBytes : maxAllBytes / maxSessions;
-    return row.bytes < maxBytes;
+  roomFor({ acknowledgedThrough, owner }: StoredSession, sequence: number, weight: number): number {
+    const { maxSessions, maxUnacknowledged, maxAllBytes } = this.#limits;
+    if (sequence > acknowledgedThrough + maxUnacknowledged) return 0;
+    const reserveBytes = maxAllBytes / 2 / maxSessions;
+    // After storing this much, the principal has `weight` times what is still free.
+    const shareBytes = (weight * (maxAllBytes / 2 - this.#allBytes) - owner.bytes) / (weight + 1);
+    if (shareBytes < reserveBytes && sequence > acknowledgedThrough + 1) return 0;
+    return Math.floor(Math.max(shareBytes, reserveBytes)) - RESPONSE_CHARGE_BYTES;
   }
 
-  storeResponse(id: bigint, sequence: number, response: OperationResponse | null): void {
+  /** Whether the session holds so much that it must not execute the request `sequence` yet. */
+  isFullFor({ acknowledgedThrough, bytes }: StoredSession, sequence: number): boolean {
+    return bytes >= this.#limits.maxSessionBytes && sequence > acknowledgedThrough + 1;
+  }
+
+  /** Stores a copy of the response. Checks no limit, because restoring a snapshot must accept every response. */
+  storeResponse(
+    id: bigint,
+    sequence: number,
+    response: OperationResponse | null,
+    sizeBytes = responseBytes(response),
+  ): void {
     const row = this.#find(id);
     if (row === undefined) return;
     this.captured.copyBeforeChange(row);
-    const bytes = RESPONSE_CHARGE_BYTES + this.#bytesOf(response);
+    const bytes = RESPONSE_CHARGE_BYTES + sizeBytes;
     const own = response === null ? null : copyResponse(response);
     const stored: HashedResponse = {
       session: id,
@@ -279,18 +261,6 @@ export class SessionTable {
     row.owner.bytes += bytes;
     this.#allBytes += bytes;
   }
-
-  #bytesOf(response: OperationResponse | null): number {
-    // Use the precomputed size for a put without a previous record, the most common response.
-    if (response?.type === 'put' && response.previous === null) return PLAIN_PUT_BYTES;
-    const previous = response?.type === 'delete' ? response.previous : [];
-    this.#responseBytes.write(response?.type === 'delete' ? { ...response, previous: [] } : response);
-    // Add up the sizes of the deleted records without encoding them: encoding 100,000 records takes half a second.
-    return previous.reduce(
-      (bytes, { key, value }) => bytes + EMPTY_RECORD_BYTES + key.length + value.length,
-      this.#responseBytes.length,
-    );
-  }
 }
 
 function toSnapshotRows(row: SessionTableRow): readonly TableRows['sessions'][] {
@@ -303,10 +273,4 @@ function toSnapshotRows(row: SessionTableRow): readonly TableRows['sessions'][] 
     rows.push({ type: 'storedResponse', session, sequence, response });
   }
   return rows;
-}
-
-function encodedSizeOf(value: OperationResponse | KvRecord): number {
-  const bytes = new CanonicalEncoder();
-  bytes.write(value);
-  return bytes.length;
 }

@@ -29,9 +29,9 @@ export interface StateCapture {
 
 /**
  * A snapshot must read its rows between log entries, so `pages` first finishes any partly applied entry. It yields
- * after this many steps of that entry, which take about as long as producing one page of rows.
+ * after this much work of that entry, which takes about as long as producing one page of rows.
  */
-const STEPS_PER_PAGE = 256;
+const PAGE_US = 512;
 
 /** The snapshot rows of each table, in pages. The tables are read in the order in which they must be restored. */
 type CapturedTables = { readonly [K in keyof KvTables]: Iterable<readonly TableRows[K][]> };
@@ -57,7 +57,7 @@ export class CopyOnWriteCapture implements StateCapture {
 
   constructor(state: KvState) {
     const { leases, sessions, fences, access, logbook, records, history } = state.tables;
-    this.#history = new CapturedHistory(records, history);
+    this.#history = new CapturedHistory(state.meter, records, history);
     this.#imports = state.tables.imports.rows();
     this.#leaseLimit = state.tables.leaseLimit.rows();
     leases.captured.beginSnapshot();
@@ -103,7 +103,7 @@ export class CopyOnWriteCapture implements StateCapture {
       for (const page of pages) {
         yield page;
         while (this.#unfinished.hasWork) {
-          this.#unfinished.advance(STEPS_PER_PAGE);
+          this.#unfinished.advance(PAGE_US);
           yield [];
         }
         invariant(!this.#isReleased, 'a state capture must not be read after its release');

@@ -16,11 +16,13 @@ import type { KvRecord } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { RowPage } from '../tables/row-page.ts';
 import type { TableRows } from '../contract/state-row.ts';
+import type { Meter } from '../cost/meter.ts';
 
 /** Number of keys that are fetched at a time from the sorted lists of current and of deleted keys. */
 const PAGE_KEYS = 256;
 
 export class CapturedHistory {
+  readonly #meter: Meter;
   readonly #records: RecordTable;
   readonly #history: KeyHistory;
   readonly #start: EventNumber;
@@ -28,8 +30,9 @@ export class CapturedHistory {
   readonly #chains: KeyEventIndex;
   readonly #isWholeHistory: boolean;
 
-  constructor(records: RecordTable, history: KeyHistory) {
+  constructor(meter: Meter, records: RecordTable, history: KeyHistory) {
     const { events, compactRevision } = history;
+    this.#meter = meter;
     this.#records = records;
     this.#history = history;
     this.#isWholeHistory = compactRevision === NO_COMPACT_REVISION;
@@ -49,8 +52,9 @@ export class CapturedHistory {
     for (;;) {
       const texts = this.#nextKeyBatch(from);
       for (const text of texts) {
+        const { workUs } = this.#meter;
         const record = this.#recordBeforeOldestEvent(text);
-        page.add(record === null ? null : { type: 'record', record }, record?.value);
+        page.add(record === null ? null : { type: 'record', record }, this.#meter.workUs - workUs);
         if (page.isFull) yield page.take();
       }
       const last = texts.at(-1);
@@ -85,8 +89,9 @@ export class CapturedHistory {
   *events(maxCost: number): Generator<readonly TableRows['history'][]> {
     const page = new RowPage<TableRows['history']>(maxCost);
     for (let event = this.#start; event < this.#boundary; event++) {
+      const { workUs } = this.#meter;
       const row = this.#eventRow(event);
-      page.add(row, row.type === 'put' ? row.value : undefined);
+      page.add(row, this.#meter.workUs - workUs);
       this.#history.unpinBefore(event + 1);
       if (page.isFull) yield page.take();
     }
@@ -103,13 +108,16 @@ export class CapturedHistory {
     const text = events.keyTextOf(event);
     const key = latin1ToBytes(text);
     const next = this.#chains.next(event);
+    const wanted = events.keepsValue(event) ? 'nothing' : 'value';
     const record =
       next === null
-        ? this.#records.readBeforeEvent(this.#boundary, text, key)
-        : events.recordBefore(next, key);
+        ? this.#records.readBeforeEvent(this.#boundary, text, key, wanted)
+        : events.recordBefore(next, key, wanted);
     if (record === null) return { type: 'delete', revision, key };
-    const { value, lease, deadlineMs } = record;
-    const put = { type: 'put', revision, key, value, lease } as const;
-    return deadlineMs === undefined ? put : { ...put, deadlineMs };
+    const { lease, deadlineMs } = record;
+    const value = wanted === 'value' ? record.value : 'keep';
+    return deadlineMs === undefined
+      ? { type: 'put', revision, key, value, lease }
+      : { type: 'put', revision, key, value, lease, deadlineMs };
   }
 }

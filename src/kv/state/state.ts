@@ -15,11 +15,13 @@ import type { ReadView } from '../records/historical-reads.ts';
 import { ApplyProgress } from '../entry/apply-progress.ts';
 import { RecordTable } from '../records/record-table.ts';
 import { RevisionTimes } from '../history/revision-times.ts';
-import { SESSION_LIMITS, type SessionLimits, SessionTable } from '../sessions/session-table.ts';
+import { STATE_LIMITS, type StateLimits } from '../cost/limits.ts';
+import { SessionTable } from '../sessions/session-table.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashScalars } from '../digest/state-hash.ts';
 import { UnfinishedEntry } from '../entry/unfinished-entry.ts';
 import { ValueBlocks, type ValueReadMode } from '../rows/value-blocks.ts';
+import type { Meter } from '../cost/meter.ts';
 
 export interface KvTables {
   readonly records: RecordTable;
@@ -40,6 +42,7 @@ interface HashedTable {
 
 export class KvState extends ApplyProgress {
   readonly tables: KvTables;
+  readonly limits: StateLimits;
   /** Stores the bytes of all values, in memory or on disk. The placement of a value may differ between nodes. */
   readonly values: ValueBlocks;
   /** Records when revisions were reached, so that a leader can compact history by age. Not replicated. */
@@ -47,12 +50,13 @@ export class KvState extends ApplyProgress {
   /**
    * The remaining work of a partly applied log entry. Finish it before applying the next entry or reading the state.
    */
-  readonly unfinished = new UnfinishedEntry();
+  readonly unfinished = new UnfinishedEntry(this.meter);
 
-  constructor(sessionLimits: SessionLimits = SESSION_LIMITS, memory: MemoryOptions = ALL_IN_MEMORY) {
+  constructor(stateLimits: StateLimits = STATE_LIMITS, memory: MemoryOptions = ALL_IN_MEMORY) {
     super();
-    this.values = new ValueBlocks(memory);
-    this.tables = emptyTables(sessionLimits, this.values, memory.keySeed);
+    this.limits = stateLimits;
+    this.values = new ValueBlocks(this.meter, memory);
+    this.tables = emptyTables(this.meter, stateLimits, this.values, memory.keySeed);
   }
 
   override beginEntry(index: number, clusterTimeMs: number, term: number): void {
@@ -67,7 +71,15 @@ export class KvState extends ApplyProgress {
   readView(wanted: ValueReadMode = 'value', clusterTimeMs = 0): ReadView {
     const { records, history } = this.tables;
     const nowMs = Math.max(this.clusterTimeMs, clusterTimeMs);
-    return { records, history, revision: this.revision, wanted, nowMs };
+    return {
+      records,
+      history,
+      meter: this.meter,
+      limits: this.limits,
+      revision: this.revision,
+      wanted,
+      nowMs,
+    };
   }
 
   /** Returns a point to roll back to. Call this after an operation has begun and before its first change. */
@@ -76,7 +88,9 @@ export class KvState extends ApplyProgress {
     return this.tables.history.savepoint();
   }
 
-  *rollBack(savepoint: Savepoint): Generator<void> {
+  *rollBack(savepoint: Savepoint): Generator<unknown, void> {
+    const rest = this.takeDeferredWork();
+    if (rest !== null) yield* rest;
     yield* this.tables.records.rollBack(savepoint);
     this.rollBackRevision();
   }
@@ -94,19 +108,19 @@ export class KvState extends ApplyProgress {
   }
 }
 
-function emptyTables(sessionLimits: SessionLimits, values: ValueBlocks, keySeed: number): KvTables {
-  const history = new KeyHistory(values, keySeed);
-  const leases = new LeaseTable();
-  const records = new RecordTable({ history, leases, values, keySeed });
+function emptyTables(meter: Meter, stateLimits: StateLimits, values: ValueBlocks, keySeed: number): KvTables {
+  const history = new KeyHistory(meter, values, keySeed);
+  const leases = new LeaseTable(meter);
+  const records = new RecordTable({ meter, history, leases, values, keySeed });
   return {
     records,
     history,
     imports: new ImportTable(),
     leases,
     leaseLimit: new LeaseLimit(leases.quotas),
-    sessions: new SessionTable(sessionLimits),
-    fences: new FenceTable(),
+    sessions: new SessionTable(meter, stateLimits),
+    fences: new FenceTable(meter),
     access: new AccessTable(),
-    logbook: new LogbookTable(),
+    logbook: new LogbookTable(meter),
   };
 }

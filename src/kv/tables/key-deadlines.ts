@@ -6,13 +6,18 @@
  * from time to time, which would block a node that has millions of deadlines. Here every change costs a binary search.
  */
 import { OrderedKeys } from './ordered-keys.ts';
+import type { Meter } from '../cost/meter.ts';
 
 /** A deadline is written as this many bytes, the highest first. They hold every safe integer. */
 const DEADLINE_BYTES = 7;
 const LOW_PART = 2 ** 32;
 
 export class KeyDeadlines {
-  readonly #order = new OrderedKeys();
+  readonly #order: OrderedKeys;
+
+  constructor(meter: Meter) {
+    this.#order = new OrderedKeys(meter);
+  }
 
   get size(): number {
     return this.#order.size;

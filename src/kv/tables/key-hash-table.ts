@@ -9,6 +9,7 @@
  * into 256 parts that grow independently, so a resize takes only 0.1 ms with a million keys.
  */
 import { invariant } from '../contract/assert.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
 
 const SHARD_BITS = 8;
 /** Number of 32-bit array cells per hash table slot: one for the key's hash, one for the stored number. */
@@ -28,16 +29,18 @@ export type KeyOfItemCallback = (item: number) => string;
 
 export class KeyHashTable {
   readonly #seed: number;
+  readonly #meter: Meter;
   readonly #shards: readonly HashShard[];
 
   /** `seed` is the 32-bit hash seed. Clients must not be able to guess it, or they could choose keys that collide. */
-  constructor(seed: number, textOf: KeyOfItemCallback) {
+  constructor(meter: Meter, seed: number, textOf: KeyOfItemCallback) {
+    this.#meter = meter;
     this.#seed = seed;
     this.#shards = Array.from({ length: 1 << SHARD_BITS }, () => new HashShard(textOf));
   }
 
   find(text: string): number | undefined {
-    const hash = hashOf(text, this.#seed);
+    const hash = this.#hash(text);
     return this.#shard(hash).find(hash, text);
   }
 
@@ -47,14 +50,19 @@ export class KeyHashTable {
    */
   add(text: string, item: number): void {
     invariant(item >= 0 && item <= MAX_ITEM, 'a number in the key hash table must be from 0 to 2^32 - 2');
-    const hash = hashOf(text, this.#seed);
+    const hash = this.#hash(text);
     this.#shard(hash).add(hash, item);
   }
 
   /** Removes a key, which must be present. */
   delete(text: string): void {
-    const hash = hashOf(text, this.#seed);
+    const hash = this.#hash(text);
     this.#shard(hash).delete(hash, text);
+  }
+
+  #hash(text: string): number {
+    this.#meter.charge(COST_US.keyByte * text.length);
+    return hashOf(text, this.#seed);
   }
 
   #shard(hash: number): HashShard {

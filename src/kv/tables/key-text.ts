@@ -10,6 +10,8 @@ export interface TextRange {
   readonly end: string | null;
 }
 
+export const ALL_KEYS: TextRange = { start: '', end: null };
+
 /**
  * V8 hashes a longer string by its length alone. A `Map` or `Set` with many such keys would compare them all in each
  * operation.
@@ -26,7 +28,7 @@ export function keyToLatin1(key: Bytes): string {
 
 /**
  * Converts a key string back to bytes. Allocates a separate array, because a slice of Buffer's shared pool would keep
- * the pool's whole 8 KiB alive.
+ * the pool's whole buffer alive.
  */
 export function latin1ToBytes(text: string): Bytes {
   const bytes = new Uint8Array(text.length);

@@ -1,9 +1,14 @@
 /** A sorted set of lease or session ids, for paginated listing. */
 import { keyToLatin1, latin1ToBytes } from './key-text.ts';
 import { OrderedKeys } from './ordered-keys.ts';
+import type { Meter } from '../cost/meter.ts';
 
 export class OrderedIds {
-  readonly #order = new OrderedKeys();
+  readonly #order: OrderedKeys;
+
+  constructor(meter: Meter) {
+    this.#order = new OrderedKeys(meter);
+  }
 
   insert(id: bigint): void {
     this.#order.insert(toSortKey(id));

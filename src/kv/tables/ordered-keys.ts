@@ -15,6 +15,7 @@
  */
 import { invariant } from '../contract/assert.ts';
 import type { TextRange } from './key-text.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
 
 const MAX_CHUNK_KEYS = 512;
 
@@ -27,12 +28,16 @@ interface ChunkCursor {
   readonly at: number;
 }
 
+export type ReadonlyOrderedKeys = Pick<OrderedKeys, 'size' | 'each' | 'keys'>;
+
 export class OrderedKeys {
   readonly #chunks: string[][] = [];
   readonly #maxChunkKeys: number;
+  readonly #meter: Meter;
   #size = 0;
 
-  constructor(maxChunkKeys: number = MAX_CHUNK_KEYS) {
+  constructor(meter: Meter, maxChunkKeys: number = MAX_CHUNK_KEYS) {
+    this.#meter = meter;
     this.#maxChunkKeys = maxChunkKeys;
   }
 
@@ -89,6 +94,7 @@ export class OrderedKeys {
 
   count(range: TextRange): number {
     const { from, to } = this.#cursorsForRange(range);
+    this.#meter.charge(COST_US.element * (to.chunk - from.chunk));
     let count = to.at - from.at;
     for (let number = from.chunk; number < to.chunk; number++) count += this.#chunks[number]?.length ?? 0;
     return count;
@@ -100,7 +106,11 @@ export class OrderedKeys {
     for (let number = from.chunk; number <= to.chunk; number++) {
       const chunk = this.#chunks[number] ?? [];
       const end = number === to.chunk ? to.at : chunk.length;
-      for (let at = number === from.chunk ? from.at : 0; at < end; at++) yield chunk[at] ?? '';
+      for (let at = number === from.chunk ? from.at : 0; at < end; at++) {
+        const key = chunk[at] ?? '';
+        this.#meter.charge(COST_US.row + COST_US.keyByte * key.length);
+        yield key;
+      }
     }
   }
 
@@ -115,6 +125,7 @@ export class OrderedKeys {
       const last = Math.min(end, start + max - keys.length);
       for (let at = start; at < last; at++) keys.push(chunk[at] ?? '');
     }
+    this.#meter.charge(COST_US.element * keys.length);
     return keys;
   }
 
@@ -129,6 +140,7 @@ export class OrderedKeys {
       const first = Math.max(start, end - (max - keys.length));
       for (let at = end - 1; at >= first; at--) keys.push(chunk[at] ?? '');
     }
+    this.#meter.charge(COST_US.element * keys.length);
     return keys;
   }
 
@@ -149,6 +161,8 @@ export class OrderedKeys {
 
   /** Returns the index of the chunk that `key` belongs in: the last chunk whose first key is at most `key`, or 0. */
   #chunkFor(key: string): number {
+    // The comparisons of a whole search take about as long as one loop over the key.
+    this.#meter.charge(COST_US.keyByte * key.length);
     let low = 0;
     let high = this.#chunks.length;
     while (low < high) {

@@ -1,12 +1,9 @@
 /** Collects snapshot rows into pages, each of which takes only a short time to produce. */
-import type { Bytes } from '../contract/operation-and-query-types.ts';
 
-/**
- * Default number of rows that are examined to produce one page of a snapshot. A row takes up to 2 µs. Large values take
- * longer, so every 512 bytes of a value count as one more row.
- */
+/** Default number of rows that are examined to produce one page of a snapshot. A large row counts as several. */
 export const DEFAULT_PAGE_COST: number = 128;
-const VALUE_BYTES_PER_COST_UNIT = 512;
+/** The time for a small row. */
+const ROW_US = 2;
 
 export class RowPage<Row> {
   readonly #maxCost: number;
@@ -21,9 +18,12 @@ export class RowPage<Row> {
     return this.#cost >= this.#maxCost;
   }
 
-  /** Adds a row and counts its cost. Pass null to count a row that was examined but is not part of the snapshot. */
-  add(row: Row | null, value?: Bytes): void {
-    this.#cost += 1 + (value === undefined ? 0 : value.length / VALUE_BYTES_PER_COST_UNIT);
+  /**
+   * Adds a row. Pass null to count a row that was examined but is not part of the snapshot. `workUs` is what the meter
+   * has counted for reading it.
+   */
+  add(row: Row | null, workUs = 0): void {
+    this.#cost += Math.max(1, workUs / ROW_US);
     if (row !== null) this.#rows.push(row);
   }
 

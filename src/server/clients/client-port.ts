@@ -13,8 +13,8 @@ import type { InvalidRequest, ReceivedMessage } from '../../wire/messages/client
 import type { ClientMemory, Reservation } from './client-memory.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { ConnectionId, LoopEvent } from '../loop/loop-types.ts';
-import { messageBytes } from './message-bytes.ts';
 import type { NodeLimits } from '../config/settings.ts';
+import { responseBytes } from '../../ops/response-size.ts';
 
 /** If an adapter holds more unsent bytes than this, the node stops reading from that client. */
 const BUFFERED_BYTES_PAUSE = 1024 * 1024;
@@ -272,7 +272,10 @@ function deliver({ adapter, outbox }: PortClient, maxUnsentBytes: number): void 
 }
 
 function bytesOf(message: ApiResponse): number {
-  return message.type === 'changes' ? message.bytes : messageBytes(message);
+  if (message.type === 'changes') return message.bytes;
+  if (message.type === 'events') return responseBytes(message.events);
+  if (message.type === 'readResponse') return responseBytes(message.result);
+  return responseBytes(message.type === 'writeResponse' ? message.response : message);
 }
 
 function totalBytes(messages: readonly ApiResponse[]): number {

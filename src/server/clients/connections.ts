@@ -26,7 +26,6 @@ import type { LeaderView } from '../loop/leader-view.ts';
 import type { ClientConnectionsParts } from './connections-parts.ts';
 import type { MemberDirectory } from './member-directory.ts';
 import type { NodeIdentity, ConnectionId, LoopEvent, LoopPorts } from '../loop/loop-types.ts';
-import { countResultRecords, messageBytes } from './message-bytes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { DENIAL_DETAILS, describeDenial, type RequestRejection } from '../authorization/rejections.ts';
 import { checkQuery, checkWriteRequest, withoutHiddenLease } from '../authorization/request-checks.ts';
@@ -46,6 +45,7 @@ import type { Micros } from '../scheduling/lane.ts';
 import { Watches } from '../watches/watches.ts';
 import type { WritePath } from '../writes/write-path.ts';
 import type { Timer } from '../scheduling/timer-queue.ts';
+import { responseBytes } from '../../ops/response-size.ts';
 
 /** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 30_000;
@@ -394,7 +394,7 @@ export class ClientConnections {
     const { revision } = this.#machine;
     const response = { type: 'readResponse', id, term, revision, level, ageMs, result } as const;
     this.#ports.sendToClient(connection, response);
-    return this.#reads.throttle.charge(request.principal, messageBytes(response), countResultRecords(result));
+    return this.#reads.throttle.charge(request.principal, responseBytes(result));
   }
 
   /** Judges a read by the rules of the state that it is about to read. Fails it and returns false if they forbid it. */

@@ -23,8 +23,6 @@ export interface ResolvedSettings {
   readonly sources: Readonly<Record<string, SettingSource>>;
 }
 
-/** A low `maxValueBytes` lowers the default of `maxKeyBytes`, but not below this. */
-const MIN_DEFAULT_KEY_BYTES = 4_096;
 /** The default cluster name of a node that a program starts without `peers`. */
 const STANDALONE_CLUSTER = 'standalone';
 
@@ -164,7 +162,7 @@ function resolveLimits(given: UserSettings, defaultClientBytes: number): NodeLim
   const maxRequestBytes = given.require(table.MAX_REQUEST_BYTES);
   const maxValueBytes = given.get(table.MAX_VALUE_BYTES) ?? maxRequestBytes;
   return {
-    maxKeyBytes: given.get(table.MAX_KEY_BYTES) ?? Math.max(MIN_DEFAULT_KEY_BYTES, maxValueBytes),
+    maxKeyBytes: given.require(table.MAX_KEY_BYTES),
     maxValueBytes,
     maxRequestBytes,
     maxTxnOps: given.require(table.MAX_TXN_OPS),

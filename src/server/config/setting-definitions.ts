@@ -176,13 +176,11 @@ export const WATCH_PROGRESS_MS: Setting<number> = {
   fallback: { type: 'value', value: 5_000 },
 };
 
-export const MAX_KEY_BYTES: Setting<number> = {
-  key: 'maxKeyBytes',
-  kind: kinds.integer('bytes', 16, REQUEST_BYTES_HARD_LIMIT),
-  group: 'limits',
-  about: 'Size limit for a key. All keys stay in memory.',
-  fallback: { type: 'derived', from: 'maxValueBytes, but at least 4096' },
-};
+export const MAX_KEY_BYTES = limitSetting(
+  'maxKeyBytes',
+  kinds.integer('bytes', 16, DEFAULT_LIMITS.maxKeyBytes),
+  'Size limit for a key. All keys stay in memory.',
+);
 
 export const MAX_VALUE_BYTES: Setting<number> = {
   key: 'maxValueBytes',
@@ -289,8 +287,8 @@ export const HISTORY_KEPT_BYTES: Setting<number> = {
   kind: kinds.integer('bytes', MIB, 1_024 * 1_024 * MIB),
   group: 'history',
   about:
-    'Amount of writes after which a revision is discarded. Limits the space that old values take when large values ' +
-    'are rewritten often. At most an eighth of the free disk space above the reserve. The leader’s setting applies.',
+    'Size of the history above which the oldest revisions are discarded. A change counts with its key, the value that ' +
+    'it replaced or deleted, and about 100 bytes. At most an eighth of the free disk space above the reserve. The leader’s setting applies.',
   fallback: { type: 'value', value: DEFAULT_HISTORY.keptBytes },
 };
 

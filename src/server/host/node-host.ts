@@ -3,7 +3,7 @@
  * interface. `machineHost` implements it for a real machine, and the simulator has its own implementation.
  */
 import type { MemoryOptions } from '../../kv/rows/memory-options.ts';
-import type { SessionLimits } from '../../kv/sessions/session-table.ts';
+import type { StateLimits } from '../../kv/cost/limits.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { RaftOutput } from '../../raft/contract/io.ts';
 import type { Millis, LogPosition } from '../../raft/contract/types.ts';
@@ -64,7 +64,7 @@ export interface NodeHost {
   /** Overrides internal limits and delays of the consensus core (core-tuning.ts). */
   readonly coreTuning?: Partial<CoreTuning>;
   /** Overrides the limits of the state machine. They must be the same on every node of a cluster. */
-  readonly sessionLimits?: SessionLimits;
+  readonly stateLimits?: StateLimits;
   /**
    * The range of feature levels (format and protocol versions) that this node supports.
    * @default LEVELS

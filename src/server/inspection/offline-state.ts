@@ -18,7 +18,7 @@ const VALUES_BYTES = 8 * 1024 * 1024;
  * is not writable, all values stay in memory.
  */
 export function offlineStateOptions(folder: string): StateOptions {
-  return { sessionLimits: undefined, newMemory: () => memoryWithScratchFile(folder) };
+  return { stateLimits: undefined, newMemory: () => memoryWithScratchFile(folder) };
 }
 
 function memoryWithScratchFile(folder: string): MemoryOptions {
@@ -32,7 +32,7 @@ function memoryWithScratchFile(folder: string): MemoryOptions {
   return { ...ALL_IN_MEMORY, spill: { budgetBytes: VALUES_BYTES, cold } };
 }
 
-const IN_MEMORY: StateOptions = { sessionLimits: undefined, newMemory: () => ALL_IN_MEMORY };
+const IN_MEMORY: StateOptions = { stateLimits: undefined, newMemory: () => ALL_IN_MEMORY };
 
 /**
  * Runs `work` with state machine options that spill values to a temporary file in `folder`. If the disk fills up, runs
@@ -58,7 +58,7 @@ function isDiskFullError(error: unknown): boolean {
 
 /** State machine options that discard values beyond the memory budget, for commands that only check or count. */
 export const WITHOUT_VALUES: StateOptions = {
-  sessionLimits: undefined,
+  stateLimits: undefined,
   newMemory: () => ({
     ...ALL_IN_MEMORY,
     spill: {

@@ -10,7 +10,7 @@
 import type { ChangePosition } from '../../kv/records/change-log.ts';
 import { dueCompactRevision } from '../../kv/history/compaction.ts';
 import type { HistoryRetention } from '../../kv/history/compaction.ts';
-import type { Operation, Revision } from '../../kv/contract/operation-and-query-types.ts';
+import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
@@ -43,8 +43,8 @@ const COMPACTION_CHECK_INTERVAL_MS = 10_000;
  * take up space until their history is compacted.
  */
 const KEPT_WHEN_FULL_MS = 30_000;
-/** The revision is noted this many times for each `keptBytes` of writes. History exceeds that limit by one step. */
-const BYTE_CHECKPOINTS = 8;
+/** The leader checks the size of history whenever it has grown by this share of its limit. */
+const CHECKED_GROWTH = 1 / 8;
 /**
  * History takes up to eight times its size on disk (measured): in three snapshots, the scratch file of values, and a
  * log that grows with the snapshots. So it is limited to this share of the disk space above the reserve.
@@ -74,8 +74,8 @@ export class AutoCompactor {
   readonly #parts: AutoCompactorParts;
   readonly #cleanUpTimer: Timer;
   readonly #retentionTimer: Timer;
-  /** The revision after each step of applied bytes, oldest first. */
-  readonly #checkpoints: { readonly bytes: number; readonly revision: Revision }[] = [];
+  /** `StateMachine.addedHistoryBytes` when the size of history was last checked. */
+  #checkedAtBytes = 0;
   #nextCheckAt: Millis;
   #appliedBytes = 0;
 
@@ -100,13 +100,11 @@ export class AutoCompactor {
    * were applied, while none is partly applied. `appliedBytes` is the size of all entries that this loop has applied.
    */
   onApplied(now: Millis, appliedBytes: number): void {
-    const { machine, view, propose } = this.#parts;
+    const { machine, view } = this.#parts;
     const newBytes = appliedBytes - this.#appliedBytes;
     this.#appliedBytes = appliedBytes;
     if (machine.hasCompactedEvents || machine.isFragmented) this.#freeCompactedHistory(now, newBytes);
-    const revision = this.#revisionOverByteLimit(appliedBytes);
-    if (revision > 0 && view.isLeader && revision > machine.history.compactRevision)
-      propose({ type: 'compact', revision });
+    if (view.isLeader) this.#enforceByteLimit();
     // With a backlog of long entries, the timer finds one of them partly applied in every turn.
     if (this.#retentionTimer.at <= now) this.#enforceRetention(now);
   }
@@ -120,29 +118,39 @@ export class AutoCompactor {
     let dueEvents = newBytes / APPLIED_BYTES_PER_EVENT;
     for (; freed === EVENTS_PER_TURN && dueEvents >= EVENTS_PER_TURN; dueEvents -= EVENTS_PER_TURN)
       freed = machine.cleanUp(EVENTS_PER_TURN, before);
-    if (freed === EVENTS_PER_TURN || machine.isFragmented) this.#cleanUpTimer.at = now + FREE_INTERVAL_MS;
+    if ((freed > 0 && machine.hasCompactedEvents) || machine.isFragmented)
+      this.#cleanUpTimer.at = now + FREE_INTERVAL_MS;
     else this.#cleanUpTimer.at = machine.hasCompactedEvents ? now + PINNED_RETRY_MS : NEVER;
   }
 
-  /** Proposes a `compact` if history is older or longer than the policy allows. */
+  /** Proposes a `compact` if history is older, longer or larger than the policy allows. */
   #enforceRetention(now: Millis): void {
     const { machine, policy, propose } = this.#parts;
     if (machine.isUnfinished) return this.#retentionTimer.runBy(now);
     this.#nextCheckAt = now + COMPACTION_CHECK_INTERVAL_MS;
     this.#retentionTimer.at = this.#nextCheckAt;
     const { keptMs, keptRevisions, isFull } = policy;
-    const kept = { keptMs: isFull() ? Math.min(keptMs, KEPT_WHEN_FULL_MS) : keptMs, keptRevisions };
+    const kept = {
+      keptMs: isFull() ? Math.min(keptMs, KEPT_WHEN_FULL_MS) : keptMs,
+      keptRevisions,
+      keptBytes: this.#keptBytes,
+    };
     const revision = dueCompactRevision(machine.history, kept);
     if (revision !== null) propose({ type: 'compact', revision });
   }
 
-  /** Notes the revision if a step of bytes is complete. Returns a revision that has just left `keptBytes`, or 0. */
-  #revisionOverByteLimit(bytes: number): Revision {
-    const { keptBytes: setting, usableDiskBytes } = this.#parts.policy;
-    const keptBytes = Math.min(setting, Math.max(MIN_KEPT_BYTES, SHARE_OF_DISK * usableDiskBytes()));
-    if (bytes - (this.#checkpoints.at(-1)?.bytes ?? -Infinity) < keptBytes / BYTE_CHECKPOINTS) return 0;
-    this.#checkpoints.push({ bytes, revision: this.#parts.machine.revision });
-    const firstKept = this.#checkpoints.findIndex((mark) => bytes - mark.bytes < keptBytes);
-    return this.#checkpoints.splice(0, firstKept).at(-1)?.revision ?? 0;
+  #enforceByteLimit(): void {
+    const { machine, propose } = this.#parts;
+    const keptBytes = this.#keptBytes;
+    if (machine.addedHistoryBytes - this.#checkedAtBytes < CHECKED_GROWTH * keptBytes) return;
+    this.#checkedAtBytes = machine.addedHistoryBytes;
+    const { history } = machine;
+    const revision = history.revisionKeeping(keptBytes);
+    if (revision > history.compactRevision) propose({ type: 'compact', revision });
+  }
+
+  get #keptBytes(): number {
+    const { keptBytes, usableDiskBytes } = this.#parts.policy;
+    return Math.min(keptBytes, Math.max(MIN_KEPT_BYTES, SHARE_OF_DISK * usableDiskBytes()));
   }
 }

@@ -13,7 +13,8 @@ import type { Millis } from '../../raft/contract/types.ts';
 import { ReadQueues } from './read-queues.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import type { Micros } from '../scheduling/lane.ts';
-import { type Scheduler, STEP_US } from '../scheduling/scheduler.ts';
+import type { Scheduler } from '../scheduling/scheduler.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
 
 /**
  * No entries are applied while a long read runs. If more than this many bytes of committed entries pile up, the read is
@@ -27,11 +28,6 @@ const MAX_ENTRIES_BYTES = 16 * 1024 * 1024;
 const MAX_APPLY_BLOCK_MS: Millis = 4_000;
 /** A read that finishes within this time is answered at once. Most read-only transactions are that short. */
 const MAX_SHORT_READ_US: Micros = 128;
-/**
- * The cost of trying to answer a read at once and then having to queue it. The cost is high because the attempt may
- * have loaded a whole page of keys.
- */
-const FAILED_ATTEMPT_US: Micros = 512;
 
 /** The entries that wait to be applied. */
 export interface ApplyBacklog {
@@ -49,6 +45,7 @@ export interface LongRead {
 
 export class LongReads {
   readonly #lanes: Pick<Scheduler, 'reads' | 'longReads'>;
+  readonly #machine: Pick<StateMachine, 'workUs'>;
   readonly #waiting: ReadQueues;
   #current: LongRead | null = null;
   #now: Millis = 0;
@@ -63,7 +60,12 @@ export class LongReads {
    * To start a queued read, this object calls `resubmit`. That callback checks the read again, and passes it to
    * `submit` if it may still run.
    */
-  constructor(lanes: Pick<Scheduler, 'reads' | 'longReads'>, resubmit: (request: ReadRequest) => void) {
+  constructor(
+    machine: Pick<StateMachine, 'workUs'>,
+    lanes: Pick<Scheduler, 'reads' | 'longReads'>,
+    resubmit: (request: ReadRequest) => void,
+  ) {
+    this.#machine = machine;
     this.#lanes = lanes;
     this.#waiting = new ReadQueues(lanes.longReads, (request) => {
       this.#begunAt = this.#now;
@@ -99,9 +101,9 @@ export class LongReads {
       return;
     }
     const { reads, longReads } = this.#lanes;
-    const spent = runReadSlice(read, Math.min(MAX_SHORT_READ_US, longReads.maxUs));
-    reads.charge(read.request.principal, spent?.workUs ?? FAILED_ATTEMPT_US);
-    if (spent === null) this.#waiting.push(read.request);
+    const spent = this.#runSlice(read, Math.min(MAX_SHORT_READ_US, longReads.maxUs));
+    reads.charge(read.request.principal, spent.workUs);
+    if (spent.responseUs === null) this.#waiting.push(read.request);
   }
 
   /** Runs long reads until the budget of their lane is used up. */
@@ -126,8 +128,8 @@ export class LongReads {
     if (read === null) return;
     const { longReads } = this.#lanes;
     const { principal } = read.request;
-    const spent = runReadSlice(read, longReads.remainingUs(principal));
-    if (spent !== null) longReads.charge(principal, spent.workUs + spent.responseUs);
+    const spent = this.#runSlice(read, longReads.remainingUs(principal));
+    if (spent.responseUs !== null) longReads.charge(principal, spent.workUs + spent.responseUs);
     else if (!read.request.settled) return longReads.charge(principal, longReads.maxUs);
     this.#endCurrentRead();
   }
@@ -137,19 +139,22 @@ export class LongReads {
     this.#blocksApplySince = null;
     this.#yieldsUntil = this.#now + (this.#now - this.#begunAt);
   }
-}
 
-/**
- * Runs a read for at most `maxUs`, and answers it if it finishes. Returns the cost of both, or null if the read is
- * unfinished or its client no longer waits.
- */
-function runReadSlice(
-  { request, work, respond }: LongRead,
-  maxUs: Micros,
-): { readonly workUs: Micros; readonly responseUs: Micros } | null {
-  for (let spentUs = 0; spentUs < maxUs && !request.settled; spentUs += STEP_US) {
-    const { done, value } = work.next();
-    if (done === true) return { workUs: spentUs + STEP_US, responseUs: respond(value) };
+  /**
+   * Runs a read for about `maxUs`, and answers it if it finishes. Returns the cost of both. `responseUs` is null if the
+   * read is unfinished or its client no longer waits.
+   */
+  #runSlice(
+    { request, work, respond }: LongRead,
+    maxUs: Micros,
+  ): { readonly workUs: Micros; readonly responseUs: Micros | null } {
+    const beforeUs = this.#machine.workUs;
+    let workUs = 0;
+    while (workUs < maxUs && !request.settled) {
+      const { done, value } = work.next();
+      workUs = this.#machine.workUs - beforeUs;
+      if (done === true) return { workUs, responseUs: respond(value) };
+    }
+    return { workUs, responseUs: null };
   }
-  return null;
 }

@@ -18,8 +18,6 @@ import type { Lane, Micros } from '../scheduling/lane.ts';
 import { RESPONSE_BYTES_PER_US } from '../scheduling/scheduler.ts';
 import { ReadQueues } from './read-queues.ts';
 
-/** The cost of finding and sending a record, however small it is. */
-const RECORD_US: Micros = 3;
 /**
  * Answers that cost less than this (1 KiB) are not charged. This is safe because each client has a limited number of
  * open requests, so its small responses total at most 1 MiB.
@@ -46,9 +44,14 @@ export class ResponseThrottle {
     this.#waiting.push(request);
   }
 
-  /** Charges a response with this size and this number of records. Returns its cost. */
-  charge(principal: Principal, bytes: number, records: number): Micros {
-    const costUs = Math.max(bytes / RESPONSE_BYTES_PER_US, records * RECORD_US);
+  /** Charges the work that the state machine has done for a read. */
+  chargeWork(principal: Principal, workUs: Micros): void {
+    if (workUs >= MIN_CHARGED_US) this.#lane.charge(principal, workUs);
+  }
+
+  /** Charges a response of this size. Returns its cost. */
+  charge(principal: Principal, bytes: number): Micros {
+    const costUs = bytes / RESPONSE_BYTES_PER_US;
     if (costUs < MIN_CHARGED_US) return costUs;
     this.#lane.charge(principal, costUs);
     this.#memory.reserve(bytes);

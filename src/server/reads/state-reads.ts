@@ -14,7 +14,7 @@ import type { ReadRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { Micros } from '../scheduling/lane.ts';
 
-export type ReadMachine = Pick<StateMachine, 'revision' | 'appliedIndex' | 'isUnfinished'>;
+export type ReadMachine = Pick<StateMachine, 'revision' | 'appliedIndex' | 'isUnfinished' | 'workUs'>;
 
 /** Computes and sends the responses to reads. `ageMs` is the maximum age of the state; -1 if it is unknown. */
 export interface ReadResponses {
@@ -52,7 +52,7 @@ export class StateReads {
     this.#responses = responses;
     const resubmit = (request: ReadRequest): void => resubmitRead(request, scheduler.now);
     this.throttle = new ResponseThrottle(scheduler.reads, responseMemory, resubmit);
-    this.long = new LongReads(scheduler, resubmit);
+    this.long = new LongReads(machine, scheduler, resubmit);
     this.#resubmitRead = resubmitRead;
   }
 
@@ -60,7 +60,9 @@ export class StateReads {
     if (request.settled) return;
     if (this.#machine.revision < request.minRevision) return this.#behind.push(request);
     if (this.#machine.isUnfinished || !this.#mayRespond(request)) return this.throttle.enqueue(request);
+    const { workUs } = this.#machine;
     const work = this.#responses.execute(request, level, ageMs);
+    this.throttle.chargeWork(request.principal, this.#machine.workUs - workUs);
     const respond = (result: AnyQueryResult): Micros =>
       this.#responses.respond(request, level, ageMs, result);
     if ('next' in work) this.long.submit({ request, work, respond });

@@ -8,7 +8,7 @@
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { IoLane, type IoLaneOptions } from './io-lane.ts';
-import { Lane, type LaneBudget, type LaneObserver, type Micros } from './lane.ts';
+import { Lane, type LaneBudget, type LaneObserver } from './lane.ts';
 
 type LaneName = 'io' | 'background' | 'apply' | 'notify' | 'reads' | 'catchUp' | 'longReads';
 
@@ -41,8 +41,6 @@ export const TURN: Readonly<Record<LaneName, LaneBudget>> = {
 const SHARED_IO: LaneBudget = { maxUs: 3_280, maxPrincipalUs: 1_640 };
 /** Encoding and sending this many bytes of a response takes a microsecond. */
 export const RESPONSE_BYTES_PER_US = 256;
-/** The cost of one step of the state machine (`StateMachine.advance`, `Steps`). */
-export const STEP_US: Micros = 2;
 
 export interface SchedulerOptions {
   readonly clock: IoLaneOptions['clock'];

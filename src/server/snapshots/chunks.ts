@@ -1,7 +1,7 @@
 /** Converts a state into the chunks of a snapshot, and back. A row may be divided between two chunks. */
 import type { MemoryOptions } from '../../kv/rows/memory-options.ts';
 import { type StateMachine, StateRestorer, type StateRow } from '../../kv/index.ts';
-import type { SessionLimits } from '../../kv/sessions/session-table.ts';
+import type { StateLimits } from '../../kv/cost/limits.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import { StateRowReader } from '../../wire/snapshots/state-codec.ts';
@@ -32,9 +32,9 @@ export class SnapshotDecoder {
   readonly #reader = new StateRowReader();
   readonly #restorer: StateRestorer;
 
-  constructor(manifest: SnapshotManifest, { sessionLimits, newMemory }: StateOptions) {
+  constructor(manifest: SnapshotManifest, { stateLimits, newMemory }: StateOptions) {
     this.#manifest = manifest;
-    this.#restorer = new StateRestorer(sessionLimits, newMemory());
+    this.#restorer = new StateRestorer(stateLimits, newMemory());
   }
 
   /** Adds the rows of the next chunk to the state. Throws CORRUPT if they are invalid. */
@@ -81,7 +81,7 @@ export class SnapshotDecoder {
 
 /** The options of each state machine of a node. */
 export interface StateOptions {
-  readonly sessionLimits: SessionLimits | undefined;
+  readonly stateLimits: StateLimits | undefined;
   /**
    * Returns the value storage for a new state machine. Each state machine gets its own temporary file for values that
    * do not fit into memory.

@@ -23,7 +23,7 @@ export interface RestoredState {
 
 /** Returns the options for every state machine of a node. */
 export function stateOptions(settings: NodeSettings, host: NodeHost): StateOptions {
-  return { sessionLimits: host.sessionLimits, newMemory: () => host.stateMemory(settings) };
+  return { stateLimits: host.stateLimits, newMemory: () => host.stateMemory(settings) };
 }
 
 const LOG_START: LogPosition = { index: 0, term: 0 };
@@ -52,7 +52,7 @@ export async function restoreState(
     const encoded = options.genesis?.firstRules;
     const firstRules = encoded === undefined ? undefined : Buffer.from(encoded, 'base64');
     return {
-      machine: createStateMachine(options.sessionLimits, options.newMemory(), firstRules),
+      machine: createStateMachine(options.stateLimits, options.newMemory(), firstRules),
       last: LOG_START,
     };
   }

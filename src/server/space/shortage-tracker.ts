@@ -163,14 +163,7 @@ export class ShortageTracker {
     return decoded.ok && mayGrowStore(decoded.value.operation, this.#keyExists) ? this.#rejection : null;
   }
 
-  readonly #keyExists = (key: Bytes): boolean => {
-    // While a long write such as a range deletion is partly applied, keys cannot be looked up. Assume that the key
-    // exists, so that an increment of it is accepted although space is low. This is harmless: the deletion frees more
-    // space than an increment needs.
-    if (this.#machine.isUnfinished) return true;
-    const found = this.#machine.query({ type: 'get', keys: [key] }, this.#limits);
-    return found.type === 'get' && found.records[0] !== null;
-  };
+  readonly #keyExists = (key: Bytes): boolean => this.#machine.hasKey(key);
 
   /** Decides whether to refuse writes that grow the store, and whether to transfer leadership. */
   #reactToShortages(now: Millis): void {

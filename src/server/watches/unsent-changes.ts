@@ -50,12 +50,16 @@ export class UnsentChanges {
       this.#next = next;
       this.#found.push(...positions);
       if (isMidRevision) yield RANGE_CHECK_US * MAX_SCANNED_PER_CHUNK + CHANGE_US * positions.length;
-      if (isMidRevision && this.#found.length < MAX_SYNCED_CHANGES) continue;
+      if (isMidRevision && this.#foundWeight < MAX_SYNCED_CHANGES) continue;
       const changes = this.#changes.read(this.#found, next);
       this.#found = [];
       yield* groupByRevision(changes, isMidRevision);
       this.#firstUnsent = next;
     }
+  }
+
+  get #foundWeight(): number {
+    return this.#found.reduce((sum, position) => sum + this.#changes.weightOf(position), 0);
   }
 
   /** Marks all changes as sent. Called when there are no watches. */

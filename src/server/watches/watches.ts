@@ -295,9 +295,10 @@ export class Watches {
     this.#notifyJob ??= this.#sendNewChanges();
     let spentUs = 0;
     while (this.#notifyJob !== null && spentUs < sliceUs) {
+      const { workUs } = this.#machine;
       const { done, value } = this.#notifyJob.next();
       if (done === true) this.#notifyJob = null;
-      else spentUs += value;
+      else spentUs += Math.max(value, this.#machine.workUs - workUs);
     }
     this.#ports.scheduler.notify.charge('node', spentUs);
     if (this.#notifyJob !== null) return 'more';
@@ -433,7 +434,7 @@ export class Watches {
 
   /** Sends the next chunk of history to a watch that is behind. Returns the cost. */
   #sendHistory(watch: ServerWatch, cache: EventBatchCache): Micros {
-    const { changes } = this.#machine;
+    const { changes, workUs } = this.#machine;
     const { group, at, heldBack } = watch;
     if (at === null) return 0;
     if ((heldBack ?? at) < changes.front) {
@@ -446,7 +447,7 @@ export class Watches {
     watch.heldBack = next === null ? read.heldBack : null;
     if (watch.at === changes.end && !this.#unsent.hasAny) watch.at = null;
     this.#scheduleDelivery(watch);
-    return read.costUs + bytes / RESPONSE_BYTES_PER_US;
+    return Math.max(read.costUs, this.#machine.workUs - workUs) + bytes / RESPONSE_BYTES_PER_US;
   }
 
   /**

@@ -1,14 +1,11 @@
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { Operation, OperationResponse, TxnStep } from '../../kv/contract/operation-and-query-types.ts';
-import { declaredKeyAccessesOf } from '../../ops/touched-keys.ts';
-import { isWrite, OPS } from '../../ops/index.ts';
+import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import type { Millis, LogPosition } from '../../raft/contract/types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import type { LoopObserver } from '../host/node-host.ts';
 import type { LoopPorts } from '../loop/loop-types.ts';
 import type { Micros } from '../scheduling/lane.ts';
-import { STEP_US } from '../scheduling/scheduler.ts';
 import type { AppendedWrites } from './appended-writes.ts';
 
 export interface ApplierOptions {
@@ -18,24 +15,21 @@ export interface ApplierOptions {
 }
 
 /**
- * The estimated time that a restart needs to replay one entry, and each write in it (Node 20, docs/limits.md). These
- * are constants and not measurements, so that all nodes of a cluster make their snapshots at the same entries.
+ * The estimated time that a restart needs to replay one entry, each write in it, and each byte that it reads (Node 20,
+ * docs/limits.md). These are constants and not measurements, so that all nodes of a cluster make their snapshots at the
+ * same entries.
  */
 const REPLAY_MS_PER_ENTRY = 0.025;
 const REPLAY_MS_PER_WRITE = 0.007;
-/** The cost of a put, and of each operation of a transaction. */
-const WRITE_US: Micros = 4;
-/**
- * Each this many bytes of a written key cost `STEP_US`. A key is copied, compared and hashed several times, so a put
- * with a key of 4 KB takes over 100 µs.
- */
-const KEY_BYTES_PER_STEP = 64;
+const REPLAY_MS_PER_READ_BYTE = 0.000_004;
 /**
  * Each event-loop turn applies at least this fraction of the waiting entries, even beyond its work budget. This bounds
  * the backlog of a slow follower. The follower acknowledges once per turn, so it receives at most one replication
  * window of entries per turn. With a backlog of eight windows, it also applies one window per turn.
  */
 const MIN_BACKLOG_FRACTION = 1 / 8;
+/** A turn ends after this much work even so, because a small entry can be expensive. It covers a window of small puts. */
+const MAX_BACKLOG_US: Micros = 40_000;
 /**
  * The interval at which nodes compare hashes of their states, measured by the timestamps in log entries. Each node
  * hashes its state after the first entry of each interval (integrity/state-comparison.ts).
@@ -76,6 +70,8 @@ export class Applier {
   #isEntryOpen = false;
   #bytes = 0;
   #replayMs = 0;
+  /** The requests of the current entry, and the state machine's tally before them. */
+  #entryStart = { requestCount: 0, writes: 0, readBytes: 0 };
   #lastDigestSecond: number;
   /**
    * The cluster time of the current entry, in whole seconds. It is read from the entry and not from the state machine,
@@ -134,17 +130,22 @@ export class Applier {
     const lane = this.#ports.scheduler.apply;
     const maxUs = lane.remainingUs('node');
     let spentUs = 0;
+    let { workUs } = this.#machine;
     let taken = 0;
     for (; ; taken += 1) {
-      spentUs += STEP_US * this.#machine.advance(Math.max(0, maxUs - spentUs) / STEP_US);
+      this.#machine.advance(maxUs - spentUs - (this.#machine.workUs - workUs));
+      spentUs += this.#machine.workUs - workUs;
       this.#deliverResponses();
       if (this.#machine.isUnfinished) break;
       if (this.#isEntryOpen && this.#endEntryAndCheckDigestDue())
         digest = { at: this.#applied, digest: this.#machine.digest() };
       if (taken === 0 && isResuming) resumed?.();
       const entry = waiting[taken];
-      if (entry === undefined || (spentUs >= maxUs && taken >= waiting.length * MIN_BACKLOG_FRACTION)) break;
-      spentUs += this.#beginEntry(entry);
+      const limitUs = taken < waiting.length * MIN_BACKLOG_FRACTION ? MAX_BACKLOG_US : maxUs;
+      if (entry === undefined || spentUs >= limitUs) break;
+      // The reads that `resumed` has answered belong to other lanes.
+      ({ workUs } = this.#machine);
+      this.#beginEntry(entry);
     }
     lane.charge('node', spentUs);
     this.#waiting = waiting.slice(taken);
@@ -153,11 +154,12 @@ export class Applier {
     if (digest !== null) this.#ports.reportDigest(digest.at, digest.digest);
   }
 
-  /** Begins to apply the entry. Returns the estimated cost of its writes. */
-  #beginEntry(entry: Entry): Micros {
+  #beginEntry(entry: Entry): void {
     const { clusterTimeMs, requests } =
       entry.kind === 'command' ? decodeEnvelope(entry.data) : EMPTY_ENVELOPE;
     this.#writes.beginEntry(entry);
+    const { writes, readBytes } = this.#machine.appliedTally;
+    this.#entryStart = { requestCount: requests.length, writes, readBytes };
     const responses = this.#machine.begin(entry.index, clusterTimeMs, requests, entry.term, (ordinal) =>
       this.#writes.isAwaited(ordinal),
     );
@@ -168,14 +170,6 @@ export class Applier {
     this.#applied = { index: entry.index, term: entry.term };
     this.#isEntryOpen = true;
     this.#entrySecond = digestIntervalOf(clusterTimeMs);
-    let writes = 0;
-    let keySteps = 0;
-    for (const { operation } of requests) {
-      writes += applyCostInWrites(operation);
-      keySteps += longKeyCost(operation);
-    }
-    this.#replayMs += REPLAY_MS_PER_ENTRY + REPLAY_MS_PER_WRITE * writes;
-    return WRITE_US * writes + STEP_US * keySteps;
   }
 
   /** Delivers each response as soon as it is known, even if the entry still has work left. */
@@ -197,33 +191,17 @@ export class Applier {
    */
   #endEntryAndCheckDigestDue(): boolean {
     this.#isEntryOpen = false;
+    const { writes, readBytes } = this.#machine.appliedTally;
+    const start = this.#entryStart;
+    this.#replayMs +=
+      REPLAY_MS_PER_ENTRY +
+      REPLAY_MS_PER_WRITE * Math.max(start.requestCount, writes - start.writes) +
+      REPLAY_MS_PER_READ_BYTE * (readBytes - start.readBytes);
     this.#ports.applied();
     const isFirst = this.#entrySecond > this.#lastDigestSecond;
     this.#lastDigestSecond = Math.max(this.#lastDigestSecond, this.#entrySecond);
     return isFirst;
   }
-}
-
-/**
- * Returns the cost of applying the operation, as a number of simple writes. A renewal costs one write for each lease or
- * session in it. A lease expiry costs only one, because `StateMachine.advance` counts its work separately.
- */
-function applyCostInWrites(operation: Operation): number {
-  if (operation.type === 'txn') return operation.do.length;
-  return 'ids' in operation && !OPS[operation.type].deletesUnnamedKeys ? operation.ids.length : 1;
-}
-
-/** Returns the extra cost of the long keys that an operation writes. Both branches of a transaction count. */
-function longKeyCost(operation: Operation | TxnStep): number {
-  let steps = 0;
-  if (isWrite(operation)) {
-    for (const { does, key } of declaredKeyAccessesOf(operation))
-      if (does === 'write') steps += Math.floor(key.length / KEY_BYTES_PER_STEP);
-  }
-  if (operation.type !== 'txn') return steps;
-  for (const step of operation.do) steps += longKeyCost(step);
-  for (const step of operation.otherwise) steps += longKeyCost(step);
-  return steps;
 }
 
 function digestIntervalOf(clusterTimeMs: number): number {

@@ -78,9 +78,7 @@ export class LongWrites {
   /** Estimates how many keys the operation would affect now. */
   estimateKeys(operation: Bytes): number {
     const decoded = decodeOperationWithAck(operation, ANY_SIZE);
-    return decoded.ok
-      ? Math.min(this.#machine.estimateKeyCount(decoded.value.operation), MAX_COUNTED_KEYS)
-      : 0;
+    return decoded.ok ? this.#machine.estimateKeyCount(decoded.value.operation, MAX_COUNTED_KEYS) : 0;
   }
 
   recordAppended(proposals: readonly Proposal[], term: Term, index: LogIndex): void {

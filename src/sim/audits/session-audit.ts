@@ -8,7 +8,7 @@
  */
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
-import { SESSION_LIMITS } from '../../kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../kv/cost/limits.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import { Kernel } from '../kernel/kernel.ts';
 import { RandomSource } from '../kernel/random.ts';
@@ -91,7 +91,7 @@ class SessionAuditRun implements SimulationContext {
     const { seed, nodes: size } = options;
     // Use the default session limits instead of the low limits that `drawPlan` may choose. With low limits some clients
     // get no session, and a client without a session cannot determine the outcome of its writes.
-    const own = { clients: MACHINES, faults: [], sessionLimits: SESSION_LIMITS };
+    const own = { clients: MACHINES, faults: [], stateLimits: STATE_LIMITS };
     const plan = { ...drawPlan(seed, { size }), spares: 0, ...own };
     this.random = new RandomSource(seed);
     this.network = new Network({

@@ -1,6 +1,6 @@
 /** Implements `NodeHost`, a node's interface to its clock, random numbers, disk and network, for the simulator. */
 import type { RaftOutput } from '../../raft/contract/io.ts';
-import type { SessionLimits } from '../../kv/sessions/session-table.ts';
+import type { StateLimits } from '../../kv/cost/limits.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import type { CoreTuning } from '../../server/config/core-tuning.ts';
@@ -22,7 +22,7 @@ import type { Authentication, BoundListeners, Caller, NodeHandlers } from '../..
 /** Limits and settings that replace the production defaults in a simulated node. */
 export interface NodeTuning {
   readonly coreTuning: Partial<CoreTuning>;
-  readonly sessionLimits: SessionLimits;
+  readonly stateLimits: StateLimits;
   /** The size of a snapshot chunk. @default 2,048, so that even the snapshot of a small state has several chunks */
   readonly snapshotChunkBytes?: number;
   readonly scrubPace?: ScrubSchedule;
@@ -59,7 +59,7 @@ export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): Nod
     dialPeer: (address) => network.dial(self, address),
     tap: env.tap,
     coreTuning: env.coreTuning,
-    sessionLimits: env.sessionLimits,
+    stateLimits: env.stateLimits,
     levels: env.levels,
     ...(env.scrubPace === undefined ? {} : { scrubPace: env.scrubPace }),
     freeBytes: (_dataDir, done) => done(env.freeBytes()),

@@ -5,7 +5,7 @@
 import type { Job } from '../../client/coordination/queue-job.ts';
 import { Db } from '../../client/db.ts';
 import type { EngineDriver } from '../../client/requests/driver.ts';
-import { SESSION_LIMITS } from '../../kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../kv/cost/limits.ts';
 import type { Entry } from '../../raft/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -91,7 +91,7 @@ export class QueueRun extends OperatedRun {
         network,
         random,
         nodes,
-        sessionLimits: SESSION_LIMITS,
+        stateLimits: STATE_LIMITS,
         snapshotChunkBytes: NOT_HEAVY.snapshotChunkBytes,
         recording: { kernel, fail: kernel.fail, note: (line) => this.note(line) },
         aheadMs: () => 0,

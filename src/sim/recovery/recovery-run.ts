@@ -6,7 +6,7 @@
  *   recovery   the operator repeats the command until it ends. The command is killed, and survivors crash in its steps
  *   way back   the old nodes return and must stop. The operator adds them again
  */
-import { SESSION_LIMITS } from '../../kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../kv/cost/limits.ts';
 import type { Placement } from '../../raft/contract/membership.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -67,7 +67,7 @@ export class RecoveryRun extends ScenarioRun {
     const counts = Object.entries(voters ?? {}).map(([zone, count]) => ({ zone, count }));
     this.#placement =
       voters === undefined ? null : { voters: counts, leaderZones: [], replaceAfterMs: 30_000 };
-    const own = { ...tuning, sessionLimits: SESSION_LIMITS };
+    const own = { ...tuning, stateLimits: STATE_LIMITS };
     this.nodes = settingsOf(zones.length).map(
       (each, at) =>
         new SimulatedNode({ ...each, zone: voters === undefined ? null : zones.charAt(at) }, own, this),

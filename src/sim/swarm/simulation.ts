@@ -201,7 +201,7 @@ class Simulation {
       network: this.network,
       random: this.random,
       nodes: this.nodes,
-      sessionLimits: this.#plan.sessionLimits,
+      stateLimits: this.#plan.stateLimits,
       snapshotChunkBytes: this.#plan.snapshotChunkBytes,
       recording: { ...this.#recording, fail: this.kernel.fail },
       aheadMs: (fromMs, toMs) => maxClockGainMs(this.#plan, fromMs, toMs),

@@ -1,6 +1,6 @@
 /** A run with a cluster of its own and an operator, in which one node at a time fails (sim/access, import, queue). */
 import { ROOT } from '../../kv/access/rules.ts';
-import { SESSION_LIMITS } from '../../kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../kv/cost/limits.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { userPrincipal } from '../../wire/names/principals.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
@@ -22,7 +22,7 @@ export abstract class OperatedRun extends ScenarioRun {
     super(plan);
     const { tuning, settingsOf } = plan;
     this.draws = this.random.stream(name);
-    const own = { ...tuning, sessionLimits: SESSION_LIMITS };
+    const own = { ...tuning, stateLimits: STATE_LIMITS };
     this.nodes = settingsOf(this.draws.pick([3, 3, 5])).map((each) => new SimulatedNode(each, own, this));
     const seeds = this.nodes.map(({ settings }) => formatEndpoint(settings.clientListen));
     const machine = new ClientMachine('operator', this.kernel, { principal: () => userPrincipal(ROOT) });

@@ -1,6 +1,6 @@
 /**
  * Defines the binary format of a snapshot's rows, and decodes them; state-writer.ts encodes them. The stream begins
- * with a format version byte, now 3. Each row has a 4-byte length, a kind byte, and the fields for that kind:
+ * with a format version byte, now 4. Each row has a 4-byte length, a kind byte, and the fields for that kind:
  *
  *   1 scalars    applied index, cluster time, revision, oldest readable revision, the cluster's first revision, the
  *                offset of generated ids; always and only the first row
@@ -16,9 +16,10 @@
  *  11 limit      the limit on leases; missing while it is the default
  *  12 import     phase, id, number of batches, revision
  *  13, 14        like 5 and 6 for a record that expires, with its deadline in place of the lease
+ *  15, 16        like 6 and 14 for a put that kept the value of its key, without the value
  *
- * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix. A key of
- * 65,535 bytes or more is ff ff followed by a value. All other fields are 8-byte big-endian numbers; ids and leases are signed.
+ * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix.
+ * All other fields are 8-byte big-endian numbers; ids and leases are signed.
  */
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { KvRecord, OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
@@ -33,17 +34,17 @@ import { nullable, type Shape } from '../frames/shape.ts';
 import { response } from '../messages/shared-shapes.ts';
 import { lenientDecoder } from '../bytes/text-coders.ts';
 
-export const FORMAT = 3;
+export const FORMAT = 4;
 const FORMAT_BYTES = 1;
 export const LENGTH_BYTES = 4;
 
 /**
- * Maximum size of a snapshot row, in bytes. The limit must fit the largest response that a session can store: 8 MiB of
- * records, plus one byte for each requested key that does not exist (up to five million keys in a 16 MiB request).
+ * Maximum size of a snapshot row, in bytes. The limit must fit the largest response that a session can store: 8 MiB,
+ * and a single record of 16 MiB (kv/cost/response-budget.ts).
  */
 export const MAX_ROW_BYTES = 32 << 20;
 /**
- * Maximum number of MessagePack list elements in a stored response; enough for a get of five million keys. The limit
+ * Maximum number of MessagePack list elements in a stored response. The limit
  * bounds memory use, because a decoded empty list takes about fifty times its encoded size.
  */
 const MAX_RESPONSE_ELEMENTS = 1 << 23;
@@ -63,7 +64,12 @@ export const KIND = {
   import: 12,
   expiringRecord: 13,
   expiringPut: 14,
-} as const satisfies Record<StateRow['type'] | 'expiringRecord' | 'expiringPut', number>;
+  keepingPut: 15,
+  expiringKeepingPut: 16,
+} as const satisfies Record<
+  StateRow['type'] | 'expiringRecord' | 'expiringPut' | 'keepingPut' | 'expiringKeepingPut',
+  number
+>;
 
 /** The phases of an import. A row has the position in this list. */
 export const IMPORT_PHASES: readonly ImportProgress['phase'][] = ['running', 'finished', 'aborted'];
@@ -205,12 +211,14 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
       return { type: 'record', record: decodeRecord(reader, kind) };
     case KIND.put:
     case KIND.expiringPut:
+    case KIND.keepingPut:
+    case KIND.expiringKeepingPut:
       return {
         type: 'put',
         revision: readCount(reader),
         ...readLifetime(reader, kind),
         key: reader.key(),
-        value: reader.bytes32(),
+        value: kind === KIND.put || kind === KIND.expiringPut ? reader.bytes32() : 'keep',
       };
     case KIND.delete:
       return { type: 'delete', revision: readCount(reader), key: reader.key() };
@@ -226,7 +234,7 @@ function decodeImport(reader: ByteReader): ImportProgress {
 }
 
 function readLifetime(reader: ByteReader, kind: number): Lifetime {
-  return kind === KIND.expiringRecord || kind === KIND.expiringPut
+  return kind === KIND.expiringRecord || kind === KIND.expiringPut || kind === KIND.expiringKeepingPut
     ? { lease: NO_LEASE, deadlineMs: readCount(reader) }
     : { lease: reader.int64() };
 }

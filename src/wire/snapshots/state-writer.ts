@@ -19,16 +19,14 @@ import { LONG_KEY } from '../bytes/byte-reader.ts';
 import { setUint53, UINT53_BYTES } from '../bytes/uint53.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
-/** The space for a row without its value, in bytes. The buffer grows for a row with a longer key. */
+/** The space for a row without its value, in bytes. */
 const HEAD_BYTES = 2 * 2 ** 16;
-/** The most bytes that follow a key in a row, apart from the value: an owner and a length. */
-const AFTER_KEY_BYTES = 4_096;
 const EMPTY_BYTES: Bytes = new Uint8Array(0);
 
 export class StateRowWriter {
   readonly #chunkBytes: number;
-  #buffer: Uint8Array;
-  #view: DataView;
+  readonly #buffer: Uint8Array;
+  readonly #view: DataView;
   #filled = 0;
   #restOfValue = EMPTY_BYTES;
 
@@ -133,7 +131,7 @@ export class StateRowWriter {
         this.#writeCount(row.revision);
         this.#writeLifetime(row);
         this.#writeKey(row.key);
-        return this.#writeValueLength(row.value);
+        return row.value === 'keep' ? EMPTY_BYTES : this.#writeValueLength(row.value);
       case 'delete':
         this.#writeCount(row.revision);
         this.#writeKey(row.key);
@@ -147,6 +145,7 @@ export class StateRowWriter {
   }
 
   #writeCount(value: number): void {
+    if (!Number.isSafeInteger(value) || value < 0) throw unwritable(`the number ${value}`);
     setUint53(this.#view, this.#filled, value);
     this.#filled += UINT53_BYTES;
   }
@@ -162,16 +161,9 @@ export class StateRowWriter {
   }
 
   #writeKey(key: Bytes): void {
-    const neededBytes = this.#filled + key.length + AFTER_KEY_BYTES;
-    if (neededBytes > this.#buffer.length) {
-      const larger = new Uint8Array(neededBytes + this.#chunkBytes);
-      larger.set(this.#buffer.subarray(0, this.#filled));
-      this.#buffer = larger;
-      this.#view = new DataView(larger.buffer);
-    }
-    this.#view.setUint16(this.#filled, Math.min(key.length, LONG_KEY));
+    if (key.length >= LONG_KEY) throw unwritable(`a key of ${key.length} bytes`);
+    this.#view.setUint16(this.#filled, key.length);
     this.#filled += 2;
-    if (key.length >= LONG_KEY) this.#writeValueLength(key);
     this.#buffer.set(key, this.#filled);
     this.#filled += key.length;
   }
@@ -198,5 +190,12 @@ export class StateRowWriter {
 
 function kindOf(row: StateRow): number {
   if (row.type === 'record' && row.record.deadlineMs !== undefined) return KIND.expiringRecord;
-  return row.type === 'put' && row.deadlineMs !== undefined ? KIND.expiringPut : KIND[row.type];
+  if (row.type !== 'put') return KIND[row.type];
+  if (row.value === 'keep') return row.deadlineMs === undefined ? KIND.keepingPut : KIND.expiringKeepingPut;
+  return row.deadlineMs === undefined ? KIND.put : KIND.expiringPut;
+}
+
+/** A snapshot that could not be loaded must not be written, because the node would then delete the log before it. */
+function unwritable(what: string): QuorateError {
+  return new QuorateError('INTERNAL', `a snapshot cannot hold ${what}`);
 }

@@ -14,15 +14,17 @@ import { isSheddable } from '../../../src/wire/operations/write-priority.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 
 type Write = Extract<ClientMessage, { type: 'write' }>;
 
 /** A session holds few responses, so that it is sometimes full. */
-const SESSION_LIMITS = {
+const LIMITS = {
+  ...STATE_LIMITS,
   maxSessions: 4,
   maxUnacknowledged: 1_024,
   maxSessionBytes: 4_096,
-  maxAllBytes: 4_096,
+  maxAllBytes: 16_384,
 };
 
 /** A write that waits for the log, with the callback for its result. */
@@ -54,7 +56,7 @@ export class StoreCluster {
   readonly nodes: readonly StoreNode[];
   readonly #time: EventQueue;
   readonly #random: Random;
-  readonly #machine = createStateMachine(SESSION_LIMITS);
+  readonly #machine = createStateMachine(LIMITS);
   readonly #hear: (connection: number, message: ServerMessage) => void;
   #proposals: Proposal[] = [];
   #leader: string | null = 'n1';

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 
 import { MAX_ITEM, KeyHashTable } from '../../../src/kv/tables/key-hash-table.ts';
 import { runs } from '../../support/runs.ts';
+import { Meter } from '../../../src/kv/cost/meter.ts';
 
 /** About twenty for each part of the directory, so that hashes collide, and parts grow and shrink. */
 const KEYS = 5_000;
@@ -17,7 +18,7 @@ test('a key directory returns the same as a Map after any insertions and deletio
       fc.integer({ min: 0, max: 2 ** 32 - 1 }),
       fc.array(fc.nat(KEYS - 1).map(itemOf), { minLength: 3 * KEYS, maxLength: 5 * KEYS, size: 'max' }),
       (seed, toggled) => {
-        const directory = new KeyHashTable(seed, keyOf);
+        const directory = new KeyHashTable(new Meter(), seed, keyOf);
         const there = new Set<number>();
         const toggle = (item: number): void => {
           if (there.delete(item)) directory.delete(keyOf(item));
@@ -45,7 +46,7 @@ function expectSame(directory: KeyHashTable, there: ReadonlySet<number>): void {
 }
 
 test('deleting a missing key throws', () => {
-  const directory = new KeyHashTable(1, keyOf);
+  const directory = new KeyHashTable(new Meter(), 1, keyOf);
   directory.add(keyOf(0), 0);
   expect(() => directory.delete(keyOf(1))).toThrow('a key to delete must be in the key hash table');
 });

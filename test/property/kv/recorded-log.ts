@@ -5,19 +5,21 @@ import {
   createStateMachine,
   type Operation,
   type OperationResponse,
-  type SessionLimits,
+  type StateLimits,
 } from '../../../src/kv/index.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyOperationWithExpiry, LEASES } from './arbitraries.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 
 /** Small limits, so that some sessions and some of their requests are refused. */
-export const LIMITS: SessionLimits = {
+export const LIMITS: StateLimits = {
+  ...STATE_LIMITS,
   maxSessions: 3,
   maxUnacknowledged: 4,
   maxSessionBytes: 1_100,
-  maxAllBytes: 2_000,
+  maxAllBytes: 6_000,
 };
 
 const TERM = 1;

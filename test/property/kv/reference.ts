@@ -134,7 +134,7 @@ export class Reference {
   }
 }
 
-export function encoded(response: OperationResponse | null): CanonicalEncoder {
+function encoded(response: OperationResponse | null): CanonicalEncoder {
   const bytes = new CanonicalEncoder();
   bytes.write(response);
   return bytes;

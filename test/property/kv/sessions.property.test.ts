@@ -1,39 +1,42 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import { createStateMachine, type SessionLimits } from '../../../src/kv/index.ts';
+import { createStateMachine, type StateLimits } from '../../../src/kv/index.ts';
 import type { ResponseToStore } from '../../../src/sim/model/operation-model.ts';
 import type { ModelSession, ModelState } from '../../../src/sim/model/state.ts';
-import { encoded, Reference } from './reference.ts';
+import { Reference } from './reference.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
+import { responseBytes } from '../../../src/ops/response-size.ts';
 
-const LIMITS: SessionLimits = {
+const LIMITS: StateLimits = {
+  ...STATE_LIMITS,
   maxSessions: 3,
   maxUnacknowledged: 4,
   maxSessionBytes: 1_100,
-  maxAllBytes: 2_000,
+  maxAllBytes: 12_000,
 };
 
-/** What a stored response costs in addition to its encoded bytes. */
+/** What a stored response costs in addition to its size. */
 const CHARGE_BYTES = 256;
 
 function bytesOf(sessions: readonly ModelSession[]): number {
   const responses = sessions.flatMap((session) => session.responses);
-  return responses.reduce((sum, { response }) => sum + CHARGE_BYTES + encoded(response).length, 0);
+  return responses.reduce((sum, { response }) => sum + CHARGE_BYTES + responseBytes(response), 0);
 }
 
-/** A session gets only its guaranteed share once its principal stores as many bytes as are free. */
+/** Beside its oldest request, a session takes one only if a small response would leave free what its principal has. */
 function hasRoom({ session, sequence, purpose }: ResponseToStore, state: ModelState): boolean {
   const { maxSessions, maxUnacknowledged, maxSessionBytes, maxAllBytes } = LIMITS;
   if (sequence > session.acknowledgedThrough + maxUnacknowledged) return false;
-  if (purpose === 'resolve') return true;
+  if (sequence === session.acknowledgedThrough + 1) return true;
+  if (purpose === 'write' && bytesOf([session]) >= maxSessionBytes) return false;
   const all = state.sessions.values();
   const ownBytes = bytesOf(all.filter(({ principal }) => principal === session.principal));
-  return (
-    bytesOf([session]) < (ownBytes < maxAllBytes - bytesOf(all) ? maxSessionBytes : maxAllBytes / maxSessions)
-  );
+  const smallBytes = maxAllBytes / 2 / maxSessions;
+  return ownBytes + smallBytes <= maxAllBytes / 2 - bytesOf(all) - smallBytes;
 }
 
 test('sessions give the same responses and digest as the reference model', () => {

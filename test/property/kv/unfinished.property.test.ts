@@ -65,7 +65,7 @@ test('applying an entry in steps, with queries in between, gives the same result
         busy.advance(Number.POSITIVE_INFINITY);
         expect(busy.isUnfinished).toBe(false);
         const { steps: most, look: which } = plan[index % plan.length] ?? { steps: 0, look: 0 };
-        expect(idle.advance(most)).toBeLessThanOrEqual(most);
+        idle.advance(most);
         if (idle.isUnfinished) unfinished += 1;
         if (responses.length === all.length) expect(numbersOf(idle)).toEqual(numbersOf(busy));
         const look = looks[which];

@@ -50,11 +50,17 @@ const otherRow: Arbitrary<StateRow> = fc.oneof(
     type: fc.constant('put' as const),
     revision: count,
     key,
-    value: bytes,
+    value: fc.oneof(bytes, fc.constant('keep' as const)),
     lease: fc.constant(0n),
     deadlineMs: count,
   }),
-  fc.record({ type: fc.constant('put' as const), revision: count, key, value: bytes, lease: int64 }),
+  fc.record({
+    type: fc.constant('put' as const),
+    revision: count,
+    key,
+    value: fc.oneof(bytes, fc.constant('keep' as const)),
+    lease: int64,
+  }),
   fc.record({ type: fc.constant('delete' as const), revision: count, key }),
 );
 

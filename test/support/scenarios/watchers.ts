@@ -4,7 +4,7 @@
  */
 import type { CommittedLog } from '../../../src/sim/linearizability/index.ts';
 import { replayRevisions } from '../../../src/sim/invariants/service/watches.ts';
-import { SESSION_LIMITS } from '../../../src/kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import type { Database } from '../cluster.ts';
 import type { FaultableCluster, FaultNode } from '../faults/vocabulary.ts';
 import { Follower } from '../watch-audit/follower.ts';
@@ -51,7 +51,7 @@ export class Watchers {
   complaints(log: CommittedLog): readonly string[] {
     if (this.#all.length === 0) return [];
     const timed = log.map((entry) => ({ ...entry, atMs: 0 }));
-    const made = replayRevisions(timed, SESSION_LIMITS).map((each) => ({
+    const made = replayRevisions(timed, STATE_LIMITS).map((each) => ({
       ...each,
       events: each.events.map(shortened),
     }));

@@ -3,8 +3,10 @@ import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { IdleMapLimiter } from '../../../src/kv/tables/idle-map-limiter.ts';
 import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
-import { SESSION_LIMITS, SessionTable } from '../../../src/kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
+import { SessionTable } from '../../../src/kv/sessions/session-table.ts';
 import { RequestTable, toReadRequest } from '../../../src/server/requests/request-table.ts';
+import { Meter } from '../../../src/kv/cost/meter.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
@@ -39,7 +41,7 @@ it('idle connections release almost all memory of their former requests', () => 
 });
 
 it('idle sessions release almost all memory of their acknowledged responses, and keep the last response', () => {
-  const table = new SessionTable(SESSION_LIMITS);
+  const table = new SessionTable(new Meter(), STATE_LIMITS);
   const before = heapBytes();
   for (let id = 1n; id <= MAPS; id += 1n) {
     table.open({ id, number: id, ttlMs: 1, deadlineMs: 1, principal: 'user:ci' });

@@ -6,6 +6,8 @@ import { ImportWriter } from '../../../src/migration/import-writer.ts';
 import { checkImport } from '../../../src/server/watches/rejections.ts';
 import { errorFromFailure } from '../../../src/wire/failure-to-error.ts';
 import { ALL, bytes, put, Store } from './store.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 
 const NO_CHANGES = { ifRevision: 0, changes: [] };
 
@@ -128,3 +130,17 @@ test.each(['during', 'after'])(
     expect(restorer.finish().digest()).toBe(capture.digest);
   },
 );
+
+const isValid = (numbers: Partial<KvRecord>): boolean => {
+  const records = [{ ...record('a', 7), ...numbers }];
+  const batch = { id: 1n, number: 1, leases: [], records, deletedKeys: [], endedLeases: [] };
+  return decodeOperation(encodeOperation({ type: 'importBatch', ...batch }), DEFAULT_LIMITS).ok;
+};
+
+test('an import refuses a version or revision that later writes could raise beyond 2^53', () => {
+  expect([{ version: 4e15 }, { version: 2 ** 53 - 1 }, { modRevision: 2 ** 53 - 1 }].map(isValid)).toEqual([
+    true,
+    false,
+    false,
+  ]);
+});

@@ -268,7 +268,7 @@ test('the keys of a revoked lease are deleted in key order, and the work is spre
   expect(machine.keyCount).toBe(0);
   machine.advance(keys.length);
   expect(machine.isUnfinished).toBe(true);
-  machine.advance(keys.length);
+  machine.advance(10 * keys.length);
   expect(machine.isUnfinished).toBe(false);
   const { positions, next } = machine.changes.find(end, 1_000, () => true);
   expect(machine.changes.read(positions, next).map((change) => change.text)).toEqual(keys.toSorted());

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 
 import { OrderedKeys } from '../../../src/kv/tables/ordered-keys.ts';
 import { ALL, between, put, remove, Store } from './store.ts';
+import { Meter } from '../../../src/kv/cost/meter.ts';
 
 /** Every number below `count` once, in a mixed order. */
 function shuffled(count: number): readonly string[] {
@@ -23,7 +24,7 @@ test('20,000 keys that were put in mixed order are scanned in sorted order, and 
 });
 
 test('the key index throws if an existing key is inserted or a missing key is removed', () => {
-  const keys = new OrderedKeys();
+  const keys = new OrderedKeys(new Meter());
   keys.insert('a');
   expect(() => keys.insert('a')).toThrow('a key to insert must not be in the ordered key set already');
   expect(() => keys.remove('b')).toThrow('a key to remove must be in the ordered key set');
@@ -31,7 +32,7 @@ test('the key index throws if an existing key is inserted or a missing key is re
 });
 
 test('the key index fills its chunks when keys arrive in order, and merges small chunks after deletions', () => {
-  const keys = new OrderedKeys(512);
+  const keys = new OrderedKeys(new Meter(), 512);
   const inOrder = Array.from({ length: 51_200 }, (_, i) => String(i).padStart(6, '0'));
   for (const key of inOrder) keys.insert(key);
   expect(keys.chunkCount).toBe(100);

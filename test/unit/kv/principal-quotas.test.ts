@@ -7,7 +7,7 @@ import {
   type OperationResponse,
   StateRestorer,
 } from '../../../src/kv/index.ts';
-import { SESSION_LIMITS } from '../../../src/kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { codeOf } from './session-store.ts';
 import { bytes, PAGE, request, Store } from './store.ts';
 
@@ -143,7 +143,7 @@ test('a fence that is set again counts for the principal that set it last', () =
 });
 
 test('sessions are listed in pages by id, with their principals and the size of their responses', () => {
-  const shared = new Shared(new Store(createStateMachine({ ...SESSION_LIMITS, maxSessions: 10 })));
+  const shared = new Shared(new Store(createStateMachine({ ...STATE_LIMITS, maxSessions: 10 })));
   const { machine } = shared.store;
   const ids = ([ATTACKER, SECOND, THIRD] as const).map((principal) => {
     const response = shared.ask(principal, { type: 'sessionOpen', ttlMs: 1_000 });

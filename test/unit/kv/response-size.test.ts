@@ -2,6 +2,8 @@ import { describe, expect, test } from 'vitest';
 
 import type { Operation, TxnOperation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { ALL, bytes, one, PAGE, remove, SCAN, Store } from './store.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
+import { createStateMachine } from '../../../src/kv/index.ts';
 
 const MIB = 1 << 20;
 const LIMIT = { code: 'RESULT_TOO_LARGE', limit: 8 * MIB } as const;
@@ -70,4 +72,19 @@ describe('a response contains at most 8 MiB of records', () => {
     expect(rejected).toMatchObject({ type: 'failure', failure: LIMIT });
     expect(store.response(remove(ALL))).toMatchObject({ deleted: 8 });
   });
+});
+
+test('a transaction that has read too much fails at its next comparison or read, and writes nothing', () => {
+  const store = new Store(createStateMachine({ ...STATE_LIMITS, maxTxnReadBytes: MIB }));
+  store.run(putOf('large', new Uint8Array(MIB)));
+  const compare = { target: ALL, operator: '!=', operand: { type: 'value', value: bytes('x') } } as const;
+  const write = { type: 'increment', key: bytes('n'), by: 1n } as const;
+  const cause = { code: 'TOO_MANY_OPERATIONS', limit: MIB };
+  expect(store.response({ ...txn([write]), when: [compare, compare] })).toMatchObject({
+    failure: { at: 'when[1]', cause },
+  });
+  expect(store.response({ ...txn([write, { type: 'get', keys: names(1) }]), when: [compare] })).toMatchObject(
+    { failure: { at: 'do[1]', cause } },
+  );
+  expect(store.response({ ...txn([write]), when: [compare] })).toMatchObject({ results: [{ value: 1n }] });
 });

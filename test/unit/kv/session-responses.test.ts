@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 
-import { CanonicalEncoder } from '../../../src/kv/digest/canonical-encoder.ts';
-import { SESSION_LIMITS, SessionTable } from '../../../src/kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { codeOf, Sessions } from './session-store.ts';
 import { ALL, compact, increment, put, remove, Store } from './store.ts';
+
+const swap = (letter: string) => put('a', letter.repeat(6_000), { returnPrevious: true });
 
 describe('the responses that a session keeps for retries', () => {
   test('are limited to 1,024 sequence numbers after the last acknowledged one, and a write beyond is refused', () => {
@@ -16,50 +17,54 @@ describe('the responses that a session keeps for retries', () => {
   });
 
   test('are limited in bytes per session, per principal and in total, but every session gets a minimum share', () => {
-    const limits = { maxSessions: 8, maxUnacknowledged: 100, maxSessionBytes: 4_000, maxAllBytes: 14_000 };
+    const limits = { ...STATE_LIMITS, maxSessions: 28, maxSessionBytes: 4_000, maxAllBytes: 28_000 };
     const sessions = new Sessions(limits);
     const kept = (session: bigint): number => {
       let sequence = 1;
       while (codeOf(sessions.write(sequence, put('a', ''), {}, session)) === 'put') sequence += 1;
       return sequence - 1;
     };
-    // Each response counts as 256 bytes, plus 93 for the content of the response to a put: 349.
+    // Each response counts as 256 bytes, plus 97 for the content of the response to a put: 353.
     const opened = [sessions.open(0), sessions.open(0, 'user:other'), sessions.open(0)];
-    expect([sessions.id, ...opened].map(kept)).toEqual([12, 9, 11, 6]);
+    expect([sessions.id, ...opened].map(kept)).toEqual([12, 7, 9, 1]);
     expect(codeOf(sessions.write(13, put('a', ''), { acknowledgedThrough: 12 }))).toBe('put');
   });
 
-  test('are measured without being encoded, because a response may contain 100,000 records', () => {
-    let looks = 0;
-    const record = {
-      key: Buffer.from('key'),
-      value: Buffer.from('value'),
-      createRevision: 1,
-      modRevision: 2,
-      lease: 7n,
-      get version() {
-        looks += 1;
-        return 2;
-      },
-    };
-    const response = { type: 'delete', revision: 3, deleted: 2, previous: [record, record] } as const;
-    const written = new CanonicalEncoder();
-    written.write(response);
-    const bytes = 256 + written.length;
-    looks = 0;
-    const hasRoomIn = (maxSessionBytes: number): boolean => {
-      const table = new SessionTable({ ...SESSION_LIMITS, maxSessionBytes });
-      table.open({ id: 1n, number: 1n, ttlMs: 1_000, deadlineMs: 1_000, principal: 'user:ci' });
-      table.storeResponse(1n, 2, response);
-      return table.canStoreResponse(1n, 3, 1);
-    };
-    expect([bytes, bytes + 1].map(hasRoomIn)).toEqual([false, true]);
-    // One check for each stored copy.
-    expect(looks).toBe(4);
+  test('fail a write whose response is beyond the share of its principal, and the write has no effect', () => {
+    const sessions = new Sessions({ ...STATE_LIMITS, maxSessions: 20, maxAllBytes: 40_000 });
+    const [second, ofOther] = [sessions.open(0), sessions.open(0, 'user:other')];
+    sessions.outside(swap('x'));
+    expect(codeOf(sessions.write(1, swap('y')))).toBe('put');
+    const before = sessions.store.get('a');
+    expect(codeOf(sessions.write(1, swap('z'), {}, second))).toBe('RESULT_TOO_LARGE');
+    expect(
+      codeOf(sessions.write(2, remove(ALL, { returnPrevious: true }), { acknowledgedThrough: 1 }, second)),
+    ).toBe('RESULT_TOO_LARGE');
+    expect([sessions.store.get('a'), sessions.store.machine.revision]).toEqual([before, 3]);
+    expect(codeOf(sessions.write(1, put('b', ''), {}, ofOther))).toBe('put');
+    sessions.outside({ type: 'sessionClose', id: sessions.id });
+    // The client was told that the write has failed, so a late copy must fail too.
+    expect(codeOf(sessions.write(2, remove(ALL, { returnPrevious: true }), {}, second))).toBe(
+      'RESULT_TOO_LARGE',
+    );
+    expect(codeOf(sessions.write(3, swap('z'), {}, second))).toBe('put');
+  });
+
+  test('count cancelled requests towards the share of their principal', () => {
+    const sessions = new Sessions({ ...STATE_LIMITS, maxSessions: 20, maxAllBytes: 40_000 });
+    const codes = Array.from({ length: 100 }, (_, at) => codeOf(sessions.resolve(at + 2)));
+    expect(codes.indexOf('TOO_MANY_UNACKNOWLEDGED')).toBe(34);
+    expect(codeOf(sessions.resolve(1))).toBe('resolve');
   });
 
   test('do not block the write with the lowest unacknowledged sequence number, even at the byte limit', () => {
-    const limits = { maxSessions: 4, maxUnacknowledged: 100, maxSessionBytes: 300, maxAllBytes: 8_000 };
+    const limits = {
+      ...STATE_LIMITS,
+      maxSessions: 4,
+      maxUnacknowledged: 100,
+      maxSessionBytes: 300,
+      maxAllBytes: 8_000,
+    };
     const sessions = new Sessions(limits);
     expect(codeOf(sessions.write(3, put('a', '')))).toBe('put');
     expect(codeOf(sessions.write(2, put('a', '')))).toBe('TOO_MANY_UNACKNOWLEDGED');
@@ -98,7 +103,13 @@ describe('the responses that a session keeps for retries', () => {
   });
 
   test('do not prevent a request from being resolved as never applied, even at the byte limit', () => {
-    const limits = { maxSessions: 4, maxUnacknowledged: 100, maxSessionBytes: 300, maxAllBytes: 8_000 };
+    const limits = {
+      ...STATE_LIMITS,
+      maxSessions: 4,
+      maxUnacknowledged: 100,
+      maxSessionBytes: 300,
+      maxAllBytes: 8_000,
+    };
     const sessions = new Sessions(limits);
     sessions.write(1, put('a', ''));
     expect(codeOf(sessions.write(2, put('a', '')))).toBe('TOO_MANY_UNACKNOWLEDGED');

@@ -3,9 +3,9 @@ import {
   createStateMachine,
   type Operation,
   type OperationResponse,
-  type SessionLimits,
+  type StateLimits,
 } from '../../../src/kv/index.ts';
-import { SESSION_LIMITS } from '../../../src/kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { request, Store } from './store.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 
@@ -24,7 +24,7 @@ export class Sessions {
   readonly store: Store;
   readonly id: bigint;
 
-  constructor(limits: SessionLimits = SESSION_LIMITS) {
+  constructor(limits: StateLimits = STATE_LIMITS) {
     this.store = new Store(createStateMachine(limits));
     this.id = this.open(0);
   }

@@ -169,11 +169,12 @@ test.each([
   };
   const propose = (operation: Operation): void => apply(machine, operation);
   const compactor = startCompactor({ machine, view: viewOf(leads), policy: terms, propose });
+  const value = new Uint8Array(WRITE_BYTES);
   const spans: number[] = [];
   for (let write = 0; write < 400; write += 1) {
-    compactor.onApplied(0, write * WRITE_BYTES);
+    compactor.onApplied(0, 0);
     spans.push(machine.revision - machine.history.compactRevision);
-    apply(machine, { type: 'increment', key: KEY, by: 1n });
+    apply(machine, { type: 'put', key: KEY, value, conditions: [], returnPrevious: false });
   }
   const later = spans.slice(100);
   expect([Math.min(...later), Math.max(...later)]).toEqual(expected);

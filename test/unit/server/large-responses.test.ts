@@ -3,11 +3,10 @@ import { expect, test } from 'vitest';
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
 import { bytes, put } from '../kv/store.ts';
-import { Bench, STEPS_PER_TURN, write } from './loop-bench.ts';
+import { Bench, write } from './loop-bench.ts';
 
-/** The limit of the copied bytes per turn, in addition to one response. */
-const TURN_BYTES = STEPS_PER_TURN * 4_096;
-const VALUE = 'x'.repeat(TURN_BYTES);
+/** An entry pauses after it has read and returned two of these. */
+const VALUE = 'v'.repeat(1 << 20);
 const KEYS = 12;
 
 test.each<{ what: string; telling: (key: string) => Operation }>([

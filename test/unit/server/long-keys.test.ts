@@ -33,7 +33,7 @@ function mostKeysPerTurn(keyBytes: number): number {
   return most;
 }
 
-test('transactions with short keys are applied in one turn, and those with long keys one per turn', () => {
+test('transactions with short keys are applied in one turn, and those with long keys in parts', () => {
   expect(mostKeysPerTurn(16)).toBe(TRANSACTIONS * KEYS_EACH);
-  expect(mostKeysPerTurn(4_000)).toBe(KEYS_EACH);
+  expect(mostKeysPerTurn(4_000)).toBeLessThan(KEYS_EACH);
 });

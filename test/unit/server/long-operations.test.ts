@@ -50,7 +50,7 @@ test('a deletion of many keys does not delay heartbeats, and is never partially 
     expect(bench.sent('raft')).not.toEqual([]);
     expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
   }
-  bench.settle(now);
+  while (bench.machine.isUnfinished) bench.settle(now);
   bench.settle(now);
   expect(bench.responses().at(-1)).toMatchObject({ id: 102, result: { count: 0 } });
 });
@@ -63,13 +63,13 @@ test('a deletion of many keys does not delay heartbeats when another write arriv
   bench.acknowledge(4, 621);
   expect(bench.machine.isUnfinished).toBe(true);
   expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
-  for (let turns = 0; turns < TURNS; turns += 1) bench.settle(622);
+  for (let turns = 0; turns < 2 * TURNS; turns += 1) bench.settle(622);
   expect(bench.responses().at(-1)).toMatchObject({ id: 102 });
 });
 
 test('a renewal of many leases uses up the work limit of a turn, so later requests wait for the next turn', () => {
   const bench = benchWithKeys();
-  const ids = Array.from({ length: STEPS_PER_TURN }, (_, id) => BigInt(id + 1));
+  const ids = Array.from({ length: 2 * STEPS_PER_TURN }, (_, id) => BigInt(id + 1));
   bench.say(write(101, { type: 'leaseRenew', ids }), 620);
   bench.settle(620);
   bench.say(increment(102), 621);
@@ -136,7 +136,7 @@ test('several large deletions that arrive together are applied in separate turns
   bench.settle(620);
   bench.acknowledge(bench.lastSent, 621);
   const answered = new Set([bench.responses().length]);
-  for (let turn = 1; turn < prefixes.length * TURNS; turn += 1) {
+  for (let turn = 1; turn < prefixes.length * 2 * TURNS; turn += 1) {
     bench.loop.turn(621);
     answered.add(bench.responses().length);
   }
@@ -192,8 +192,8 @@ test.each<{ what: string; operation: Operation; response: object }>([
   },
   {
     what: 'a transaction that reads many keys',
-    operation: txn(readAll, { ...under('~'), target: one('absent') }),
-    response: { results: [{ count: KEYS }, {}] },
+    operation: txn(...Array.from({ length: TURNS }, () => readAll), { ...under('~'), target: one('absent') }),
+    response: { results: [...Array.from({ length: TURNS }, () => ({ count: KEYS })), {}] },
   },
   {
     what: 'a deletion that returns many keys',
@@ -226,7 +226,10 @@ test.each([
   {
     what: 'reads much',
     operation: (prefix: string) =>
-      txn({ ...readAll, range: under(prefix).target }, { ...under(''), target: one(prefix) }),
+      txn(...Array.from({ length: TURNS }, () => ({ ...readAll, range: under(prefix).target })), {
+        ...under(''),
+        target: one(prefix),
+      }),
   },
 ])('a client that repeatedly $what has to wait, and does not delay others', ({ operation }) => {
   const bench = filled(['a', 'b', 'c'], 2 * KEYS);

@@ -17,6 +17,7 @@ import { newScheduler, stepBudgets } from '../../support/scheduler.ts';
 import { ALL, bytes, put, SCAN } from '../kv/store.ts';
 import { Bench, heartbeat, HEARTBEAT_MS, STEPS_PER_TURN } from './loop-bench.ts';
 import { from } from './sender.ts';
+import { Meter, MIN_STEP_US } from '../../../src/kv/cost/meter.ts';
 
 const TURNS = 5;
 const KEYS = TURNS * STEPS_PER_TURN;
@@ -45,8 +46,9 @@ const historicalGet: HistoricalQuery = {
   read: { type: 'get', keys: allKeys },
 };
 
-function* stepsOf(steps: number): Generator<unknown, QueryResult> {
-  for (let step = 1; step < steps; step += 1) yield;
+function* stepsOf(meter: Meter, steps: number): Generator<unknown, QueryResult> {
+  for (let step = 1; step < steps; step += 1) yield meter.charge(MIN_STEP_US);
+  meter.charge(MIN_STEP_US);
   return { type: 'get', records: [] };
 }
 
@@ -135,13 +137,14 @@ test('a read whose client has given up is stopped', () => {
 
 test('a long read restarts and lets writes pass when the writes that wait for it use too much memory', () => {
   const scheduler = newScheduler({ budgets: stepBudgets(STEPS_PER_TURN) });
-  const reads = new LongReads(scheduler, (request) => ask(request));
+  const meter = new Meter();
+  const reads = new LongReads(meter, scheduler, (request) => ask(request));
   const told: number[] = [];
   let begun = 0;
   const ask = (request: ReadRequest): void => {
     const number = (begun += 1);
     const response = (): number => told.push(number);
-    reads.submit({ request, work: stepsOf(KEYS), respond: response });
+    reads.submit({ request, work: stepsOf(meter, KEYS), respond: response });
   };
   const turn = (now: number, waitingBytes: number): void => {
     scheduler.beginTurn(now);
@@ -177,12 +180,13 @@ test('a write that has waited four seconds for a long read is applied, and the r
 
 test('a read does not restart because of a write that has just arrived, however long the read already takes', () => {
   const scheduler = newScheduler({ budgets: stepBudgets(STEPS_PER_TURN) });
-  const reads = new LongReads(scheduler, (request) => ask(request));
+  const meter = new Meter();
+  const reads = new LongReads(meter, scheduler, (request) => ask(request));
   let begun = 0;
   let told = 0;
   const ask = (request: ReadRequest): void => {
     begun += 1;
-    reads.submit({ request, work: stepsOf(KEYS), respond: () => (told += 1) });
+    reads.submit({ request, work: stepsOf(meter, KEYS), respond: () => (told += 1) });
   };
   ask(toReadRequest(from(1), read(101, compareAll), 0));
   for (let turn = 0; turn < TURNS; turn += 1) {
@@ -206,11 +210,12 @@ test('the first entry of a new leader, which is empty, waits for at most one of 
 test('with many queued small reads, each is checked for cancellation only a few times', () => {
   const CLIENTS = 200;
   const scheduler = newScheduler({ budgets: stepBudgets(1) });
-  const reads = new LongReads(scheduler, (request) => ask(request));
+  const meter = new Meter();
+  const reads = new LongReads(meter, scheduler, (request) => ask(request));
   let looks = 0;
   let told = 0;
   const ask = (request: ReadRequest): void =>
-    reads.submit({ request, work: stepsOf(2), respond: () => (told += 1) && 0 });
+    reads.submit({ request, work: stepsOf(meter, 2), respond: () => (told += 1) && 0 });
   for (let client = 1; client <= CLIENTS; client += 1) {
     const request = toReadRequest(from(client), read(1, compareAll), 0);
     const settled = { get: () => (looks += 1) === 0 };

@@ -34,7 +34,7 @@ class RoomBench {
 
   #response({ connection, principal, id }: ReadRequest): void {
     this.answered.push(`${connection}/${id}`);
-    this.room.charge(principal, MIB, 1);
+    this.room.charge(principal, MIB);
   }
 
   /** Returns the clients that are answered in the next turn. */

@@ -51,9 +51,9 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
 const NEVER: StateRow = { type: 'storedResponse', session, sequence: 4, response: null };
 
 const SCALARS =
-  '03 00000031 01 0000000000000007 0000020000000000 000000000000012c 0000000000000002 0000000000000001 0000000000000009';
+  '04 00000031 01 0000000000000007 0000020000000000 000000000000012c 0000000000000002 0000000000000001 0000000000000009';
 
-/** The bytes of format 3, which must never change, because a node must be able to read its own files. */
+/** The bytes of format 4, which must never change, because a node must be able to read its own files. */
 const GOLDEN: readonly (readonly [row: StateRow, hex: string])[] = [
   [ROWS.scalars, SCALARS],
   [
@@ -116,7 +116,7 @@ describe('the rows of a snapshot', () => {
   it('contain keys and values as views of the received chunk', () => {
     const stream = bytesOf(SCALARS + GOLDEN[6]?.[1]);
     const [, put] = new StateRowReader().push(stream);
-    if (put?.type !== 'put') throw new Error('not a put');
+    if (put?.type !== 'put' || put.value === 'keep') throw new Error('not a put');
     expect(put.key.buffer).toBe(stream.buffer);
     expect(put.value.buffer).toBe(stream.buffer);
   });
@@ -140,10 +140,10 @@ it('writing a row that is too large to be read back throws', () => {
 
 describe('a stream is refused', () => {
   it.each([
-    ['of another format', '01', 'FORMAT_UNSUPPORTED', 'format 1; this version reads format 3'],
+    ['of another format', '01', 'FORMAT_UNSUPPORTED', 'format 1; this version reads format 4'],
     [
       'without scalars',
-      '03 0000000c 07 000000000000012c 0001 61',
+      '04 0000000c 07 000000000000012c 0001 61',
       'CORRUPT',
       'the scalars row must be first and occur only once',
     ],

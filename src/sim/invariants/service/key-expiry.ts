@@ -3,7 +3,7 @@
  * than a second without faults. The check measures in cluster time; lease-expiry.ts compares that with the real time.
  * workload/expiring-key-writer.ts checks that no key expires early.
  */
-import { createStateMachine, type SessionLimits } from '../../../kv/index.ts';
+import { createStateMachine, type StateLimits } from '../../../kv/index.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 import { MAX_LATE_MS, type ProposedEntry } from './lease-expiry.ts';
 
@@ -15,10 +15,10 @@ export const KEY_EXPIRES_ON_TIME = 'a key expires on time';
  */
 export function checkKeyExpiry(
   log: readonly ProposedEntry[],
-  sessionLimits: SessionLimits,
+  stateLimits: StateLimits,
   faultFreeMs: (fromMs: number, toMs: number) => number,
 ): void {
-  const machine = createStateMachine(sessionLimits);
+  const machine = createStateMachine(stateLimits);
   for (const { index, term, clusterTimeMs, requests, proposedAtMs } of log) {
     const dueForMs = clusterTimeMs - machine.earliestKeyDeadlineMs;
     const lateMs = dueForMs > 0 ? faultFreeMs(proposedAtMs - dueForMs, proposedAtMs) : 0;

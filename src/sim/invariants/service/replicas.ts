@@ -9,7 +9,7 @@
  *   a second replay, which never frees old events.
  */
 import { createStateMachine } from '../../../kv/index.ts';
-import type { SessionLimits } from '../../../kv/index.ts';
+import type { StateLimits } from '../../../kv/index.ts';
 import type { OperationResponse, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { CommittedEntry, CommittedLog } from '../../linearizability/index.ts';
@@ -24,7 +24,7 @@ export interface ReplicaState {
 
 export interface ReplicaOptions {
   /** The session limits that the cluster ran with. @default the production limits */
-  readonly sessionLimits?: SessionLimits;
+  readonly stateLimits?: StateLimits;
   /**
    * The state machine on which the log is replayed, with a stopped clock, to check that every change alters the digest.
    * Defaults to a new state machine.
@@ -40,9 +40,9 @@ export function checkReplicas(
   log: CommittedLog,
   replicas: readonly ReplicaState[],
   nowMs: number,
-  { sessionLimits, still = createStateMachine(sessionLimits) }: ReplicaOptions = {},
+  { stateLimits, still = createStateMachine(stateLimits) }: ReplicaOptions = {},
 ): void {
-  const whole = createStateMachine(sessionLimits);
+  const whole = createStateMachine(stateLimits);
   const events = new EventCounts();
   const kept = new StoredResponses();
   for (const entry of log) {
@@ -66,8 +66,8 @@ export function checkReplicas(
  * Replays the log on a state machine, and returns which requests were rejected because their session could store no
  * more responses.
  */
-export function findSessionFullRejections(log: CommittedLog, sessionLimits: SessionLimits): WasSessionFull {
-  const machine = createStateMachine(sessionLimits);
+export function findSessionFullRejections(log: CommittedLog, stateLimits: StateLimits): WasSessionFull {
+  const machine = createStateMachine(stateLimits);
   const rejected = new Set<string>();
   for (const { index, term, clusterTimeMs, requests } of log) {
     applyEmptyEntriesBefore(machine, index);

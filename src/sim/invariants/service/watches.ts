@@ -10,7 +10,7 @@
  *   reported    4: delete a                                   <- broken: 2 is missing
  */
 import { createStateMachine } from '../../../kv/index.ts';
-import type { SessionLimits, StateMachine } from '../../../kv/index.ts';
+import type { StateLimits, StateMachine } from '../../../kv/index.ts';
 import { inRange, keyToLatin1, toLatin1Range } from '../../../kv/tables/key-text.ts';
 import type { KeyRange, KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { WatchFilter } from '../../../wire/messages/client-protocol.ts';
@@ -54,10 +54,10 @@ const PAGE = { maxPageRecords: 1_000_000, maxPageBytes: Number.MAX_SAFE_INTEGER 
 export function checkWatches(
   log: readonly TimedEntry[],
   histories: readonly WatchHistory[],
-  { nowMs, dueMs, sessionLimits }: { nowMs: number; dueMs: number; sessionLimits: SessionLimits },
+  { nowMs, dueMs, stateLimits }: { nowMs: number; dueMs: number; stateLimits: StateLimits },
 ): void {
   if (histories.length === 0) return;
-  const made = replayRevisions(log, sessionLimits);
+  const made = replayRevisions(log, stateLimits);
   for (const history of histories) {
     const mismatch = findWatchMismatch(history, made, dueMs);
     if (mismatch !== null)
@@ -128,9 +128,9 @@ function recordText(record: KvRecord | null): string {
 /** Returns the changes of a whole log by executing it again. */
 export function replayRevisions(
   log: readonly TimedEntry[],
-  sessionLimits: SessionLimits,
+  stateLimits: StateLimits,
 ): readonly RevisionEvents[] {
-  const machine = createStateMachine(sessionLimits);
+  const machine = createStateMachine(stateLimits);
   const made: RevisionEvents[] = [];
   let before: ReadonlyMap<string, KvRecord> = new Map();
   for (const { index, term, clusterTimeMs, requests, atMs } of log) {

@@ -220,6 +220,7 @@ const stepFailureFields = {
   DUPLICATE_KEY: {},
   LEASE_NOT_FOUND: { lease: bigint },
   FENCED: { current: nullable(number) },
+  TOO_MANY_OPERATIONS: { limit: number },
   RESULT_TOO_LARGE: { limit: number },
 };
 type EncodableFailure = StepFailure | Extract<Failure, { readonly code: 'TXN_FAILED' | 'LEASE_EXISTS' }>;

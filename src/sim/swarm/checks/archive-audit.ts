@@ -7,7 +7,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ALL_IN_MEMORY, createStateMachine } from '../../../kv/index.ts';
-import type { KvRecord, Revision, SessionLimits, StateMachine } from '../../../kv/index.ts';
+import type { KvRecord, Revision, StateLimits, StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/index.ts';
 import { type ArchiveRange, findRanges, readCatalog } from '../../../server/archive/catalog.ts';
 import { endOfPage, type LogPage } from '../../../server/archive/log-page.ts';
@@ -50,7 +50,7 @@ interface ArchiveAuditWorld extends Pick<SimulationContext, 'kernel' | 'network'
 
 interface ArchiveAuditParts extends Pick<ArchiveJobParts, 'world' | 'draws'> {
   readonly singleHistory: Pick<SingleHistoryChecks, 'archive' | 'tolerance'>;
-  readonly sessionLimits: SessionLimits;
+  readonly stateLimits: StateLimits;
 }
 
 export class ArchiveAudit {
@@ -62,11 +62,11 @@ export class ArchiveAudit {
   #restoreCount = 0;
 
   constructor(
-    { sessionLimits }: RunPlan,
+    { stateLimits }: RunPlan,
     world: ArchiveAuditWorld,
     singleHistory: ArchiveAuditParts['singleHistory'],
   ) {
-    const parts = { world, singleHistory, sessionLimits, draws: world.random.stream('archive job') };
+    const parts = { world, singleHistory, stateLimits, draws: world.random.stream('archive job') };
     this.#parts = parts;
     this.#job = new ArchiveJob({
       ...parts,
@@ -138,10 +138,10 @@ export class ArchiveAudit {
   }
 
   async #compareWithCommittedLog(folder: MemoryArchiveFolder): Promise<void> {
-    const { singleHistory, sessionLimits } = this.#parts;
+    const { singleHistory, stateLimits } = this.#parts;
     const log = singleHistory.archive.committed.map(({ entry }) => entry);
     const targets = this.#drawRevisions(log, await this.#rangesOf(folder));
-    const machine = createStateMachine(sessionLimits);
+    const machine = createStateMachine(stateLimits);
     for (const entry of log) {
       const before = machine.revision;
       applyEntry(machine, entry);
@@ -156,8 +156,8 @@ export class ArchiveAudit {
 
   /** Returns the ends of the ranges, and random revisions in them. Those inside an entry are rare, and preferred. */
   #drawRevisions(log: readonly Entry[], ranges: readonly ArchiveRange[]): readonly Revision[] {
-    const { draws, sessionLimits } = this.#parts;
-    const machine = createStateMachine(sessionLimits);
+    const { draws, stateLimits } = this.#parts;
+    const machine = createStateMachine(stateLimits);
     const ends = new Set<Revision>();
     for (const entry of log) {
       applyEntry(machine, entry);
@@ -177,7 +177,7 @@ export class ArchiveAudit {
     revision: Revision,
     snapshot?: string,
   ): Promise<readonly KvRecord[]> {
-    const state = { sessionLimits: this.#parts.sessionLimits, newMemory: () => ALL_IN_MEMORY };
+    const state = { stateLimits: this.#parts.stateLimits, newMemory: () => ALL_IN_MEMORY };
     const options = {
       target: { type: 'revision', revision },
       state,

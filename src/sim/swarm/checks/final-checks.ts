@@ -61,21 +61,21 @@ export function runFinalChecks(
     return { index: entry.index, term: entry.term, ...times, ...content };
   });
   const log = entries.filter((_, place) => committed[place]?.entry.kind === 'command');
-  const { sessionLimits } = plan;
+  const { stateLimits } = plan;
   const { verdict, report } = checkLinearizability(history, log, {
-    maxSessions: sessionLimits.maxSessions,
-    wasSessionFull: findSessionFullRejections(log, sessionLimits),
+    maxSessions: stateLimits.maxSessions,
+    wasSessionFull: findSessionFullRejections(log, stateLimits),
   });
   if (verdict !== 'legal') throw new InvariantViolation(`linearizability (${verdict})`, null, nowMs, report);
   const replicas = nodes.flatMap(({ id, running }): ReplicaState[] => {
     const machine = running?.core?.machine;
     return machine === undefined ? [] : [{ node: id, machine }];
   });
-  checkReplicas(log, replicas, nowMs, { sessionLimits });
-  checkWatches(log, watchers, { nowMs, dueMs: hasRecovered ? nowMs - NOTIFIED_WITHIN_MS : 0, sessionLimits });
+  checkReplicas(log, replicas, nowMs, { stateLimits });
+  checkWatches(log, watchers, { nowMs, dueMs: hasRecovered ? nowMs - NOTIFIED_WITHIN_MS : 0, stateLimits });
   const faultFreeMs = (fromMs: number, toMs: number): number =>
     faultFree.reduce((sum, each) => sum + overlapMs(each, fromMs, toMs), 0);
-  if (plan.hasExpiringKeys) checkKeyExpiry(entries, sessionLimits, faultFreeMs);
+  if (plan.hasExpiringKeys) checkKeyExpiry(entries, stateLimits, faultFreeMs);
   return checkLeaseExpiry(entries, faultFreeMs, (fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
 }
 

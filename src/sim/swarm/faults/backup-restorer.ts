@@ -3,7 +3,7 @@
  * committed log up to some index; replaying it gives the state that `quorate snapshot save` would have written.
  */
 import { createStateMachine, type StateMachine } from '../../../kv/index.ts';
-import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
+import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { Entry, Membership } from '../../../raft/index.ts';
 import {
   type RestoredCluster,
@@ -38,7 +38,7 @@ export type SimulatedBackup = readonly Entry[];
 export interface RestoreContext extends ClientContext, Pick<LeaseHolderContext, 'aheadMs'> {
   readonly random: RandomSource;
   readonly nodes: readonly SimulatedNode[];
-  readonly sessionLimits: SessionLimits;
+  readonly stateLimits: StateLimits;
   readonly snapshotChunkBytes: number;
   readonly recording: Pick<HistorySink, 'kernel' | 'fail' | 'note'>;
   /** Returns the committed log of the first cluster. */
@@ -106,7 +106,7 @@ export class BackupRestorer {
 
   /** Returns the state after `log`, and tells the invariant which leases the first cluster has granted. */
   #replayIntoStateMachine(log: readonly Entry[]): StateMachine {
-    const machine = createStateMachine(this.#world.sessionLimits);
+    const machine = createStateMachine(this.#world.stateLimits);
     for (const entry of log) {
       const { clusterTimeMs, requests } =
         entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };

@@ -2,8 +2,8 @@
  * Generates a run's plan (its cluster, load and faults) from a seed. Each seed enables only a random subset of the
  * fault kinds, because some faults hide the effects of others (swarm testing, Groce et al. 2012).
  */
-import { SESSION_LIMITS } from '../../../kv/sessions/session-table.ts';
-import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../../kv/cost/limits.ts';
+import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { CoreTuning } from '../../../server/config/core-tuning.ts';
 import type { NodeLimits } from '../../../server/config/settings.ts';
 import { RandomSource } from '../../kernel/random.ts';
@@ -114,7 +114,7 @@ const TUNINGS: readonly Partial<CoreTuning>[] = [
 const PAGES: readonly Partial<NodeLimits>[] = [{}, { maxPageRecords: 4, maxPageBytes: 100 }];
 
 /** Each run picks one of these session limits: the default of 10,000, or so few that some clients get no session. */
-const FEW_SESSIONS: readonly Partial<SessionLimits>[] = [{}, { maxSessions: 8 }, { maxSessions: 5 }];
+const FEW_SESSIONS: readonly Partial<StateLimits>[] = [{}, { maxSessions: 8 }, { maxSessions: 5 }];
 
 const WATCHERS = 2;
 
@@ -184,7 +184,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
     },
     ...drawFloodSettings(source.stream('crowds'), faults, tuning),
     pages: source.stream('pages').pick(PAGES),
-    sessionLimits: { ...SESSION_LIMITS, ...source.stream('sessions').pick(FEW_SESSIONS) },
+    stateLimits: { ...STATE_LIMITS, ...source.stream('sessions').pick(FEW_SESSIONS) },
     snapshotLogBytes:
       options.snapshots === 'never' ? NO_SNAPSHOTS : source.stream('snapshots').pick(SNAPSHOT_LOG_BYTES),
     rounds,

@@ -1,5 +1,5 @@
 /** A plan is the complete configuration of one simulation run, generated from a seed: cluster, load and faults. */
-import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
+import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { NodeLimits } from '../../../server/config/settings.ts';
 import type { CoreTuning } from '../../../server/config/core-tuning.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
@@ -50,7 +50,7 @@ export interface RunPlan extends HeavyLoad {
   /** Size limits for pages of scans and for watch messages. Small limits force clients to reassemble split results. */
   readonly pages: Partial<NodeLimits>;
   /** Limits of sessions. With a low `maxSessions`, some clients get no session. */
-  readonly sessionLimits: SessionLimits;
+  readonly stateLimits: StateLimits;
   /** The log size that triggers a snapshot. It is small, so that nodes often make snapshots and compact their logs. */
   readonly snapshotLogBytes: number;
   /**

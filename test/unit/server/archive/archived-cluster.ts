@@ -124,7 +124,7 @@ export class ArchivedCluster {
   async restore(wanted: RestoreTarget | number, snapshot?: string): Promise<string> {
     const target: RestoreTarget =
       typeof wanted === 'number' ? { type: 'revision', revision: wanted } : wanted;
-    const state = { sessionLimits: undefined, newMemory: () => ALL_IN_MEMORY };
+    const state = { stateLimits: undefined, newMemory: () => ALL_IN_MEMORY };
     const warn = (message: string): void => void this.warnings.push(message);
     const { machine } = await loadRestorePoint(this.folder, { target, state, snapshot, warn });
     return new Store(machine).keys(ALL).join(' ');

@@ -116,7 +116,7 @@ export class SnapshotNode {
     const installer = new SnapshotInstaller({
       store: this.store,
       clock,
-      state: { sessionLimits: undefined, newMemory: () => memoryIn(this.memories) },
+      state: { stateLimits: undefined, newMemory: () => memoryIn(this.memories) },
       warn: (message) => void this.said.push(message),
     });
     // As `CoreLifecycle` does, this halts the snapshots for an installation, and opens them again if it fails.

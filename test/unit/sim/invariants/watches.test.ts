@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { checkWatches, formatEvents } from '../../../../src/sim/invariants/service/watches.ts';
 import type { WatchNotification, WatchHistory } from '../../../../src/sim/invariants/service/watches.ts';
 import type { TimedEntry } from '../../../../src/sim/invariants/service/lease-expiry.ts';
-import { SESSION_LIMITS } from '../../../../src/kv/sessions/session-table.ts';
+import { STATE_LIMITS } from '../../../../src/kv/cost/limits.ts';
 import type { Operation } from '../../../../src/kv/index.ts';
 import { ALL, bytes, compact, one, put, remove, request } from '../../kv/store.ts';
 
@@ -60,7 +60,7 @@ function judge(
     notifications,
     ...wanted,
   } as const;
-  checkWatches(LOG, [story], { nowMs: 10_000, dueMs, sessionLimits: SESSION_LIMITS });
+  checkWatches(LOG, [story], { nowMs: 10_000, dueMs, stateLimits: STATE_LIMITS });
 }
 
 describe('a watch that received', () => {

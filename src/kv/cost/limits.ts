@@ -1,0 +1,21 @@
+/** The limits of a state machine. They must be the same on every node, because they decide which requests are refused. */
+export interface StateLimits {
+  /** The size of one response (ops/response-size.ts). A response's only record does not count. */
+  readonly maxResponseBytes: number;
+  /** A transaction that has read more than this (`Tally.readBytes`) fails at its next comparison or read. */
+  readonly maxTxnReadBytes: number;
+  /** sessions/session-table.ts explains these four. */
+  readonly maxSessions: number;
+  readonly maxUnacknowledged: number;
+  readonly maxSessionBytes: number;
+  readonly maxAllBytes: number;
+}
+
+export const STATE_LIMITS: StateLimits = {
+  maxResponseBytes: 8 << 20,
+  maxTxnReadBytes: 256 << 20,
+  maxSessions: 10_000,
+  maxUnacknowledged: 1_024,
+  maxSessionBytes: 1 << 20,
+  maxAllBytes: 256 << 20,
+};

@@ -1,0 +1,94 @@
+/**
+ * Counts the work of a state machine. The data structures charge it where they hash, compare, read or store bytes, so
+ * an operation is counted without knowing of it.
+ *
+ *   figure    same on every node?                        decides
+ *   workUs    no: a value may be on one node's disk      when a node pauses for other work
+ *   tally     yes                                        whether a transaction fails; when a snapshot is due
+ */
+
+/** Estimated processor time in microseconds, for each byte or each time (Node 20, two shared cores). */
+export const COST_US = {
+  /** A key is hashed or converted by a loop in JavaScript. */
+  keyByte: 1 / 256,
+  /** A value is hashed, copied or compared. */
+  valueByte: 1 / 1_024,
+  /** A response is copied and hashed for its session, or encoded for its client. */
+  responseByte: 1 / 256,
+  /** A loop passes an element of a list. */
+  element: 1 / 64,
+  /** A row of a table is examined. */
+  row: 1,
+  write: 3,
+  coldRead: 15,
+} as const;
+
+/** The least that a step costs, so that work without charges also uses up a budget. */
+export const MIN_STEP_US = 2;
+/** A loop over parts of unknown cost yields after this much work. */
+const FULL_STEP_US = 16;
+/** What reading a record counts, in addition to its key and value. */
+const READ_RECORD_BYTES = 64;
+
+/** What the applied entries, or one query, have done. */
+export class Tally {
+  readBytes = 0;
+  /** The number of changes of records, leases and sessions. */
+  writes = 0;
+}
+
+export class Meter {
+  #workUs = 0;
+  #stepBeganAtUs = 0;
+  /** Work outside a step, such as reading for a snapshot or a watch, is counted in a tally that has no reader. */
+  #tally = new Tally();
+
+  /** All work since the state machine was created. */
+  get workUs(): number {
+    return this.#workUs;
+  }
+
+  /** The tally that was passed to the running `step`. */
+  get tally(): Readonly<Tally> {
+    return this.#tally;
+  }
+
+  /** The work of the running step so far. */
+  get stepUs(): number {
+    return this.#workUs - this.#stepBeganAtUs;
+  }
+
+  /** Whether a generator should yield now. */
+  get isStepFull(): boolean {
+    return this.stepUs >= FULL_STEP_US;
+  }
+
+  /** Runs `work` until it yields or ends, and counts its reads and writes in `tally`. */
+  step<T>(work: Iterator<unknown, T>, tally: Tally): IteratorResult<unknown, T> {
+    const outside = this.#tally;
+    this.#tally = tally;
+    this.#stepBeganAtUs = this.#workUs;
+    try {
+      return work.next();
+    } finally {
+      this.#tally = outside;
+      this.#workUs = Math.max(this.#workUs, this.#stepBeganAtUs + MIN_STEP_US);
+    }
+  }
+
+  /** Adds work, given as a multiple of a figure of `COST_US`. */
+  charge(costUs: number): void {
+    this.#workUs += costUs;
+  }
+
+  /** Counts a record that is examined. Neither the call nor `bytes` may depend on the node that applies the entry. */
+  countRead(bytes: number): void {
+    this.#tally.readBytes += READ_RECORD_BYTES + bytes;
+    this.#workUs += COST_US.row;
+  }
+
+  countWrite(): void {
+    this.#tally.writes += 1;
+    this.#workUs += COST_US.write;
+  }
+}
