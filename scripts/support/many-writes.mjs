@@ -17,14 +17,14 @@ const MAX_EACH = 1_000;
 const REST_MS = 50;
 
 /** A frame with these writes, whose ids follow `firstId`. @param {readonly Operation[]} operations */
-export function frameOf(operations, firstId = 1) {
+export function frameOf(operations, firstId = 1, session = 0n) {
   return encodeClientMessages(
     operations.map((operation, at) => ({
       type: 'write',
       id: firstId + at,
       timeoutMs: TIMEOUT_MS,
-      session: 0n,
-      sequence: 0,
+      session,
+      sequence: session === 0n ? 0 : at + 1,
       operation: encodeOperation(operation),
     })),
   );
