@@ -12,6 +12,7 @@ import { errorFromFailedMessage, errorFromFailure } from '../wire/failure-to-err
 import type { ClientMessage, RequestId, ServerMessage } from '../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../wire/operations/operation-codec.ts';
 import { messageOf } from '../wire/thrown.ts';
+import { withoutPool } from '../wire/bytes/unpooled.ts';
 import type {
   ProtocolAdapter,
   ConnectionOpener,
@@ -99,7 +100,7 @@ export class LocalClient implements KvClient, ProtocolAdapter {
 
   async write({ operation, timeoutMs }: Parameters<KvClient['write']>[0]): Promise<LocalWriteResponse> {
     // The log stores an operation in this encoding, and the node checks exactly the bytes that it will store.
-    const encoded = encodeOperation(operation);
+    const encoded = withoutPool(() => encodeOperation(operation));
     const id = this.#nextId();
     const request = { type: 'write', id, timeoutMs, session: 0n, sequence: 0, operation: encoded } as const;
     const response = await this.#sendAndAwaitResponse(request);

@@ -125,7 +125,9 @@ class JsonSplitter {
     const length = this.length + part.length;
     if (length > this.#maxBytes) throw etcdError('requestTooLarge');
     if (length > this.#buffer.length) {
-      const larger = Buffer.allocUnsafe(Math.min(Math.max(length, 2 * this.#buffer.length), this.#maxBytes));
+      const larger = Buffer.allocUnsafeSlow(
+        Math.min(Math.max(length, 2 * this.#buffer.length), this.#maxBytes),
+      );
       this.#buffer.copy(larger, 0, 0, this.length);
       this.#buffer = larger;
     }

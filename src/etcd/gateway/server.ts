@@ -7,6 +7,7 @@ import { stringifyInSteps } from '../protobuf/large-message.ts';
 import { isInMemory, totalLength } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
+import { withoutPool } from '../../wire/bytes/unpooled.ts';
 import { type JsonBodyLimits, readJsonMessages } from './json-messages.ts';
 
 export const JSON_FORMAT: MessageFormat<Json> = {
@@ -104,7 +105,7 @@ function sendError(response: ServerResponse, { code, message }: EtcdError, call:
 }
 
 function encodeJson(json: Json): Uint8Array {
-  return Buffer.from(JSON.stringify(json));
+  return withoutPool(() => Buffer.from(JSON.stringify(json)));
 }
 
 function sendUnaryResponse(
@@ -147,7 +148,9 @@ async function writeStreamMessage(
   // Send the message as a single HTTP chunk unless it is very large, because some clients parse each chunk separately.
   await link.writeResponseInOrder(
     response,
-    parts.every(isInMemory) && totalLength(parts) <= MAX_CHUNK_BYTES ? [Buffer.concat(parts)] : parts,
+    parts.every(isInMemory) && totalLength(parts) <= MAX_CHUNK_BYTES
+      ? [withoutPool(() => Buffer.concat(parts))]
+      : parts,
   );
 }
 

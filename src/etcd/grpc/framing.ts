@@ -54,7 +54,7 @@ class MessageBuffer {
       this.#buffer = chunk;
     } else {
       if (length > this.#buffer.length) {
-        const larger = Buffer.allocUnsafe(this.#capacityFor(length));
+        const larger = Buffer.allocUnsafeSlow(this.#capacityFor(length));
         larger.set(this.#buffer.subarray(0, this.length));
         this.#buffer = larger;
       }

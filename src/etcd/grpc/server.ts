@@ -8,6 +8,7 @@ import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.
 import { encodeInSteps } from '../protobuf/large-message.ts';
 import { isInMemory, lengthPrefix } from '../protobuf/streamed.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
+import { unpooled } from '../../wire/bytes/unpooled.ts';
 import { readUnaryMessage, readMessages, PREFIX_BYTES, writeLengthPrefix } from './framing.ts';
 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
@@ -22,7 +23,7 @@ const EMPTY_PREFIX = new Uint8Array(PREFIX_BYTES);
 
 export const PROTOBUF_FORMAT: MessageFormat<Uint8Array> = {
   read: (type, body) => type.decode(body),
-  write: (type, draft) => writeLengthPrefix(type.encode(draft, EMPTY_PREFIX)),
+  write: (type, draft) => unpooled(writeLengthPrefix(type.encode(draft, EMPTY_PREFIX))),
   writeInSteps: async (type, draft, pause) => {
     const parts = await encodeInSteps(type, draft, pause);
     return [lengthPrefix(parts, encodePrefix), ...parts];

@@ -12,6 +12,7 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { FRAME_HEADER_BYTES, replaceAuthority } from './replace-authority.ts';
+import { withoutPool } from '../../wire/bytes/unpooled.ts';
 
 /**
  * Limits for how much data is passed to the HTTP/2 server at a time. A piece has one frame for each `FRAME_US` that the
@@ -150,7 +151,7 @@ export class ThrottledSocket extends Duplex {
    */
   override _writev(chunks: readonly { chunk: Buffer }[], done: (error?: Error | null) => void): void {
     const socket = this.#socket;
-    const data = Buffer.concat(chunks.map(({ chunk }) => chunk));
+    const data = withoutPool(() => Buffer.concat(chunks.map(({ chunk }) => chunk)));
     if (socket.writableLength + data.length > MAX_UNSENT_BYTES) {
       // Drop an error, which would end all calls in one step. The socket closes, and the owner ends them gradually.
       socket.write(data, () => done());

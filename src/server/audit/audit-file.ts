@@ -19,6 +19,7 @@ import { messageOf } from '../../wire/thrown.ts';
 import type { AuditRecord } from '../host/audit.ts';
 import { Deferred } from '../host/deferred.ts';
 import type { Logger } from '../host/logger.ts';
+import { withoutPool } from '../../wire/bytes/unpooled.ts';
 import { counterKeyFor } from './counter-key.ts';
 
 const OWNER_ONLY = 0o600;
@@ -111,7 +112,9 @@ export class AuditFile {
 
   #encode(record: object): Buffer {
     const time = new Date(this.#options.wallNow()).toISOString();
-    return Buffer.from(`${JSON.stringify({ time, node: this.#options.node, ...record })}\n`);
+    return withoutPool(() =>
+      Buffer.from(`${JSON.stringify({ time, node: this.#options.node, ...record })}\n`),
+    );
   }
 
   #push(line: BufferedLine): void {

@@ -16,10 +16,14 @@ import { encodeServerMessages } from '../../wire/messages/client-codec.ts';
 import type { ReceivedMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { bugFailure } from '../requests/client-failure.ts';
+import { withoutPool } from '../../wire/bytes/unpooled.ts';
 import type { FrameIntake, FrameSource } from './frame-intake.ts';
 
 /** The most bytes of an incomplete message that are kept for a connection that was rejected. */
 const MAX_REJECTED_BYTES = 16 * 1024;
+
+/** The memory of a frame that waits in a socket, apart from its bytes: two buffers and two write requests. */
+const WAITING_FRAME_BYTES = 512;
 
 /** WebSocket close codes (RFC 6455 §7.4.1). */
 const CLOSE_GOING_AWAY = 1001;
@@ -56,6 +60,7 @@ class WebSocketAdapter implements ProtocolAdapter, FrameSource {
   #waitingBytes = 0;
   /** The size of the messages of which only a part has arrived. */
   #partialBytes = 0;
+  #unsentFrames = 0;
 
   constructor(socket: FrameSocket, client: ClientInfo, open: OpenConnection, intake: FrameIntake) {
     this.principal = client.principal;
@@ -99,15 +104,26 @@ class WebSocketAdapter implements ProtocolAdapter, FrameSource {
   }
 
   get unsentBytes(): number {
-    return this.#socket.bufferedAmount;
+    const bytes = this.#socket.bufferedAmount;
+    return bytes === 0 ? 0 : bytes + Math.max(0, this.#unsentFrames - 1) * WAITING_FRAME_BYTES;
   }
 
   deliver(responses: readonly ApiResponse[]): void {
+    this.#unsentFrames += 1;
+    // A frame behind another one may wait for minutes, and so may the header that `ws` allocates for it.
+    if (this.#unsentFrames > 1) withoutPool(() => this.#send(responses));
+    else this.#send(responses);
+  }
+
+  #send(responses: readonly ApiResponse[]): void {
     // The node sends `changes` only to clients in its own process. The filter tells that to the compiler.
     this.#socket.send(encodeFrame(responses.filter((each) => each.type !== 'changes')), this.#sent);
   }
 
-  readonly #sent = (): void => this.#connection.onUnsentBytesChanged();
+  readonly #sent = (): void => {
+    this.#unsentFrames -= 1;
+    this.#connection.onUnsentBytesChanged();
+  };
 
   setSlow(isSlow: boolean): void {
     this.#isSlow = isSlow;

@@ -126,7 +126,7 @@ export async function readBody(
   const { memory } = bodies;
   const reservation = memory.open(principal, () => request.destroy(), 'requests');
   // Copy into one growing buffer instead of keeping a list of chunks: a client may send its body in tiny chunks.
-  let body: Buffer = Buffer.allocUnsafe(INITIAL_BUFFER_BYTES);
+  let body: Buffer = Buffer.allocUnsafeSlow(INITIAL_BUFFER_BYTES);
   let bytes = 0;
   try {
     for await (const chunk of request.iterator({ destroyOnReturn: false })) {
@@ -151,7 +151,7 @@ export async function readBody(
 }
 
 function growBuffer(body: Buffer, length: number): Buffer {
-  const larger = Buffer.allocUnsafe(length);
+  const larger = Buffer.allocUnsafeSlow(length);
   body.copy(larger);
   return larger;
 }

@@ -18,7 +18,6 @@
  */
 import type { Principal, PrincipalWeights } from '../../kv/contract/principal.ts';
 import { decodeOperationWithAck } from '../operations/acknowledged-operation.ts';
-import { allocate } from '../bytes/allocate.ts';
 import { isPrincipal } from '../names/principals.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
 import { readUtf8, writeUtf8 } from '../bytes/utf8.ts';
@@ -87,7 +86,8 @@ export function encodeEnvelope(
   weights?: PrincipalWeights,
 ): Uint8Array {
   const { senders, numbers } = indexSenders(requests);
-  const target = allocate(envelopeBytes(requests, senders.keys()));
+  // The leader caches the entry, so it must not keep a block of the pool (bytes/unpooled.ts).
+  const target = Buffer.allocUnsafeSlow(envelopeBytes(requests, senders.keys()));
   const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
   view.setUint8(0, ENVELOPE_FORMAT);
   view.setUint8(1, KIND_REQUESTS);

@@ -7,6 +7,8 @@ import type { ClientPort } from '../../../src/server/clients/client-port.ts';
 import type { LoopEvent } from '../../../src/server/loop/loop-types.ts';
 import { clientMemory } from '../../support/client-memory.ts';
 import { clientPort } from '../../support/client-port.ts';
+import { PROTOBUF_FORMAT } from '../../../src/etcd/grpc/server.ts';
+import { HeaderResponse } from '../../../src/etcd/schema/cluster.ts';
 
 const MIB = 1024 * 1024;
 
@@ -90,4 +92,9 @@ test('a response to a stream that has ended is dropped', async () => {
   const stream = new Writable({ write: () => {} }).end('never taken');
   await link.writeResponseInOrder(stream, [Buffer.from('late')]);
   expect([stream.errored, link.unsentBytes]).toEqual([null, 0]);
+});
+
+test('a small response keeps no more memory than is counted for it', () => {
+  const data = PROTOBUF_FORMAT.write(HeaderResponse, { header: { revision: 7 } });
+  expect(data.buffer.byteLength).toBeLessThanOrEqual(2 * data.length);
 });

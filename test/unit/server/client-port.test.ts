@@ -152,6 +152,28 @@ test('small unread responses use little memory, whatever other clients get in th
   expect(bytes).toBeLessThan(100_000);
 });
 
+test('the header that a socket allocates for a waiting frame keeps no block of the pool', () => {
+  const [port, socket] = [portAlone(), new FullSocket()];
+  socket.send = () => void socket.frames.push(Buffer.allocUnsafe(2));
+  port.accept(socket, 'user:ci');
+  for (const nonce of [1, 2]) {
+    port.send(1, { type: 'pong', nonce, revision: 0 });
+    port.flush();
+  }
+  expect(socket.frames[1]?.buffer.byteLength).toBe(2);
+  expect(Buffer.allocUnsafe(2).buffer.byteLength).toBeGreaterThan(2);
+});
+
+test('tiny unread frames count with their overhead, so a socket holds only a few thousand', () => {
+  const [port, socket] = [portAlone(), new StuckSocket()];
+  port.accept(socket, 'user:ci');
+  for (let nonce = 0; nonce < 2_500; nonce += 1) {
+    port.send(1, { type: 'pong', nonce, revision: 0 });
+    port.flush();
+  }
+  expect(socket.frames.length).toBeLessThan(2_100);
+});
+
 test('conflict answers that contain large records are split over frames that fit the frame limit of clients', () => {
   const port = portAlone();
   const socket = new FullSocket();

@@ -27,6 +27,10 @@ function changed(at: number, byte: number): Uint8Array {
 }
 
 describe('an envelope', () => {
+  it('keeps no more memory than the cache of log entries counts for it', () => {
+    expect(sound.buffer.byteLength).toBe(sound.length);
+  });
+
   it('without requests consists only of its header, which contains the cluster time', () => {
     const empty = encodeEnvelope(7, []);
     expect(empty.length).toBe(18);
