@@ -75,6 +75,7 @@ export class EtcdAdapter {
   readonly #links: LinkPool;
   readonly #counter: CallCounter;
   readonly #sessions = new Map<Socket, ServerHttp2Session>();
+  readonly #paused = new Set<GrpcConnection>();
 
   constructor(node: EtcdNode, host: AdapterHost) {
     this.#node = node;
@@ -122,8 +123,9 @@ export class EtcdAdapter {
     const { wait, remainingUs, schedule, openAccount } = this.#host;
     const turn = (): Promise<void> => wait(principal ?? address);
     const streams = new OpenStreams();
+    let connection: GrpcConnection | null = null;
     this.#server.once('session', (session) => {
-      const connection = new GrpcConnection(socket, session, { schedule, openAccount, turn });
+      connection = new GrpcConnection(socket, session, { schedule, openAccount, turn, paused: this.#paused });
       const served = { socket, connection, streams, admit: admitAndNote };
       connection.startMemoryAccounting(owner);
       this.#sessions.set(socket, session);
@@ -139,8 +141,8 @@ export class EtcdAdapter {
       });
     });
     const paced = new ThrottledSocket(socket, {
-      turn,
-      remainingUs: () => remainingUs(principal ?? address),
+      turn: () => (connection?.isAnonymous === true ? connection.pauseForCalls() : turn()),
+      remainingUs: () => (connection?.isAnonymous === true ? 0 : remainingUs(principal ?? address)),
       onReset: (id) => streams.cancel(id),
     });
     const end = async (): Promise<void> => {

@@ -4,6 +4,7 @@
  *
  *                          anonymous connection    other connection
  *   open calls             16                      `maxConcurrentStreams`, and as many as fit into memory
+ *   calls in a second      500 for all together    its principal's share of time
  *   size of a request      4 KiB                   `maxRequestBytes`
  *   deadline of a call     5 s until it is closed  a message must grow by 16 KiB in each 10 s until it is complete
  *   life of a connection   1 min                   no limit
@@ -29,6 +30,11 @@ export const MAX_ANONYMOUS_REQUEST_BYTES = 4 * 1024;
 const MAX_ANONYMOUS_CALLS = 16;
 const ANONYMOUS_CALL_MS = 5_000;
 /**
+ * After its free calls, which are enough to log in, an anonymous connection is not read for `msPerCall` for each call,
+ * times the number of paused connections. A call with a forged login token takes about 0.4 ms.
+ */
+const ANONYMOUS_PAUSE = { freeCalls: 4, msPerCall: 2, maxMs: 4_000 };
+/**
  * An honest client with a token has an anonymous connection to each node that it has not used yet, and reconnects at
  * once when that is closed. A shorter time would make a fleet of such clients a load of TLS handshakes.
  */
@@ -42,6 +48,8 @@ export interface GrpcConnectionServices {
   readonly openAccount: OpenMemoryAccount;
   /** Resolves when this connection may use the event loop again. */
   readonly turn: () => Promise<void>;
+  /** The connections of this node that are in `pauseForCalls`. */
+  readonly paused: Set<GrpcConnection>;
 }
 
 export class GrpcConnection {
@@ -51,6 +59,8 @@ export class GrpcConnection {
   #isAnonymous = true;
   #bytes = 0;
   #calls = 0;
+  #callsSincePause = -ANONYMOUS_PAUSE.freeCalls;
+  #cancelPause: Cancel | null = null;
   #cancelEnd: Cancel;
 
   constructor(socket: Socket, session: ServerHttp2Session, host: GrpcConnectionServices) {
@@ -64,6 +74,8 @@ export class GrpcConnection {
     });
     socket.once('close', () => {
       this.#cancelEnd();
+      this.#cancelPause?.();
+      host.paused.delete(this);
       this.#account.close();
     });
   }
@@ -75,6 +87,21 @@ export class GrpcConnection {
   /** True if the newest call is one too many for an anonymous connection. */
   get hasTooManyCalls(): boolean {
     return this.#isAnonymous && this.#calls > MAX_ANONYMOUS_CALLS;
+  }
+
+  /** Resolves when more of an anonymous connection may be read; never if it closes during the pause. */
+  async pauseForCalls(): Promise<void> {
+    const { paused, schedule, turn } = this.host;
+    // The calls of the previous piece have begun only after this.
+    await turn();
+    if (!this.#isAnonymous || this.#callsSincePause <= 0 || this.#socket.destroyed) return;
+    const ms = this.#callsSincePause * ANONYMOUS_PAUSE.msPerCall * paused.add(this).size;
+    this.#callsSincePause = 0;
+    await new Promise<void>((resolve) => {
+      this.#cancelPause = schedule(Math.min(ms, ANONYMOUS_PAUSE.maxMs), resolve);
+    });
+    paused.delete(this);
+    await turn();
   }
 
   /** Starts to count the connection's memory. `principal` is null if the connection has shown no credentials yet. */
@@ -112,6 +139,7 @@ export class GrpcConnection {
       stream.on('close', resolve);
     });
     this.#calls += 1;
+    this.#callsSincePause += 1;
     this.addHeldBytes(CALL_BYTES + headerBytes);
     const served = serve(meter);
     // Look only now, because `serve` has checked whether this call brings credentials.
