@@ -4,6 +4,7 @@ export { EtcdError, GRPC } from './contract/etcd-errors.ts';
 export type {
   IdentifySender,
   ClusterActions,
+  PasswordCall,
   EtcdCluster,
   EtcdMember,
   EtcdNode,

@@ -44,7 +44,7 @@ export async function authenticate(
   call: CallContext,
 ): AsyncResponse<typeof schema.AuthenticateResponse> {
   if (!call.node.needsCredentials) throw etcdError('authNotEnabled');
-  const token = await call.actions().logIn(name, password);
+  const token = await call.actions().logIn(name, password, call);
   if (token === null) throw etcdError('authFailed');
   return { header: headerOf(call), token };
 }
@@ -87,7 +87,7 @@ async function passwordHashOf(
   { password, hashedPassword }: MessageOf<typeof schema.UserChangePasswordRequest>,
   call: CallContext,
 ): Promise<string | null> {
-  if (password !== '') return await call.actions().hashPassword(password);
+  if (password !== '') return await call.actions().hashPassword(password, call);
   if (hashedPassword === '') return null;
   const hash = Buffer.from(hashedPassword, 'base64').toString('latin1');
   if (!call.actions().isBcryptHash(hash)) throw etcdError('noPasswordUser');

@@ -66,19 +66,25 @@ export interface EtcdMember {
   readonly isLearner: boolean;
 }
 
+/** The call that has brought a password; see `CallContext`. */
+export interface PasswordCall {
+  readonly link: object;
+  readonly signal: AbortSignal;
+}
+
 /**
  * Administrative actions on the node or the cluster. Changes and denied attempts are recorded in the audit trail. Every
  * method that changes or saves something checks the client's permissions. All report failure with a `QuorateError`.
  */
 export interface ClusterActions {
   /** Returns a login token, or null if the name or the password is wrong. */
-  logIn(name: string, password: string): Promise<string | null>;
+  logIn(name: string, password: string, call: PasswordCall): Promise<string | null>;
   /**
    * Resolves with rules that include every acknowledged change, and the client's user. The caller checks the client's
    * rights.
    */
   readAccess(timeoutMs: number): Promise<{ readonly state: AccessState; readonly user: string | null }>;
-  hashPassword(password: string): Promise<string>;
+  hashPassword(password: string, call: PasswordCall): Promise<string>;
   /** Returns whether the text is a hash of bcrypt that the rules accept. */
   isBcryptHash(text: string): boolean;
   /** Resolves when the change has taken effect. Rejects with ACCESS_CHANGE_REJECTED if it is not possible. */

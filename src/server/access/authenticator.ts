@@ -16,7 +16,7 @@ import type { CertificateCheckResult } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { addressPrincipal, percentEncode, userPrincipal } from '../../wire/names/principals.ts';
 import { describeCertificateError } from '../../wire/tls-failures.ts';
-import type { Authentication, Identity, Presented } from '../host/listening.ts';
+import type { Authentication, Identity, LoginClient, Presented } from '../host/listening.ts';
 import type { NodeHost } from '../host/node-host.ts';
 import { createLoginToken, LoginTokens } from '../logins/login-tokens.ts';
 import { PasswordChecks } from '../logins/password-checks.ts';
@@ -107,10 +107,11 @@ export class Authenticator implements Authentication {
   }
 
   /** Checks `Basic` credentials. Resolves with null if they are wrong, and rejects as `logIn` does. */
-  async identifyPassword(name: string, password: string, address: string): Promise<Identity | null> {
+  async identifyPassword(name: string, password: string, client: LoginClient): Promise<Identity | null> {
     const user = percentEncode(name);
-    const key = await this.#checkPassword(user, password, address);
+    const key = await this.#checkPassword(user, password, client);
     if (key === null) return null;
+    const { address } = client;
     const addresses = this.#audited.get(key) ?? new Set();
     if (!addresses.has(address)) this.#recordLogin(user, address);
     if (addresses.size === MAX_AUDITED_ADDRESSES) addresses.clear();
@@ -122,30 +123,30 @@ export class Authenticator implements Authentication {
    * Returns a token for the user, or null if the user or the password is wrong. One of the user's access tokens works as
    * a password too, and is returned as it is. Rejects with OVERLOADED after too many attempts.
    */
-  async logIn(name: string, password: string, address: string): Promise<string | null> {
+  async logIn(name: string, password: string, client: LoginClient): Promise<string | null> {
     // The user may have been added through another node a moment ago.
     await this.#parts.catchUp(CATCH_UP_MS).catch(ignoreQuorateError);
     const user = percentEncode(name);
     const isToken = findToken(this.#rules, password, this.#nowMs)?.user === user;
-    const key = isToken ? null : await this.#checkPassword(user, password, address);
+    const key = isToken ? null : await this.#checkPassword(user, password, client);
     if (!isToken && key === null) return null;
-    this.#recordLogin(user, address);
+    this.#recordLogin(user, client.address);
     return key === null ? password : createLoginToken(user, key, this.#nowMs);
   }
 
   /** Hashes a new password off the event loop. Rejects with OVERLOADED if too many wait. */
-  async hashPassword(password: string, address: string): Promise<string> {
-    return await this.#passwords.hash(password, addressPrincipal(address));
+  async hashPassword(password: string, client: LoginClient): Promise<string> {
+    return await this.#passwords.hash(password, client);
   }
 
   /** Returns the key of the user's present password, or null. */
-  async #checkPassword(user: string, password: string, address: string): Promise<PasswordKey | null> {
+  async #checkPassword(user: string, password: string, client: LoginClient): Promise<PasswordKey | null> {
     if (this.access.state === null)
       throw new QuorateError('UNAVAILABLE', "this node does not have the cluster's users yet");
-    const network = addressPrincipal(address);
+    const { address } = client;
     for (let attempt = 0; attempt < MAX_REHASH_ATTEMPTS; attempt += 1) {
       const hash = this.#passwordHashOf(user);
-      const key = await this.#passwords.check({ user, password, hash, network }).catch((error: unknown) => {
+      const key = await this.#passwords.check({ user, password, hash, client }).catch((error: unknown) => {
         this.#recordRefusal('a password that was not checked', user, address);
         throw error;
       });

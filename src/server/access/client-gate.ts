@@ -84,11 +84,12 @@ export class ClientGate {
 
   async #verifyPassword(request: IncomingRequest, user: string, password: string): Promise<void> {
     try {
-      const identity = await this.#authenticator.identifyPassword(
-        user,
-        password,
-        this.#proxies.addressOf(request),
-      );
+      const identity = await this.#authenticator.identifyPassword(user, password, {
+        address: this.#proxies.addressOf(request),
+        connection: request.socket,
+        // Node.js does not destroy the socket of an upgrade when the client closes its side.
+        hasLeft: () => !request.socket.readable,
+      });
       if (identity === null) this.#refused.set(request, unauthenticated('the user or the password is wrong'));
       else this.#users.set(request, identity);
     } catch (error) {

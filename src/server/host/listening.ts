@@ -36,6 +36,15 @@ export interface Presented {
   readonly address: string;
 }
 
+/** The sender of a password. */
+export interface LoginClient {
+  readonly address: string;
+  /** The same object for all requests of one connection. */
+  readonly connection: object;
+  /** Whether the client has disconnected, or has cancelled the request. */
+  readonly hasLeft: () => boolean;
+}
+
 export type CredentialKind = 'none' | 'certificate' | 'token' | 'password';
 
 /** What the ports need to know their clients. access/authenticator.ts implements it. */
@@ -50,7 +59,7 @@ export interface Authentication {
     logSummary(): void;
   };
   identify(presented: Presented): Identity | string;
-  identifyPassword(name: string, password: string, address: string): Promise<Identity | null>;
+  identifyPassword(name: string, password: string, client: LoginClient): Promise<Identity | null>;
   isStillValid(identity: Identity): boolean;
 }
 

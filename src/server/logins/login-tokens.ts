@@ -6,12 +6,11 @@
 import { sign, verify } from 'node:crypto';
 import type { AccessRules } from '../../kv/access/rules.ts';
 import { type PasswordKey, publicKeyOf } from './passwords.ts';
+import { remember } from './remember.ts';
 
 /** Clients of etcd log in again when their token is refused. */
 export const LOGIN_TTL_MS = 3_600_000;
 const TOKEN = /^(login\.([\w-]+)\.(\d{1,15}))\.([\w-]{86})$/u;
-/** Checking a signature takes about 0.1 ms, which is more than a whole request. */
-const MAX_REMEMBERED = 10_000;
 
 export interface Login {
   readonly user: string;
@@ -25,6 +24,7 @@ export function createLoginToken(user: string, { privateKey }: PasswordKey, nowM
 }
 
 export class LoginTokens {
+  /** Checking a signature takes about 0.1 ms, which is more than a whole request. */
   readonly #verified = new Map<string, Login>();
 
   /** Returns null if this is no login token, if it has expired, or if the user's password has changed. */
@@ -45,9 +45,8 @@ export class LoginTokens {
     const key = publicKeyOf(passwordHash);
     if (key === null || !verify(null, Buffer.from(claim), key, Buffer.from(signature, 'base64url')))
       return null;
-    if (this.#verified.size === MAX_REMEMBERED) this.#verified.clear();
     const login = { user, passwordHash, expiresAtMs: Number(expiry) };
-    this.#verified.set(token, login);
+    remember(this.#verified, token, login);
     return login;
   }
 }

@@ -10,12 +10,13 @@ import type {
   OpenMemoryAccount,
   CallSender,
   LeaderState,
+  PasswordCall,
 } from '../../etcd/index.ts';
 import type { ClientPrincipal, Principal } from '../../kv/contract/principal.ts';
 import type { Authenticator } from '../access/authenticator.ts';
 import type { ClientMemory } from '../clients/client-memory.ts';
 import type { HostClock } from '../host/node-host.ts';
-import type { AuthenticateCall, Caller } from '../host/listening.ts';
+import type { AuthenticateCall, Caller, LoginClient } from '../host/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
 import { type GrpcTraffic, MethodMetrics } from '../metrics/grpc-metrics.ts';
 import type { IoLane } from '../scheduling/io-lane.ts';
@@ -129,8 +130,10 @@ export class EtcdPort implements EtcdNode {
       connect: (adapter) => this.#deps.connect({ principal, credential, address, protocol: 'etcd' }, adapter),
       actions: () => ({
         ...createClusterActions(this.#deps.askedBy(caller)),
-        logIn: (name, password) => this.#deps.authenticator.logIn(name, password, address),
-        hashPassword: (password) => this.#deps.authenticator.hashPassword(password, address),
+        logIn: (name, password, call) =>
+          this.#deps.authenticator.logIn(name, password, loginClientOf(call, address)),
+        hashPassword: (password, call) =>
+          this.#deps.authenticator.hashPassword(password, loginClientOf(call, address)),
       }),
     };
   }
@@ -226,6 +229,10 @@ export class EtcdPort implements EtcdNode {
     await adapter.close();
     cancel();
   }
+}
+
+function loginClientOf(call: PasswordCall, address: string): LoginClient {
+  return { address, connection: call.link, hasLeft: () => call.signal.aborted };
 }
 
 function leaderStateOf({ loop }: NodeCore, now: number): LeaderState {
