@@ -93,7 +93,7 @@ describe('the memory for encoding frames', () => {
   it('does not stay at the size of the largest frame', () => {
     expect(packFrame([new Uint8Array(3_000_000)]).length).toBe(3_000_005 + 1);
     expect(packFrame([new Uint8Array(40_000)]).buffer.byteLength).toBeLessThan(50_000);
-    expect(packFrame([1]).buffer.byteLength).toBeLessThanOrEqual(Buffer.poolSize);
+    expect(packFrame([1]).buffer.byteLength).toBeLessThanOrEqual(Buffer.allocUnsafe(1).buffer.byteLength);
   });
 });
 
