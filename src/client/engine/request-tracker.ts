@@ -29,6 +29,7 @@ import {
   hasFreeSequence,
   needsSequenceNumber,
   releaseSequence,
+  settleSequence,
   settleSequenceAndTagError,
   assignSequence,
   decideRetry,
@@ -320,6 +321,7 @@ export class RequestTracker {
       request.seenBefore = this.#history.revision;
     }
     request.attempts += 1;
+    request.slot?.sent();
     this.#staleRetries.sent(request);
     request.skipsBudget = false;
     const leftMs = request.deadline - now;
@@ -375,7 +377,7 @@ export class RequestTracker {
     if (response.type === 'writeResponse' && response.response.type !== 'failure')
       this.#staleRetries.markMaybeApplied(request);
     if (request.attempts > 1) this.#budget.refund();
-    settleSequenceAndTagError(request, null, this.sessions);
+    if (response.type === 'writeResponse') settleSequence(request, response);
     this.#deliverResult(request, {
       id: request.id,
       receiver: request.receiver,
@@ -395,7 +397,7 @@ export class RequestTracker {
       receiver,
       node,
       ok: false,
-      error: settleSequenceAndTagError(request, known, this.sessions) ?? known,
+      error: settleSequenceAndTagError(request, known, this.sessions),
     });
   }
 

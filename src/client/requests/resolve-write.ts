@@ -4,6 +4,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import type { WriteId } from '../engine/rules/request-payload.ts';
 import type { EngineDriver } from './driver.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import {
@@ -36,11 +37,6 @@ export type ResolvedResult =
   | IncrementResult
   | { readonly succeeded: boolean }
   | { readonly lease: bigint };
-
-export interface WriteId {
-  readonly session: bigint;
-  readonly sequence: number;
-}
 
 /** Extracts the session and sequence number of a write from its error, or from the error's `details.operation`. */
 export function parseWriteId(operation: unknown): WriteId {

@@ -39,7 +39,12 @@ import type {
 import type { RowNumber } from '../rows/record-rows.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { CommittedRequest } from '../contract/request.ts';
-import { admitToSession, isSessionOperation, SESSION_HANDLERS } from '../sessions/session-operations.ts';
+import {
+  admitToSession,
+  applyAcknowledgement,
+  isSessionOperation,
+  SESSION_HANDLERS,
+} from '../sessions/session-operations.ts';
 import type { KvState } from '../state/state.ts';
 import { withSequentialSuffix } from './sequential-key.ts';
 import { performTxn } from './txn.ts';
@@ -73,6 +78,8 @@ export function* executeEntryRequests(
     const isInSession = session !== 0n && !isSessionOperation(operation);
     const rights = state.tables.access.current.rightsOf(request);
     state.beginOperation(ordinal, isInSession || isAwaited(ordinal) ? 'value' : 'length', request, rights);
+    // An operation on sessions stores no response, but it may carry an acknowledgement.
+    if (session !== 0n && !isInSession) applyAcknowledgement(state, request);
     const admitted = isInSession ? admitToSession(state, request) : Number.POSITIVE_INFINITY;
     let response: OperationResponse;
     let bytes: number;

@@ -28,11 +28,10 @@ export function admitToSession(
   state: SessionTableState,
   request: CommittedRequest,
 ): OperationResponse | number {
-  const { session: id, sequence } = request;
+  const { sequence } = request;
   const { sessions } = state.tables;
-  const session = findOwnSession(state, id);
+  const session = applyAcknowledgement(state, request);
   if ('code' in session) return failureResponse(state, session);
-  sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
   const { acknowledgedThrough } = session;
   if (sequence <= acknowledgedThrough) {
     return failureResponse(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
@@ -44,6 +43,19 @@ export function admitToSession(
     return failureResponse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
   }
   return roomBytes;
+}
+
+/** Drops the responses that the request acknowledges. Returns its session, or a failure if it may not use the session. */
+export function applyAcknowledgement(
+  state: SessionTableState,
+  request: CommittedRequest,
+): StoredSession | SessionFailure {
+  const { session: id, sequence } = request;
+  const { sessions } = state.tables;
+  const session = findOwnSession(state, id);
+  if ('code' in session) return session;
+  sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
+  return session;
 }
 
 /** Returns the session with this id, or a failure if the session does not exist or belongs to another client. */

@@ -19,15 +19,15 @@ export function stepRequest(
   const { operation, sequence, principal } = request;
   const context: StepContext = { index, term, ordinal, principal, limits };
   const isOnSessions = operation.type in SESSION_ROWS;
-  if (isOnSessions || request.session === 0n) {
-    const { state, response } = step(before, operation, context);
-    return { state, response, isExecuted: !isOnSessions };
-  }
-  const owned = ownedSession(before, request.session, principal);
-  if ('code' in owned) return rejectRequest(before, owned);
-  const session = dropAcknowledged(owned, Math.min(request.acknowledgedThrough, sequence - 1));
+  const owned = request.session === 0n ? null : ownedSession(before, request.session, principal);
+  const through = Math.min(request.acknowledgedThrough, sequence - 1);
+  const session = owned === null || 'code' in owned ? owned : dropAcknowledged(owned, through);
+  const state = session === null || 'code' in session ? before : withSession(before, session);
+  // An operation on sessions only delivers its acknowledgement, and does not use up its sequence number.
+  if (isOnSessions || session === null)
+    return { ...step(state, operation, context), isExecuted: !isOnSessions };
+  if ('code' in session) return rejectRequest(state, session);
   const { acknowledgedThrough } = session;
-  const state = session === owned ? before : withSession(before, session);
   if (sequence <= acknowledgedThrough)
     return rejectRequest(state, { code: 'SEQUENCE_ACKNOWLEDGED', acknowledgedThrough });
   const stored = storedResponse(session, sequence);

@@ -117,7 +117,7 @@ describe('a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([]);
     bench.passAlive(200);
     const [renew] = writesTo(bench, 'a:1');
-    expect(renew).toMatch(/0\/0 sessionRenew$/);
+    expect(renew).toMatch(/9\/2 back 1 sessionRenew$/);
     bench.say(
       'a:1',
       written(Number.parseInt(renew ?? '', 10), { type: 'sessionRenew', revision: 2, ttlsMs: [60_000] }),
@@ -215,7 +215,7 @@ it('a session with a custom TTL is opened with that TTL, and renewed after a thi
   bench.pass(199);
   expect(writesTo(bench, 'a:1')).toEqual([]);
   bench.pass(1);
-  expect(writesTo(bench, 'a:1')).toEqual([expect.stringMatching(/0\/0 sessionRenew$/)]);
+  expect(writesTo(bench, 'a:1')).toEqual([expect.stringMatching(/9\/2 back 1 sessionRenew$/)]);
 });
 
 it('a client that reaches no node sleeps between its attempts to renew the session instead of spinning', () => {
@@ -496,4 +496,47 @@ it('without sessions, an interrupted write is unknown at once and is not repeate
   expect(writesTo(bench, 'a:1')).toEqual([`${id} 0/0 increment`]);
   bench.cut('a:1');
   expect(bench.result(id)).toBe('UNAVAILABLE unknown');
+});
+
+function large(id: number): ServerMessage {
+  const numbers = { createRevision: 2, modRevision: 2, version: 1, lease: 0n };
+  const previous = { key: Uint8Array.of(1), value: new Uint8Array(5_000), ...numbers };
+  return written(id, { type: 'put', revision: 2, previous });
+}
+
+describe('a large response', () => {
+  it('is acknowledged by one renewal after 100 ms without a write', () => {
+    const bench = withSession();
+    const id = bench.submit(INCREMENT);
+    bench.say('a:1', large(id));
+    bench.forgetSent();
+    bench.pass(99);
+    expect(writesTo(bench, 'a:1')).toEqual([]);
+    bench.pass(1);
+    expect(writesTo(bench, 'a:1')).toEqual([`${id + 1} 9/3 back 1 sessionRenew`]);
+    bench.say('a:1', written(id + 1, { type: 'sessionRenew', revision: 2, ttlsMs: [60_000] }));
+    bench.passAlive(10_000);
+    expect(writesTo(bench, 'a:1')).toEqual([]);
+  });
+
+  it('causes no additional request while the client keeps writing', () => {
+    const bench = withSession();
+    for (let count = 0; count < 10; count += 1) {
+      bench.say('a:1', large(bench.submit(INCREMENT)));
+      bench.passAlive(90);
+    }
+    expect(writesTo(bench, 'a:1')).toHaveLength(10);
+  });
+
+  it('is acknowledged only after the earlier writes have completed', () => {
+    const bench = withSession();
+    const [first, second] = [bench.submit(INCREMENT), bench.submit(INCREMENT)];
+    bench.forgetSent();
+    bench.say('a:1', large(second));
+    bench.passAlive(150);
+    expect(writesTo(bench, 'a:1')).toEqual([]);
+    bench.say('a:1', counted(first));
+    bench.passAlive(100);
+    expect(writesTo(bench, 'a:1')).toEqual([`${second + 1} 9/4 back 1 sessionRenew`]);
+  });
 });

@@ -9,11 +9,21 @@ import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { isSheddable, isRenewalOrSessionOpen } from '../../../wire/operations/write-priority.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 
+export interface WriteId {
+  readonly session: bigint;
+  readonly sequence: number;
+}
+
 /** What a request asks for. The kind decides how the request is routed and whether it may be repeated. */
 export type RequestPayload =
   | { readonly kind: 'write'; readonly operation: Bytes }
   /** An idempotent write, such as a lease renewal. It needs no session, because applying it twice is harmless. */
-  | { readonly kind: 'repeat'; readonly operation: Bytes }
+  | {
+      readonly kind: 'repeat';
+      readonly operation: Bytes;
+      /** For a session's renewal: the responses up to this write are acknowledged with it. */
+      readonly acknowledges?: WriteId;
+    }
   | {
       readonly kind: 'read';
       readonly level: RequestedReadLevel;

@@ -138,6 +138,12 @@ export const RENEWALS_PER_TTL = 3;
 export const RENEW_RETRY_MS = 1_000;
 export const SESSION_REQUEST_MS = 5_000;
 /**
+ * Stored responses count against a share that all clients of a principal have in common. A client that could free more
+ * than `MAX_IDLE_RESPONSE_BYTES`, and sends no write for `ACK_DELAY_MS`, renews its session early to acknowledge them.
+ */
+export const MAX_IDLE_RESPONSE_BYTES = 4_096;
+export const ACK_DELAY_MS = 100;
+/**
  * Delay before asking for a session again after the cluster has refused one. It is long so that many refused clients do
  * not flood the leader with these requests.
  */

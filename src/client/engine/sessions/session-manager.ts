@@ -101,7 +101,9 @@ export class SessionManager {
   }
 
   get wakeAt(): Millis {
-    return this.#renewAt;
+    // `#renewAt` is infinite while a renewal is in flight. The next one waits for its result.
+    if (this.#renewAt === Infinity) return Infinity;
+    return Math.min(this.#renewAt, this.current?.ackDueAt ?? Infinity);
   }
 
   /** The most informative failure so far of the request that is opening the session; null if there is none. */
@@ -158,11 +160,14 @@ export class SessionManager {
     const mayOpen =
       this.#state.kind === 'none' || (this.#state.kind === 'rejected' && now >= this.#state.retryAt);
     if (mayOpen && wanted()) this.#open(now);
-    if (this.#state.kind !== 'open' || now < this.#renewAt) return;
+    this.current?.scheduleAck(now);
+    if (this.#state.kind !== 'open' || now < this.wakeAt) return;
     const { session } = this.#state.sequences;
     this.#renewAt = Infinity;
     const renew = encodeOperation({ type: 'sessionRenew', ids: [session] });
-    this.#requests.submit({ kind: 'repeat', operation: renew }, SESSION_REQUEST_MS, now, (settlement) => {
+    const acknowledges = { session, sequence: this.#state.sequences.takeAck() };
+    const payload = { kind: 'repeat', operation: renew, acknowledges } as const;
+    this.#requests.submit(payload, SESSION_REQUEST_MS, now, (settlement) => {
       const response = operationResponseOf(settlement);
       if (response?.type === 'sessionRenew' && response.ttlsMs[0] === 0) return this.lost(session);
       if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;

@@ -2,6 +2,7 @@
  * Handles writes in a session. Each write has a sequence number, by which the cluster deduplicates its retries. If the
  * session has expired, the write is retried in a new session, but only if it is certain that it was not applied.
  */
+import { responseBytes } from '../../../ops/response-size.ts';
 import type { QuorateError } from '../../../wire/errors.ts';
 import { withSessionRejection, withOperationId } from '../state/request-errors.ts';
 import type { PendingRequest, WriteResponseMessage } from '../state/request.ts';
@@ -62,8 +63,13 @@ export function releaseSequence(request: PendingRequest): void {
   request.slot = null;
 }
 
+/** Records in the session that a request has received its final response. */
+export function settleSequence({ slot }: PendingRequest, { response }: WriteResponseMessage): void {
+  slot?.settled(responseBytes(response));
+}
+
 /**
- * Records in the session that a request has completed, and returns the error for the caller (null on success). If a
+ * Records in the session that a request has failed, and returns the error for the caller. If a
  * write's outcome is `unknown`, this function adds information to the error:
  *
  * - With a session: the write's id (`session/sequence`), with which `db.resolve` can look up the outcome.
@@ -71,17 +77,17 @@ export function releaseSequence(request: PendingRequest): void {
  */
 export function settleSequenceAndTagError(
   request: PendingRequest,
-  error: QuorateError | null,
+  error: QuorateError,
   manager: SessionManager | null,
-): QuorateError | null {
+): QuorateError {
   const { slot } = request;
   if (slot === null) {
     const rejection =
-      request.payload.kind === 'write' && error?.outcome === 'unknown' ? manager?.sessionOpenError : null;
-    return error === null || !rejection ? error : withSessionRejection(error, rejection);
+      request.payload.kind === 'write' && error.outcome === 'unknown' ? manager?.sessionOpenError : null;
+    return rejection ? withSessionRejection(error, rejection) : error;
   }
-  if (error?.outcome !== 'unknown') {
-    slot.settled();
+  if (error.outcome !== 'unknown') {
+    slot.settled(0);
     return error;
   }
   slot.unknown();

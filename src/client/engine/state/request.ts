@@ -184,6 +184,11 @@ export function mayApplyTwice(request: PendingRequest): boolean {
 export function toClientMessage(request: PendingRequest, timeoutMs: number): ClientMessage {
   const { id, payload } = request;
   if (payload.kind === 'connect') throw new Error('cannot send a connect call');
+  if (payload.kind === 'repeat' && payload.acknowledges !== undefined) {
+    const { session, sequence } = payload.acknowledges;
+    const operation = prependSessionAck(1, payload.operation);
+    return { type: 'write', id, timeoutMs, session, sequence: sequence + 1, operation };
+  }
   if (payload.kind !== 'read')
     return { type: 'write', id, timeoutMs, ...sessionFields(request.slot, payload.operation) };
   const { level, minRevision, query } = payload;

@@ -1,7 +1,7 @@
 /**
  * Assigns sequence numbers to the writes of one session. The cluster stores the response to each write for
  * deduplication, until the client acknowledges the response. Acknowledgements are cumulative and are sent with later
- * writes:
+ * writes, and with the renewals of the session:
  *
  *   1 … through      completed, so their responses can be acknowledged
  *   through + 1 …    still in flight, or completed out of order
@@ -10,13 +10,22 @@
  * There are two exceptions. If the session runs out of sequence numbers, the oldest such write is acknowledged. If the
  * cluster stores too many responses, all such writes are acknowledged. Their outcomes can then no longer be looked up.
  */
-import { MAX_WINDOW } from '../rules/timeouts-and-limits.ts';
+import {
+  ACK_DELAY_MS,
+  MAX_IDLE_RESPONSE_BYTES,
+  MAX_WINDOW,
+  type Millis,
+} from '../rules/timeouts-and-limits.ts';
 
 export class SequenceWindow {
   readonly session: bigint;
   #next = 1;
   #through = 0;
-  readonly #settled = new Set<number>();
+  /** The size of the responses up to `#through` for which no acknowledgement was sent yet. */
+  #freeableBytes = 0;
+  #ackDueAt: Millis = Infinity;
+  /** The writes that have completed out of order, each with the size of its response. */
+  readonly #settled = new Map<number, number>();
   readonly #unknown = new Set<number>();
   /**
    * The limit of writes in flight. It is halved when a write is refused because the cluster stores too many responses
@@ -80,9 +89,9 @@ export class SequenceWindow {
    * Records that the outcome of a write is known, so the cluster may drop its stored response. Also raises the limit of
    * writes in flight by one.
    */
-  settled(sequence: number): void {
+  settled(sequence: number, responseBytes = 0): void {
     this.#unknown.delete(sequence);
-    this.#markAcknowledgeable(sequence);
+    this.#markAcknowledgeable(sequence, responseBytes);
     this.#window = Math.min(MAX_WINDOW, this.#window + 1);
   }
 
@@ -105,12 +114,40 @@ export class SequenceWindow {
     return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);
   }
 
-  #markAcknowledgeable(sequence: number): void {
+  /** When an acknowledgement must be sent even without a write. */
+  get ackDueAt(): Millis {
+    return this.#ackDueAt;
+  }
+
+  /** Sets `ackDueAt` if an acknowledgement would free enough to be worth a request. */
+  scheduleAck(now: Millis): void {
+    if (this.#freeableBytes > MAX_IDLE_RESPONSE_BYTES)
+      this.#ackDueAt = Math.min(this.#ackDueAt, now + ACK_DELAY_MS);
+  }
+
+  /**
+   * Records that a request carries the acknowledgement, and returns the last acknowledged number. If that request is
+   * lost, the next write or renewal repeats the acknowledgement.
+   */
+  takeAck(): number {
+    this.#freeableBytes = 0;
+    this.#ackDueAt = Infinity;
+    return this.#through;
+  }
+
+  #markAcknowledgeable(sequence: number, responseBytes = 0): void {
     if (sequence <= this.#through) return;
-    // Fast path for the usual case, in which writes complete in order.
-    if (sequence === this.#through + 1) this.#through = sequence;
-    else this.#settled.add(sequence);
-    while (this.#settled.size > 0 && this.#settled.delete(this.#through + 1)) this.#through += 1;
+    if (sequence > this.#through + 1) {
+      this.#settled.set(sequence, responseBytes);
+      return;
+    }
+    this.#through = sequence;
+    this.#freeableBytes += responseBytes;
+    while (this.#settled.size > 0 && this.#settled.has(this.#through + 1)) {
+      this.#through += 1;
+      this.#freeableBytes += this.#settled.get(this.#through) ?? 0;
+      this.#settled.delete(this.#through);
+    }
   }
 }
 
@@ -136,8 +173,12 @@ export class WriteSequence {
     return this.#sequences.ackOffset(this.sequence);
   }
 
-  settled(): void {
-    this.#sequences.settled(this.sequence);
+  sent(): void {
+    this.#sequences.takeAck();
+  }
+
+  settled(responseBytes: number): void {
+    this.#sequences.settled(this.sequence, responseBytes);
   }
 
   unknown(): void {

@@ -14,6 +14,7 @@ import type { OperationResponse, Revision } from '../../../kv/contract/operation
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { CommittedEntry, CommittedLog } from '../../linearizability/index.ts';
 import type { WasSessionFull } from '../../linearizability/replay/check-replay.ts';
+import { SESSION_ROWS } from '../../model/sessions.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 import type { CommittedRequest } from '../../../kv/contract/request.ts';
 
@@ -136,7 +137,7 @@ function storedSequenceKeys(
     return isMarked ? [`${operation.session}/${operation.sequence}`] : [];
   }
   const isRejected = response.type === 'failure' && NOT_STORED.has(response.failure.code);
-  return session === 0n || isRejected ? [] : [`${session}/${sequence}`];
+  return session === 0n || operation.type in SESSION_ROWS || isRejected ? [] : [`${session}/${sequence}`];
 }
 
 /**
