@@ -175,13 +175,6 @@ export class Engine {
     this.#connections.drop(connection, failure, now);
   }
 
-  /**
-   * Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored response.
-   */
-  resolved(session: bigint, sequence: number): void {
-    this.#requests.sessions?.resolved(session, sequence);
-  }
-
   /** Fails all calls and watches, now and in future: with `failure` if it is given, or else with CLOSED. */
   close(failure: QuorateError | null = null): void {
     this.#phase = 'closed';

@@ -29,6 +29,7 @@ import {
   hasFreeSequence,
   needsSequenceNumber,
   releaseSequence,
+  resumeUnknownWrite,
   settleSequence,
   settleSequenceAndTagError,
   assignSequence,
@@ -109,6 +110,7 @@ export class RequestTracker {
       return id;
     }
     const request = newRequest(id, payload, timeoutMs, now, receiver);
+    resumeUnknownWrite(request, this.sessions);
     this.#open.add(request);
     if (payload.kind === 'connect') this.#connectCalls.add(request);
     else waiting.enqueue(request);
@@ -151,7 +153,20 @@ export class RequestTracker {
         action === 'renumber' ? now : now + retryDelayMs(request.attempts, this.#random),
       );
     }
+    if (request.outcomeUnknown) this.#retryOldestWrite();
     return true;
+  }
+
+  /**
+   * Ends the retry delay of the session's oldest write. Writes that may have been applied keep their numbers, and a
+   * full session admits them only in order. With a random delay before each, most of them would time out.
+   */
+  #retryOldestWrite(): void {
+    this.waiting.endDelaysOf((request) => {
+      const matches = request.slot?.isOldest === true;
+      if (matches) request.skipsBudget = true;
+      return matches;
+    });
   }
 
   rejected(link: NodeConnection, failed: FailedMessage, now: Millis): void {

@@ -241,13 +241,6 @@ export class EngineDriver {
     });
   }
 
-  /**
-   * Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored response.
-   */
-  resolved(session: bigint, sequence: number): void {
-    this.#engine.resolved(session, sequence);
-  }
-
   #scheduleFlush(): void {
     if (this.#flushPlanned) return;
     this.#flushPlanned = true;

@@ -2,9 +2,8 @@
 import type { OperationResponse } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
-import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
-import type { WriteId } from '../engine/rules/request-payload.ts';
+import { resolvePayload, type WriteId } from '../engine/rules/request-payload.ts';
 import type { EngineDriver } from './driver.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import {
@@ -56,14 +55,10 @@ function isSessionGone({ code }: QuorateError): boolean {
 /** Asks the cluster for the outcome of a write, and then allows the cluster to drop the write's stored response. */
 export async function resolveWrite(
   driver: EngineDriver,
-  { session, sequence }: WriteId,
+  write: WriteId,
   limits: TimeoutAndSignal,
 ): Promise<ResolvedWrite> {
-  const operation = encodeOperation({ type: 'resolve', session, sequence });
-  const response = await driver.call({ kind: 'repeat', operation }, limits);
-  const resolved = toResolvedWrite(writeResponseOf('resolve', response));
-  driver.resolved(session, sequence);
-  return resolved;
+  return toResolvedWrite(writeResponseOf('resolve', await driver.call(resolvePayload(write), limits)));
 }
 
 function toResolvedWrite({ resolution }: Extract<OperationResponse, { type: 'resolve' }>): ResolvedWrite {

@@ -4,6 +4,7 @@
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { ResponseMessage } from '../../client/engine/state/request.ts';
+import { resolvePayload } from '../../client/engine/rules/request-payload.ts';
 import { parseWriteId } from '../../client/requests/resolve-write.ts';
 import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -83,17 +84,15 @@ export class CountingClient {
   }
 
   async #resolveUnknownWrite(name: string): Promise<IncrementOutcome> {
-    const { session, sequence } = parseWriteId(name);
-    const operation = encodeOperation({ type: 'resolve', session, sequence });
+    const resolve = resolvePayload(parseWriteId(name));
     for (;;) {
-      const answer = await this.#request({ kind: 'repeat', operation }, RESOLVE_MS);
+      const answer = await this.#request(resolve, RESOLVE_MS);
       if (QuorateError.is(answer)) {
         await this.#pause();
         continue;
       }
       const response = responseIn(answer);
       if (response.type !== 'resolve') return this.#outcomeOf(response);
-      this.#driver.resolved(session, sequence);
       this.#counts.resolved += 1;
       const { resolution } = response;
       return resolution.type === 'never' ? { type: 'not done' } : this.#outcomeOf(resolution.response);

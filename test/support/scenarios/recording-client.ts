@@ -5,6 +5,7 @@
 import { isRecordQueryResult } from '../../../src/kv/contract/query-kinds.ts';
 import { EngineDriver } from '../../../src/client/requests/driver.ts';
 import type { ResponseMessage } from '../../../src/client/engine/state/request.ts';
+import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { parseWriteId } from '../../../src/client/requests/resolve-write.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -88,18 +89,13 @@ export class RecordingClient {
   }
 
   async #resolve(operation: string): Promise<Heard> {
-    const { session, sequence } = parseWriteId(operation);
-    const work = {
-      kind: 'repeat',
-      operation: encodeOperation({ type: 'resolve', session, sequence }),
-    } as const;
+    const work = resolvePayload(parseWriteId(operation));
     const untilMs = performance.now() + RESOLVE_PATIENCE_MS;
     for (;;) {
       try {
         const response = await this.#driver.call(work, { timeoutMs: RESOLVE_PATIENCE_MS, signal: undefined });
         if (response.type !== 'writeResponse' || response.response.type !== 'resolve')
           return heardFrom(response);
-        this.#driver.resolved(session, sequence);
         const { resolution } = response.response;
         if (resolution.type === 'never') return { type: 'error', code: 'RESOLVED_NEVER', applied: 'no' };
         return { type: 'writeResponse', response: resolution.response };

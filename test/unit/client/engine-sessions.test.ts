@@ -4,6 +4,7 @@ import { decodeOperationWithAck } from '../../../src/wire/operations/acknowledge
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { SESSION_RETRY_MS, MAX_WINDOW } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
+import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
 import { EngineBench, newLeader, READ } from './engine-bench.ts';
 import { LIMITS } from './scripted-node.ts';
 
@@ -278,7 +279,9 @@ describe('a write in a session', () => {
     expect(bench.error(id).details.operation).toBe('9/2');
     const next = bench.submit(INCREMENT);
     expect(writesTo(bench, 'a:1')).toContain(`${next} 9/3 back 2 increment`);
-    bench.engine.resolved(9n, 2);
+    const resolve = bench.submit(resolvePayload({ session: 9n, sequence: 2 }));
+    bench.say('a:1', written(resolve, { type: 'resolve', revision: 2, resolution: { type: 'never' } }));
+    bench.forgetSent();
     bench.say('a:1', counted(next));
     const last = bench.submit(INCREMENT);
     expect(writesTo(bench, 'a:1')).toEqual([`${last} 9/4 back 1 increment`]);

@@ -23,6 +23,8 @@ export type RequestPayload =
       readonly operation: Bytes;
       /** For a session's renewal: the responses up to this write are acknowledged with it. */
       readonly acknowledges?: WriteId;
+      /** For `resolve`: the write whose outcome it asks for. */
+      readonly resolves?: WriteId;
     }
   | {
       readonly kind: 'read';
@@ -34,6 +36,11 @@ export type RequestPayload =
    * A pseudo-request that `connect` waits for. It is never sent, and succeeds after the first handshake with a node.
    */
   | { readonly kind: 'connect' };
+
+/** Returns the request that asks for the outcome of a write. */
+export function resolvePayload(write: WriteId): RequestPayload {
+  return { kind: 'repeat', operation: encodeOperation({ type: 'resolve', ...write }), resolves: write };
+}
 
 /** Returns the name of the request's operation or query, for monitoring. */
 export function operationNameOf(payload: RequestPayload): string {

@@ -146,15 +146,6 @@ export class SessionManager {
     this.#renewAt = Infinity;
   }
 
-  /**
-   * Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored response.
-   */
-  resolved(session: bigint, sequence: number): void {
-    if (this.#state.kind === 'open' && this.#state.sequences.session === session) {
-      this.#state.sequences.settled(sequence);
-    }
-  }
-
   /** Opens a session if there is none and `wanted` returns true. Renews the open session when the renewal is due. */
   advance(now: Millis, wanted: () => boolean): void {
     const mayOpen =

@@ -27,6 +27,19 @@ export function assignSequence(request: PendingRequest, manager: SessionManager 
 }
 
 /**
+ * Gives a `resolve` the sequence number of the write that it asks for. It is then treated like a retry of that write:
+ * it carries an acknowledgement, waits for room in the session, and keeps the response from being acknowledged.
+ */
+export function resumeUnknownWrite(request: PendingRequest, manager: SessionManager | null): void {
+  const write = request.payload.kind === 'repeat' ? request.payload.resolves : undefined;
+  const sequences = manager?.current;
+  if (write === undefined || sequences?.session !== write.session || !sequences.resume(write.sequence))
+    return;
+  request.slot = new WriteSequence(sequences, write.sequence);
+  request.outcomeUnknown = true;
+}
+
+/**
  * Decides what to do with the response to a write:
  *
  * - `final`: pass the response to the caller.
@@ -64,8 +77,10 @@ export function releaseSequence(request: PendingRequest): void {
 }
 
 /** Records in the session that a request has received its final response. */
-export function settleSequence({ slot }: PendingRequest, { response }: WriteResponseMessage): void {
-  slot?.settled(responseBytes(response));
+export function settleSequence({ slot, payload }: PendingRequest, { response }: WriteResponseMessage): void {
+  // A failure of `resolve` says nothing about the outcome of its write.
+  if (payload.kind === 'repeat' && response.type === 'failure') slot?.unknown();
+  else slot?.settled(responseBytes(response));
 }
 
 /**

@@ -8,7 +8,8 @@
  *
  * A write that failed with outcome `unknown` is not acknowledged, so that `db.resolve` can still look up its outcome.
  * There are two exceptions. If the session runs out of sequence numbers, the oldest such write is acknowledged. If the
- * cluster stores too many responses, all such writes are acknowledged. Their outcomes can then no longer be looked up.
+ * cluster stores too many responses, those before the refused write are acknowledged. Their outcomes can then no
+ * longer be looked up.
  */
 import {
   ACK_DELAY_MS,
@@ -26,7 +27,9 @@ export class SequenceWindow {
   #ackDueAt: Millis = Infinity;
   /** The writes that have completed out of order, each with the size of its response. */
   readonly #settled = new Map<number, number>();
-  readonly #unknown = new Set<number>();
+  /** The writes that failed with outcome `unknown`, each with the value of `#sendCount` at that time. */
+  readonly #unknown = new Map<number, number>();
+  #sendCount = 0;
   /**
    * The limit of writes in flight. It is halved when a write is refused because the cluster stores too many responses
    * for this session.
@@ -66,12 +69,16 @@ export class SequenceWindow {
 
   /**
    * Handles a write that was refused because the cluster stores too many responses for this session. Halves the limit
-   * of writes in flight, to a minimum of one. Also stops tracking the writes with outcome `unknown`, so that the
-   * cluster can drop their responses.
+   * of writes in flight, to a minimum of one. Also stops tracking the earlier writes with outcome `unknown`, so that
+   * the cluster can drop their responses. It keeps those that failed after the refused attempt (`sendNumber`) was sent,
+   * because their callers may have had no time to call `db.resolve`.
    */
-  shrinkWindow(sequence: number): void {
-    for (const unknown of this.#unknown) this.#markAcknowledgeable(unknown);
-    this.#unknown.clear();
+  shrinkWindow(sequence: number, sendNumber: number): void {
+    for (const [unknown, sendCount] of this.#unknown) {
+      if (unknown > sequence || sendCount >= sendNumber) continue;
+      this.#unknown.delete(unknown);
+      this.#markAcknowledgeable(unknown);
+    }
     if (sequence <= this.#shrunkThrough) return;
     this.#shrunkThrough = this.#next - 1;
     this.#window = Math.max(1, Math.floor(Math.min(this.#window, this.#inFlightCount) / 2));
@@ -89,8 +96,7 @@ export class SequenceWindow {
    * Records that the outcome of a write is known, so the cluster may drop its stored response. Also raises the limit of
    * writes in flight by one.
    */
-  settled(sequence: number, responseBytes = 0): void {
-    this.#unknown.delete(sequence);
+  settled(sequence: number, responseBytes: number): void {
     this.#markAcknowledgeable(sequence, responseBytes);
     this.#window = Math.min(MAX_WINDOW, this.#window + 1);
   }
@@ -102,7 +108,24 @@ export class SequenceWindow {
 
   /** Records that a write failed with outcome `unknown`. The cluster must keep its response for `db.resolve`. */
   unknown(sequence: number): void {
-    if (sequence > this.#through) this.#unknown.add(sequence);
+    if (sequence > this.#through) this.#unknown.set(sequence, this.#sendCount);
+  }
+
+  /** Counts a write with outcome `unknown` as in flight again. Returns false if `sequence` is no such write. */
+  resume(sequence: number): boolean {
+    return this.#unknown.delete(sequence);
+  }
+
+  /** Records that an attempt of a write is sent, and returns the serial number of the attempt. */
+  sent(): number {
+    this.takeAck();
+    this.#sendCount += 1;
+    return this.#sendCount;
+  }
+
+  /** The lowest number that cannot be acknowledged yet. The cluster always has room for this write. */
+  get oldest(): number {
+    return this.#through + 1;
   }
 
   /**
@@ -155,6 +178,7 @@ export class SequenceWindow {
 export class WriteSequence {
   readonly sequence: number;
   readonly #sequences: SequenceWindow;
+  #sendNumber = 0;
 
   constructor(sequences: SequenceWindow, sequence: number) {
     this.#sequences = sequences;
@@ -173,8 +197,12 @@ export class WriteSequence {
     return this.#sequences.ackOffset(this.sequence);
   }
 
+  get isOldest(): boolean {
+    return this.sequence === this.#sequences.oldest;
+  }
+
   sent(): void {
-    this.#sequences.takeAck();
+    this.#sendNumber = this.#sequences.sent();
   }
 
   settled(responseBytes: number): void {
@@ -187,7 +215,7 @@ export class WriteSequence {
 
   /** Records that this write was refused because the cluster stores too many responses for the session. */
   shrinkWindow(): void {
-    this.#sequences.shrinkWindow(this.sequence);
+    this.#sequences.shrinkWindow(this.sequence, this.#sendNumber);
   }
 
   release(): void {

@@ -73,7 +73,6 @@ export class AdapterClient {
     const timeoutMs = draws.pick(timing.timeoutsMs);
     const driver = {
       call: () => this.#caller.call(draws.pick(nodes), timeoutMs, (arrival) => request.serve(arrival)),
-      resolved: () => {},
     };
     this.open = 1;
     const response = await new CallRecorder(unique, driver, recording)

@@ -10,6 +10,7 @@
  */
 import type { EngineDriver } from '../../../client/requests/driver.ts';
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
+import { resolvePayload } from '../../../client/engine/rules/request-payload.ts';
 import { parseWriteId } from '../../../client/requests/resolve-write.ts';
 import type { OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
 import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
@@ -36,7 +37,7 @@ export interface HistorySink {
   fail(error: unknown): void;
 }
 
-type RequestSender = Pick<EngineDriver, 'call' | 'resolved'>;
+type RequestSender = Pick<EngineDriver, 'call'>;
 
 interface RecordedCall {
   readonly client: string;
@@ -172,10 +173,8 @@ export class CallRecorder {
     operation: string,
   ): Promise<ResponseMessage | null> {
     const limits = { timeoutMs: RESOLVE_MS, signal: undefined };
-    const { session, sequence } = parseWriteId(operation);
-    const resolve = encodeOperation({ type: 'resolve', session, sequence });
     const response = await this.#driver
-      .call({ kind: 'repeat', operation: resolve }, limits)
+      .call(resolvePayload(parseWriteId(operation)), limits)
       .catch((error: unknown) => {
         if (!QuorateError.is(error)) throw error;
         return null;
@@ -186,7 +185,6 @@ export class CallRecorder {
     );
     this.#checkResponseRetained(response.response);
     if (response.response.type !== 'resolve') return this.#recordUnknown(request, call);
-    this.#driver.resolved(session, sequence);
     const { resolution } = response.response;
     if (resolution.type === 'never') return this.#recordNotApplied(request, call);
     return this.#recordResponse(request, call, { ...response, response: resolution.response });
