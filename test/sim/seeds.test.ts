@@ -5,6 +5,7 @@
 import { afterAll, expect, inject, test } from 'vitest';
 import { SeedProcess, seedRange } from '../../scripts/planted/run-seeds.mjs';
 import type { Held, Job, Options } from '../../scripts/planted/run-seeds.mjs';
+import { LIMIT_EVENTS } from '../../src/sim/invariants/service/byte-limits.ts';
 import { FAULT_KINDS, LIFECYCLE_EVENTS, RunTotals } from '../../src/sim/index.ts';
 import { FRESH_SEED, runs } from '../support/runs.ts';
 import { REGRESSIONS } from './regressions.ts';
@@ -117,7 +118,9 @@ test('the seeds under light, full and heavy load meet every kind of fault', LONG
   for (const { result } of passed) tally.add(result);
   process.stdout.write(`${described(tally)}\n`);
   expect(FAULT_KINDS.filter((kind) => !tally.faults.has(kind))).toEqual([]);
-  expect(LIFECYCLE_EVENTS.filter((situation) => !tally.situations.has(situation))).toEqual([]);
+  expect(
+    [...LIFECYCLE_EVENTS, ...LIMIT_EVENTS].filter((situation) => !tally.situations.has(situation)),
+  ).toEqual([]);
   expect([tally.grants, tally.rejections, tally.rejected].includes(0)).toBe(false);
   expect(tally.operations).toBeGreaterThan(MINUTES * 60 * (10 * FULL.length + LIGHT.length));
 });

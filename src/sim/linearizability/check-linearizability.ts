@@ -6,6 +6,7 @@
  * The replay checker may reject a history that the search accepts, because the log also shows errors that no client
  * could notice. An example is a lost write that was never read.
  */
+import type { OperationResponse } from '../../kv/contract/operation-and-query-types.ts';
 import { checkBlackBox } from './black-box.ts';
 import type { BlackBoxOptions, BlackBoxVerdict } from './black-box.ts';
 import type { ClientOperation, CommittedLog, History } from './history/history.ts';
@@ -42,7 +43,10 @@ export function checkLinearizability(
   const blackBox =
     replay.type === 'legal'
       ? searchWithReplayHints(history, replay, options)
-      : checkBlackBox(history, { maxSteps: MAX_REPORT_STEPS, ...options });
+      : checkBlackBox(
+          history.filter((call) => !isTooLarge(call)),
+          { maxSteps: MAX_REPORT_STEPS, ...options },
+        );
   const verdict = verdictOf(replay, blackBox);
   return { verdict, blackBox, replay, report: reportOf(verdict, replay, blackBox) };
 }
@@ -64,7 +68,19 @@ function searchWithReplayHints(
     return operation.outcome.type === 'ok' ? positionOfRead(operation.outcome.output.revision) : Infinity;
   };
   const { leaseEnds, replayed } = settled;
-  return checkBlackBox(settled.history, { hint, leaseEnds, replayed, ...options });
+  const modelled = settled.history.filter((call) => !isTooLarge(call, replayed.get(call.callId)));
+  return checkBlackBox(modelled, { hint, leaseEnds, replayed, ...options });
+}
+
+/**
+ * Whether a write failed for its size. The replay has judged that failure. The search cannot, so it gets the history
+ * without the write, and thereby checks that the write had no effect.
+ */
+function isTooLarge(call: ClientOperation, replayed?: OperationResponse): boolean {
+  const response = call.type === 'write' && call.outcome.type === 'ok' ? call.outcome.output : replayed;
+  if (response?.type !== 'failure') return false;
+  const { code } = response.failure.code === 'TXN_FAILED' ? response.failure.cause : response.failure;
+  return code === 'RESULT_TOO_LARGE' || code === 'TOO_MANY_OPERATIONS';
 }
 
 function verdictOf(replay: ReplayVerdict, blackBox: BlackBoxVerdict): LinearizabilityResult['verdict'] {

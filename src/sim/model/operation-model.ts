@@ -85,6 +85,8 @@ export interface ModelSessionLimits {
    * does not know. `purpose` tells the response to a write from the cancellation by a `resolve`.
    */
   canStoreResponse(request: ResponseToStore, state: ModelState, context: StepContext): boolean;
+  /** Returns the failure of a request that reads or returns too many bytes; otherwise null. */
+  sizeFailure?(context: StepContext): Failure | null;
 }
 
 export interface ResponseToStore {

@@ -1,5 +1,5 @@
 /** Applies a request of the log to the reference model. A request with a session takes effect at most once. */
-import type { Failure } from '../../kv/contract/operation-and-query-types.ts';
+import type { Failure, Operation } from '../../kv/contract/operation-and-query-types.ts';
 import type { CommittedRequest } from '../../kv/contract/request.ts';
 import { failureOutcome, step } from './operations.ts';
 import type { StepContext, StepOutcome } from './operation-model.ts';
@@ -25,7 +25,7 @@ export function stepRequest(
   const state = session === null || 'code' in session ? before : withSession(before, session);
   // An operation on sessions only delivers its acknowledgement, and does not use up its sequence number.
   if (isOnSessions || session === null)
-    return { ...step(state, operation, context), isExecuted: !isOnSessions };
+    return { ...stepWithinLimits(state, operation, context), isExecuted: !isOnSessions };
   if ('code' in session) return rejectRequest(state, session);
   const { acknowledgedThrough } = session;
   if (sequence <= acknowledgedThrough)
@@ -41,8 +41,13 @@ export function stepRequest(
   ) {
     return rejectRequest(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
   }
-  const { state: after, response } = step(state, operation, context);
+  const { state: after, response } = stepWithinLimits(state, operation, context);
   return { state: withResponse(after, session, sequence, response), response, isExecuted: true };
+}
+
+function stepWithinLimits(state: ModelState, operation: Operation, context: StepContext): StepOutcome {
+  const failure = context.limits.sizeFailure?.(context) ?? null;
+  return failure === null ? step(state, operation, context) : failureOutcome(state, failure);
 }
 
 /** Drops the responses that the client has received. */

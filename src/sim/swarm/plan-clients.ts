@@ -12,6 +12,7 @@ import { hostsOf } from './plan/node-settings.ts';
 
 /** The longest timeout that the simulated clients give to an ordinary request. */
 export const MAX_RESPONSE_MS = 5_000;
+const NEAR_LIMITS_CLIENTS = 2;
 
 export interface ClientEnvironment extends ClientContext {
   readonly random: RandomSource;
@@ -31,7 +32,8 @@ export function createPlanClients(
     hosts,
     endpoints,
     watchers,
-    bulkClients: plan.bulkClients,
+    bulkClients: plan.isNearLimits ? NEAR_LIMITS_CLIENTS : plan.bulkClients,
+    isNearLimits: plan.isNearLimits,
     hasExpiringKeys: plan.hasExpiringKeys,
     floodMachines: plan.floodMachines,
     adapterNodes: plan.protocols === 'all' ? nodes : [],

@@ -1,4 +1,5 @@
 /** The statistics of a simulation run that violated no invariant. */
+import type { LimitEvent } from '../invariants/service/byte-limits.ts';
 import type { LeaseExpiryStats } from '../invariants/service/lease-expiry.ts';
 import type { History } from '../linearizability/index.ts';
 
@@ -22,7 +23,7 @@ export interface RunResult {
   /** How often each kind of fault had an effect. */
   readonly faults: Readonly<Record<string, number>>;
   /** How often each situation came up. */
-  readonly situations: Readonly<Partial<Record<LifecycleEvent, number>>>;
+  readonly situations: Readonly<Partial<Record<LifecycleEvent | LimitEvent, number>>>;
 }
 
 /** The situations at the edges of a cluster's life that a run can reach. */

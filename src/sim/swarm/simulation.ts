@@ -12,7 +12,7 @@ import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
-import type { LeaseExpiryStats } from '../invariants/service/lease-expiry.ts';
+import type { FinalStats } from './checks/final-checks.ts';
 import { livenessOptions } from '../invariants/service/liveness.ts';
 import { LockChecker } from '../invariants/service/locks.ts';
 import type { ClientOperation } from '../linearizability/index.ts';
@@ -458,7 +458,7 @@ class Simulation {
       this.#singleHistory.liveness.onWriteAcknowledged();
   }
 
-  #buildResult(leases: LeaseExpiryStats): RunResult {
+  #buildResult({ leases, limitEvents }: FinalStats): RunResult {
     const { size } = this.#plan;
     this.#countLifecycleEvent('clusters founded by one node', Number(size === 1));
     this.#countLifecycleEvent('clusters that grew', Number(this.#singleHistory.archive.voters.length > size));
@@ -480,7 +480,7 @@ class Simulation {
       locks: this.#locks.stats,
       terms: Math.max(...this.nodes.map(({ term }) => term)),
       faults: Object.fromEntries(this.#injector.counts),
-      situations: this.#situations,
+      situations: { ...this.#situations, ...limitEvents },
     };
   }
 }

@@ -97,6 +97,8 @@ export interface AllClientsOptions {
   readonly hasExpiringKeys?: boolean;
   /** The number of machines with a client that sends large requests. @default 0 */
   readonly bulkClients?: number;
+  /** Whether those clients use a few large records instead of many small ones. @default false */
+  readonly isNearLimits?: boolean;
   /** The number of machines that can flood the cluster with requests from many clients at once. @default 0 */
   readonly floodMachines?: number;
   /** The nodes to which clients of the HTTP and etcd APIs send requests. @default none: there are no such clients */
@@ -116,6 +118,7 @@ export function createClients(
     locks = null,
     hasExpiringKeys = false,
     bulkClients: bulkCount = 0,
+    isNearLimits = false,
     floodMachines: floodCount = 0,
     adapterNodes: nodes = [],
   }: AllClientsOptions,
@@ -176,7 +179,7 @@ export function createClients(
       unfencedWriters.push(new UnfencedWriter({ name: host, driver, checker: locks, draws, recording }));
     }
     if (position < bulkCount) {
-      const bulkContext = { driver, levels, timeoutsMs: timing.timeoutsMs };
+      const bulkContext = { driver, levels, isNearLimits, timeoutsMs: timing.timeoutsMs };
       bulkClients.push(
         new BulkClient({
           name: host,

@@ -4,6 +4,8 @@
  * turns, while other requests wait (src/kv/entry/unfinished-entry.ts, src/server/writes/long-writes.ts). After the
  * faults have stopped, the client sends a final read through the same SDK instance, to check that the SDK has
  * recovered.
+ *
+ * In a run with scaled-down limits, the client uses a few large records instead (requests/large-records.ts).
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type {
@@ -17,6 +19,7 @@ import type { RequestedReadLevel } from '../../wire/messages/client-protocol.ts'
 import type { RandomStream } from '../kernel/random.ts';
 import { InvariantViolation } from '../invariants/model/invariant.ts';
 import { bytes, getQuery } from './requests/keys.ts';
+import { drawLargeWrite } from './requests/large-records.ts';
 import { withRandomLevel } from './requests/read-levels.ts';
 import type { WorkloadRequest } from './requests/operations.ts';
 import { leaseGrantRequest, grantedLeaseId, ClientRuntime } from './recording/client-runtime.ts';
@@ -39,6 +42,7 @@ export const SERVED = 'every client is served after healing';
 export interface BulkClientContext {
   readonly driver: EngineDriver;
   readonly levels: readonly RequestedReadLevel[];
+  readonly isNearLimits: boolean;
   readonly timeoutsMs: ClientTiming['timeoutsMs'];
 }
 
@@ -58,6 +62,8 @@ export class BulkClient {
   readonly #loop: ClientLoop;
   readonly #end: ClientLoop;
   #values = 0;
+  /** The revision of the latest response to a write. */
+  #revision = 1;
 
   constructor({ name, world, draws, recording }: BulkClientParts) {
     this.#name = name;
@@ -87,7 +93,8 @@ export class BulkClient {
   async #run(): Promise<void> {
     while (this.#loop.shouldRun) {
       const request = withRandomLevel(await this.#drawRequest(), this.#world.levels, this.#draws);
-      await this.#recorder.send(request, this.#draws.pick(this.#world.timeoutsMs));
+      const answer = await this.#recorder.send(request, this.#draws.pick(this.#world.timeoutsMs));
+      if (answer?.type === 'writeResponse') this.#revision = answer.response.revision;
       await this.#runtime.pause(this.#draws.below(MAX_PAUSE_MS));
     }
   }
@@ -101,6 +108,10 @@ export class BulkClient {
 
   async #drawRequest(): Promise<WorkloadRequest> {
     const kind = this.#draws.below(100);
+    if (this.#world.isNearLimits && kind < 90) {
+      this.#values += 1;
+      return toWriteRequest(drawLargeWrite(this.#draws, `${this.#name}.${this.#values}`, this.#revision));
+    }
     if (kind < 35)
       return toWriteRequest(
         txnOfPuts(this.#drawPuts(0, this.#draws.chance(40) ? await this.#grantLease() : NO_LEASE)),

@@ -13,7 +13,6 @@ import type { StateLimits } from '../../../kv/index.ts';
 import type { OperationResponse, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { CommittedEntry, CommittedLog } from '../../linearizability/index.ts';
-import type { WasSessionFull } from '../../linearizability/replay/check-replay.ts';
 import { SESSION_ROWS } from '../../model/sessions.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 import type { CommittedRequest } from '../../../kv/contract/request.ts';
@@ -64,27 +63,10 @@ export function checkReplicas(
 }
 
 /**
- * Replays the log on a state machine, and returns which requests were rejected because their session could store no
- * more responses.
- */
-export function findSessionFullRejections(log: CommittedLog, stateLimits: StateLimits): WasSessionFull {
-  const machine = createStateMachine(stateLimits);
-  const rejected = new Set<string>();
-  for (const { index, term, clusterTimeMs, requests } of log) {
-    applyEmptyEntriesBefore(machine, index);
-    for (const [ordinal, response] of machine.apply(index, clusterTimeMs, requests, term).entries()) {
-      if (response.type === 'failure' && response.failure.code === 'TOO_MANY_UNACKNOWLEDGED')
-        rejected.add(`${index}/${ordinal}`);
-    }
-  }
-  return (index, ordinal) => rejected.has(`${index}/${ordinal}`);
-}
-
-/**
  * Applies empty entries up to `index` - 1. The state machine needs consecutive indexes, but the recorded log omits
  * entries without requests.
  */
-function applyEmptyEntriesBefore(machine: StateMachine, index: number): void {
+export function applyEmptyEntriesBefore(machine: StateMachine, index: number): void {
   while (machine.appliedIndex < index - 1) machine.apply(machine.appliedIndex + 1, FROZEN_CLOCK_MS, []);
 }
 

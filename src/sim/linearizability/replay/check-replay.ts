@@ -6,7 +6,7 @@
  *
  * The caller must pass the complete log, from the first entry until after the last operation of the history.
  */
-import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
+import type { Failure, Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { DEFAULT_CONTEXT } from '../../model/operation-model.ts';
 import type { ModelSessionLimits } from '../../model/operation-model.ts';
@@ -47,20 +47,20 @@ export interface ReplayOptions {
    */
   readonly maxSessions?: number;
   /**
-   * Tells which requests were refused because their session could not store the response. That depends on the bytes of
-   * the responses, which the replay does not model. It checks that such a request had no effect.
+   * Tells which requests were refused for the bytes that they read or return, or that their session stores. The replay
+   * does not model bytes. It checks that such a request had no effect, and that its client received this failure.
    * @default no request
    */
-  readonly wasSessionFull?: WasSessionFull;
+  readonly rejectionAt?: RejectionAt;
 }
 
-/** Whether the request at this position of the log was refused with TOO_MANY_UNACKNOWLEDGED. */
-export type WasSessionFull = (index: number, ordinal: number) => boolean;
+/** Returns the failure of the request at this position of the log if a limit on bytes caused it; otherwise null. */
+export type RejectionAt = (index: number, ordinal: number) => Failure | null;
 
 export function checkReplay(
   history: History,
   log: CommittedLog,
-  { maxSessions = DEFAULT_CONTEXT.limits.maxSessions, wasSessionFull = () => false }: ReplayOptions = {},
+  { maxSessions = DEFAULT_CONTEXT.limits.maxSessions, rejectionAt = () => null }: ReplayOptions = {},
 ): ReplayVerdict {
   validateHistory(history);
   const findings = new ViolationCollector();
@@ -71,7 +71,12 @@ export function checkReplay(
     type !== 'keyExpire' && (!type.startsWith('lease') || asked.has(type));
   const limits: ModelSessionLimits = {
     maxSessions,
-    canStoreResponse: (_request, _state, { index, ordinal }) => !wasSessionFull(index, ordinal),
+    canStoreResponse: (_request, _state, { index, ordinal }) =>
+      rejectionAt(index, ordinal)?.code !== 'TOO_MANY_UNACKNOWLEDGED',
+    sizeFailure: ({ index, ordinal }) => {
+      const failure = rejectionAt(index, ordinal);
+      return failure?.code === 'TOO_MANY_UNACKNOWLEDGED' ? null : failure;
+    },
   };
   const { slots, leaseEnds, revision } = replayLog(log, reads, findings, { limits, isRecorded });
   matchAcknowledged(history, acknowledgedWrites(history), slots, findings);

@@ -2,10 +2,11 @@
 import type { Entry } from '../../../raft/contract/entry.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
+import { checkByteLimits, type LimitRejections } from '../../invariants/service/byte-limits.ts';
 import { checkKeyExpiry, KEY_EXPIRES_ON_TIME } from '../../invariants/service/key-expiry.ts';
 import { checkLeaseExpiry } from '../../invariants/service/lease-expiry.ts';
 import type { LeaseExpiryStats, ProposedEntry } from '../../invariants/service/lease-expiry.ts';
-import { checkReplicas, findSessionFullRejections } from '../../invariants/service/replicas.ts';
+import { checkReplicas } from '../../invariants/service/replicas.ts';
 import type { ReplicaState } from '../../invariants/service/replicas.ts';
 import { checkWatches } from '../../invariants/service/watches.ts';
 import type { WatchHistory } from '../../invariants/service/watches.ts';
@@ -46,15 +47,17 @@ export interface FaultFreePeriod {
   readonly untilMs: number;
 }
 
-/**
- * Runs the final checks: linearizability, replicas, watches, expiry. Returns lease statistics. @throws
- * InvariantViolation
- */
+export interface FinalStats {
+  readonly leases: LeaseExpiryStats;
+  readonly limitEvents: LimitRejections['counts'];
+}
+
+/** Runs the final checks: limits, linearizability, replicas, watches, expiry. @throws InvariantViolation */
 export function runFinalChecks(
   plan: RunPlan,
   { history, committed, nodes, faultFree, watchers, hasRecovered }: RunRecord,
   nowMs: number,
-): LeaseExpiryStats {
+): FinalStats {
   const entries = committed.map(({ entry, ...times }): ProposedEntry => {
     const content =
       entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
@@ -62,9 +65,10 @@ export function runFinalChecks(
   });
   const log = entries.filter((_, place) => committed[place]?.entry.kind === 'command');
   const { stateLimits } = plan;
+  const { rejectionAt, counts } = checkByteLimits(log, stateLimits, nowMs);
   const { verdict, report } = checkLinearizability(history, log, {
     maxSessions: stateLimits.maxSessions,
-    wasSessionFull: findSessionFullRejections(log, stateLimits),
+    rejectionAt,
   });
   if (verdict !== 'legal') throw new InvariantViolation(`linearizability (${verdict})`, null, nowMs, report);
   const replicas = nodes.flatMap(({ id, running }): ReplicaState[] => {
@@ -76,7 +80,8 @@ export function runFinalChecks(
   const faultFreeMs = (fromMs: number, toMs: number): number =>
     faultFree.reduce((sum, each) => sum + overlapMs(each, fromMs, toMs), 0);
   if (plan.hasExpiringKeys) checkKeyExpiry(entries, stateLimits, faultFreeMs);
-  return checkLeaseExpiry(entries, faultFreeMs, (fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
+  const leases = checkLeaseExpiry(entries, faultFreeMs, (fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
+  return { leases, limitEvents: counts };
 }
 
 function overlapMs(faultFree: FaultFreePeriod, fromMs: number, toMs: number): number {

@@ -10,7 +10,6 @@ import { QuorateError } from '../../../wire/errors.ts';
 import { Invariants } from '../../invariants/all-invariants.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
 import { BoundedStaleness } from '../../invariants/service/bounded-staleness.ts';
-import type { LeaseExpiryStats } from '../../invariants/service/lease-expiry.ts';
 import { Liveness, livenessOptions } from '../../invariants/service/liveness.ts';
 import { PlacedVoters } from '../../invariants/service/placed-voters.ts';
 import type { ClientOperation, History } from '../../linearizability/index.ts';
@@ -20,12 +19,12 @@ import { maxClockLossMs } from '../plan/clock-drift.ts';
 import { zonesOf } from '../plan/node-settings.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { CommittedArchive } from './committed-archive.ts';
-import { type FaultFreePeriod, runFinalChecks, type RunRecord } from './final-checks.ts';
+import { type FaultFreePeriod, type FinalStats, runFinalChecks, type RunRecord } from './final-checks.ts';
 import { ClaimedRegistrations } from '../../invariants/service/claimed-registrations.ts';
 
 export type FaultToleranceState =
   | { readonly type: 'intact majority' | 'no majority' }
-  | { readonly type: 'over'; readonly leases: LeaseExpiryStats };
+  | { readonly type: 'over'; readonly stats: FinalStats };
 
 export class SingleHistoryChecks {
   readonly archive = new CommittedArchive();
@@ -108,12 +107,12 @@ export class SingleHistoryChecks {
   finishAndRunFinalChecks(
     state: Pick<RunRecord, 'nodes' | 'watchers' | 'hasRecovered'>,
     nowMs: number,
-  ): LeaseExpiryStats {
-    if (this.#tolerance.type === 'over') return this.#tolerance.leases;
+  ): FinalStats {
+    if (this.#tolerance.type === 'over') return this.#tolerance.stats;
     this.onFaultsBegin(nowMs);
     const history = [...this.#history, ...this.#open.values()];
     const story = { ...state, history, committed: this.archive.committed, faultFree: this.#faultFreePeriods };
-    this.#tolerance = { type: 'over', leases: runFinalChecks(this.#plan, story, nowMs) };
-    return this.#tolerance.leases;
+    this.#tolerance = { type: 'over', stats: runFinalChecks(this.#plan, story, nowMs) };
+    return this.#tolerance.stats;
   }
 }

@@ -116,6 +116,29 @@ const PAGES: readonly Partial<NodeLimits>[] = [{}, { maxPageRecords: 4, maxPageB
 /** Each run picks one of these session limits: the default of 10,000, or so few that some clients get no session. */
 const FEW_SESSIONS: readonly Partial<StateLimits>[] = [{}, { maxSessions: 8 }, { maxSessions: 5 }];
 
+const NEAR_LIMITS_PERCENT = 20;
+/**
+ * The limits of a run with data near them. Only the requests of bulk clients are meant to be too large: the reserve of
+ * a session is 2 KiB, which holds the responses for locks and leases. With the first row a principal's share is
+ * often used up.
+ */
+const SCALED_LIMITS: readonly Partial<StateLimits>[] = [
+  {
+    maxResponseBytes: 16_384,
+    maxTxnReadBytes: 32_768,
+    maxSessions: 8,
+    maxSessionBytes: 8_192,
+    maxAllBytes: 32_768,
+  },
+  {
+    maxResponseBytes: 24_576,
+    maxTxnReadBytes: 49_152,
+    maxSessions: 16,
+    maxSessionBytes: 4_096,
+    maxAllBytes: 65_536,
+  },
+];
+
 const WATCHERS = 2;
 
 const EVERY_LEVEL_PERCENT = 30;
@@ -160,6 +183,10 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   const nodes = faults.some(({ spec }) => spec.kind === 'other members') ? size + SPARES : edges.grown;
   const zoning = zones === null ? null : zoningOf(zones, { timing });
   const tuning = withWindowFor(zoning, source.stream('tuning').pick(TUNINGS));
+  const scaling = source.stream('near the byte limits');
+  const isOrdinary = extras !== 'never' && options.load !== 'heavy' && options.kinds === undefined;
+  const isNearLimits = isOrdinary && scaling.chance(NEAR_LIMITS_PERCENT);
+  const limits = isNearLimits ? scaling.pick(SCALED_LIMITS) : source.stream('sessions').pick(FEW_SESSIONS);
   return {
     ...(options.load === 'heavy' ? drawHeavyLoad(source.stream('heavy load')) : NOT_HEAVY),
     seed,
@@ -184,7 +211,8 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
     },
     ...drawFloodSettings(source.stream('crowds'), faults, tuning),
     pages: source.stream('pages').pick(PAGES),
-    stateLimits: { ...STATE_LIMITS, ...source.stream('sessions').pick(FEW_SESSIONS) },
+    isNearLimits,
+    stateLimits: { ...STATE_LIMITS, ...limits },
     snapshotLogBytes:
       options.snapshots === 'never' ? NO_SNAPSHOTS : source.stream('snapshots').pick(SNAPSHOT_LOG_BYTES),
     rounds,

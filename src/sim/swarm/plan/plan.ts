@@ -49,7 +49,9 @@ export interface RunPlan extends HeavyLoad {
   readonly coreTuning: Partial<CoreTuning>;
   /** Size limits for pages of scans and for watch messages. Small limits force clients to reassemble split results. */
   readonly pages: Partial<NodeLimits>;
-  /** Limits of sessions. With a low `maxSessions`, some clients get no session. */
+  /** Whether `stateLimits` are scaled down, and bulk clients use data that comes near them. */
+  readonly isNearLimits: boolean;
+  /** Limits of responses, transactions and sessions. With a low `maxSessions`, some clients get no session. */
   readonly stateLimits: StateLimits;
   /** The log size that triggers a snapshot. It is small, so that nodes often make snapshots and compact their logs. */
   readonly snapshotLogBytes: number;

@@ -108,7 +108,9 @@ export class LinkedCluster implements SimulationContext {
     size: number,
     { timing = TIMING, syncMs, freeBytes, lifeSize, scrubPace, zones, isQuiet = false }: Premises = {},
   ) {
-    const drawn = { ...drawPlan(seed, { size }), timing, clients: 2, spares: 0, zoning: null };
+    // Without the extras, the limits are never scaled down.
+    const { stateLimits } = drawPlan(seed, { extras: 'never' });
+    const drawn = { ...drawPlan(seed, { size }), timing, stateLimits, clients: 2, spares: 0, zoning: null };
     const plan = lifeSize === undefined ? drawn : { ...drawn, ...LIFE_SIZE, ...lifeSize };
     this.random = new RandomSource(seed);
     this.network = new Network({

@@ -156,7 +156,8 @@ function logWith(sequence: number): CommittedEntry[] {
 
 test('a write that found no room in its session counts as not applied, unless it is the oldest of the session', () => {
   const told = [wrote(1, put('x', '1'), 2)];
-  const noRoom = { wasSessionFull: (index: number): boolean => index === 2 };
+  const full = { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough: 0 } as const;
+  const noRoom = { rejectionAt: (index: number) => (index === 2 ? full : null) };
   expect(checkReplay(told, logWith(2)).type).toBe('legal');
   expect(checkReplay(told, logWith(2), noRoom).type).toBe('illegal');
   expect(checkReplay(told, logWith(1), noRoom).type).toBe('legal');

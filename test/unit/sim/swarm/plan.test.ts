@@ -7,6 +7,7 @@ import type { ScheduledFault } from '../../../../src/sim/swarm/plan/faults.ts';
 import { HEAVY_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
 import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
 import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
+import { REGRESSIONS } from '../../../sim/regressions.ts';
 
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed);
 
@@ -110,5 +111,19 @@ describe('a simulation plan', () => {
     expect(kindsOf(SEEDS.map((seed) => drawPlan(seed, { kinds: EXTRA_KINDS })))).toEqual(
       EXTRA_KINDS.toSorted(),
     );
+  });
+});
+
+describe('scaled-down limits', () => {
+  test('are in some seeds, unless the extras are off', () => {
+    expect(SEEDS.some((seed) => drawPlan(seed).isNearLimits)).toBe(true);
+    expect(SEEDS.some((seed) => drawPlan(seed, { extras: 'never' }).isNearLimits)).toBe(false);
+  });
+
+  test('are in none of the regressions, which were recorded without them', () => {
+    const scaled = REGRESSIONS.filter(
+      ({ seed, kinds, ...options }) => kinds === undefined && drawPlan(seed, options).isNearLimits,
+    );
+    expect(scaled).toEqual([]);
   });
 });
