@@ -121,7 +121,7 @@ export const CLIENT = [
       'A write with an unknown result counts as settled, so the cluster deletes its response before the client can ask for it.',
     file: 'src/client/engine/sessions/session-writes.ts',
     find: 'slot.unknown();',
-    replace: 'slot.settled();',
+    replace: 'slot.settled(0);',
     finder: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {

@@ -408,8 +408,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
       {
         file: 'src/kv/sessions/session-operations.ts',
         find: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
-  const { acknowledgedThrough } = session;`,
-        replace: 'const { acknowledgedThrough } = session;',
+  return session;`,
+        replace: 'return session;',
       },
     ],
     finder: { test: 'test/unit/kv/session-owners.test.ts' },
@@ -471,10 +471,12 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     name: 'kv-session-runs-acknowledged',
     effect: 'A copy of a request takes effect again if its response was just acknowledged.',
     file: 'src/kv/sessions/session-operations.ts',
-    find: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
+    find: `applyAcknowledgement(state, request);
+  if ('code' in session) return failureResponse(state, session);
   const { acknowledgedThrough } = session;
   if (sequence <= acknowledgedThrough) {`,
-    replace: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
+    replace: `applyAcknowledgement(state, request);
+  if ('code' in session) return failureResponse(state, session);
   const { acknowledgedThrough } = session;
   if (sequence < acknowledgedThrough) {`,
     finder: { test: 'test/unit/kv/sessions.test.ts' },

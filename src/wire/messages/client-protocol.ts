@@ -41,6 +41,8 @@ export type {
   TxnStep,
 } from '../../kv/contract/operation-and-query-types.ts';
 
+export { responseBytes } from '../../ops/response-size.ts';
+
 /**
  * The id that a client gives a request, from 1 to 2^32-1. It must be unique among the connection's pending requests.
  */
