@@ -1,11 +1,8 @@
 /** One version of the rules. It never changes, so a node notices new rules by comparing references. */
-import type { Bytes } from '../contract/operation-and-query-types.ts';
 import { type Principal, type Sender, userNameOf } from '../contract/principal.ts';
-import { encodeChanges } from './change-codec.ts';
 import { type CredentialId, isRevoked, isRootCertificate } from './credentials.ts';
-import { differenceOf } from './difference.ts';
 import { GrantedRights, noRights, type Rights } from './rights.ts';
-import { type AccessRules, grantsOf, hasAllRights, needsLogin, NO_RULES } from './rules.ts';
+import { type AccessRules, hasAllRights, needsLogin, NO_RULES } from './rules.ts';
 
 /** The revision of rules that no client has changed, as in etcd. */
 export const FIRST_ACCESS_REVISION = 1;
@@ -25,15 +22,15 @@ interface CachedRights {
 export class AccessState {
   readonly rules: AccessRules;
   readonly revision: number;
-  /** The changes that build these rules from none, for snapshots and the digest. */
-  readonly encoded: Bytes;
+  /** The size of the encoded rules; 0 for rules that are not in a state machine. */
+  readonly bytes: number;
   readonly #needsLogin: boolean;
   readonly #cache = new Map<Principal, CachedRights>();
 
-  constructor(rules: AccessRules = NO_RULES, revision: number = FIRST_ACCESS_REVISION) {
+  constructor(rules: AccessRules = NO_RULES, revision: number = FIRST_ACCESS_REVISION, bytes = 0) {
     this.rules = rules;
     this.revision = revision;
-    this.encoded = encodeChanges(differenceOf(NO_RULES, rules));
+    this.bytes = bytes;
     this.#needsLogin = needsLogin(rules);
   }
 
@@ -61,6 +58,8 @@ export class AccessState {
     if (!rules.isEnabled) return null;
     const user = rules.users.get(name);
     if (user === undefined) return UNKNOWN_USER;
-    return hasAllRights(rules, user) ? null : new GrantedRights(grantsOf(rules, user));
+    return hasAllRights(rules, user)
+      ? null
+      : new GrantedRights(user.roles.flatMap((role) => rules.roles.get(role) ?? []));
   }
 }

@@ -6,20 +6,34 @@ import { SetDigest } from '../digest/set-digest.ts';
 import { hashAccess } from '../digest/state-hash.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import { AccessState, FIRST_ACCESS_REVISION } from './access-state.ts';
-import { decodeChanges } from './change-codec.ts';
-import { applyChanges, type ChangeRejection } from './changes.ts';
-import { NO_RULES } from './rules.ts';
+import { decodeChanges, encodeChanges } from './change-codec.ts';
+import type { AccessChange, ChangeRejection } from './changes.ts';
+import { applyChanges } from './rules-draft.ts';
+import { pagesOfRules } from './difference.ts';
 
 /**
- * The size of the encoded rules: about 4,000 users who each have a password, a token and a role of their own. Every
- * change copies and hashes them in one step. The limit must be the same on every node.
+ * The size of the encoded rules: about 4,000 users who each have a password, a token and a role of their own.
+ * The limit must be the same on every node.
  */
 export const MAX_ACCESS_BYTES: number = 2 * 1024 * 1024;
+
+/** The cost of a list of changes, and of each byte that is decoded or hashed. Measured on Node.js 20. */
+const LIST_US = 10;
+const BYTES_PER_US = 16;
+/** The next check of rights merges all grants of a changed role again (rights.ts). */
+const MERGED_GRANT_US = 1;
 
 export class AccessTable {
   /** Empty until the first change, like the digest of any other empty table. */
   readonly digest = new SetDigest();
   #current = new AccessState();
+  #totals = new ItemTotals(null);
+  #workUs = 0;
+
+  /** The estimated processor time of all changes so far, including refused ones, in microseconds. */
+  get workUs(): number {
+    return this.#workUs;
+  }
 
   get current(): AccessState {
     return this.#current;
@@ -27,45 +41,81 @@ export class AccessTable {
 
   /** Returns null if the changes have taken effect. */
   change({ ifRevision, changes: bytes }: OperationOf<'accessChange'>): ChangeRejection | null {
-    const { rules, revision, encoded } = this.#current;
+    const { rules, revision } = this.#current;
+    this.#workUs += LIST_US + bytes.length / BYTES_PER_US;
     const changes = decodeChanges(bytes);
     if (changes === null) return { reason: 'the changes are malformed', subject: '' };
     if (ifRevision !== 0 && ifRevision !== revision)
       return { reason: 'the rules have changed meanwhile', subject: '' };
     if (changes.length === 0) return null;
-    const changed = applyChanges(rules, changes);
+    const totals = new ItemTotals(this.#totals);
+    const changed = applyChanges(rules, changes, totals.onItem);
+    this.#workUs += totals.hashedBytes / BYTES_PER_US;
     if ('reason' in changed) return changed;
     // Revision 1 must go on meaning that no client has set rules.
     const next = new AccessState(
       changed,
       changes.every(({ type }) => type === 'requireTls') ? revision : revision + 1,
+      totals.bytes,
     );
     // A full table must not keep a stolen certificate valid.
     const maxBytes = MAX_ACCESS_BYTES * (changes.every(({ type }) => type === 'revokeCertificate') ? 2 : 1);
-    if (next.encoded.length > Math.max(maxBytes, encoded.length))
+    if (totals.bytes > Math.max(maxBytes, this.#totals.bytes))
       return { reason: 'the rules would be too large', subject: `the limit is ${MAX_ACCESS_BYTES} bytes` };
-    this.#set(next);
+    for (const role of new Set(changes.filter((each) => 'grant' in each).map((each) => each.role)))
+      this.#workUs += MERGED_GRANT_US * (changed.roles.get(role)?.size ?? 0);
+    this.#set(next, totals);
     return null;
   }
 
-  rows(): readonly TableRows['access'][] {
-    const { revision, rules, encoded } = this.#current;
-    return revision === FIRST_ACCESS_REVISION && !rules.usesTls
-      ? []
-      : [{ type: 'access', revision, changes: encoded }];
+  /** Returns the rows of the present rules, one on each page. Each is encoded when it is read. */
+  pages(): Iterable<readonly TableRows['access'][]> {
+    const { revision, rules } = this.#current;
+    if (revision === FIRST_ACCESS_REVISION && !rules.usesTls) return [];
+    return {
+      *[Symbol.iterator]() {
+        for (const page of pagesOfRules(rules))
+          yield [{ type: 'access', revision, changes: encodeChanges(page) }];
+      },
+    };
   }
 
+  /** Adds the next row of a snapshot to the rules. */
   restore(row: TableRows['access']): void {
     const changes = decodeChanges(row.changes);
-    const rules = changes === null ? null : applyChanges(NO_RULES, changes);
+    const totals = new ItemTotals(this.#totals);
+    const rules = changes === null ? null : applyChanges(this.#current.rules, changes, totals.onItem);
     invariant(rules !== null && !('reason' in rules), 'the access rules of a snapshot must be valid');
-    this.#set(new AccessState(rules, row.revision));
+    this.#set(new AccessState(rules, row.revision, totals.bytes), totals);
   }
 
-  #set(state: AccessState): void {
+  #set(state: AccessState, totals: ItemTotals): void {
     this.#current = state;
-    this.digest.set(hashAccess(state.revision, state.encoded));
+    this.#totals = totals;
+    this.digest.set(totals.digest);
+    this.digest.add(hashAccess(String(state.revision)));
   }
+}
+
+/** The digest and the size of one version of the rules, as sums over its items. */
+class ItemTotals {
+  readonly digest = new SetDigest();
+  /** The size of all items as one JSON list: a bracket, and each item with the comma or bracket after it. */
+  bytes: number;
+  hashedBytes = 0;
+
+  constructor(before: ItemTotals | null) {
+    this.bytes = before?.bytes ?? 1;
+    if (before !== null) this.digest.set(before.digest);
+  }
+
+  readonly onItem = (sign: 1 | -1, item: AccessChange): void => {
+    const text = JSON.stringify(item);
+    this.bytes += sign * (text.length + 1);
+    this.hashedBytes += text.length;
+    if (sign === 1) this.digest.add(hashAccess(text));
+    else this.digest.subtract(hashAccess(text));
+  };
 }
 
 export function executeAccessChange(

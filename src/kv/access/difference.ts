@@ -1,61 +1,66 @@
 /** Computes the changes that lead from one version of the rules to another. */
 import type { AccessChange } from './changes.ts';
-import { type AccessRules, type Role, ROOT, type User } from './rules.ts';
+import { type AccessRules, NO_RULES, type Role, ROOT, type User } from './rules.ts';
 
 /** Returns changes, in an order that `applyChanges` accepts. Revocations of certificates and `usesTls` are never undone. */
 export function differenceOf(from: AccessRules, to: AccessRules): readonly AccessChange[] {
-  return [
-    ...when(to.usesTls && !from.usesTls, { type: 'requireTls' }),
-    ...when(from.isEnabled && !to.isEnabled, { type: 'setEnabled', isOn: false }),
-    ...when(from.allowsAnonymous !== to.allowsAnonymous, { type: 'setAnonymous', isOn: to.allowsAnonymous }),
-    ...[...to.roles].flatMap(([role, grants]) => roleChanges(role, from.roles.get(role), grants)),
-    ...[...to.users].flatMap(([name, user]) => userChanges(name, from.users.get(name), user)),
-    ...missingIn(to.tokens, from.tokens).map((id): AccessChange => ({ type: 'revokeToken', id })),
-    ...[...to.tokens].flatMap(([id, token]) => when(!from.tokens.has(id), { type: 'addToken', ...token })),
-    ...missingIn(to.users, from.users).map((user): AccessChange => ({ type: 'deleteUser', user })),
-    // The role root has all rights whether or not it was added, and deleting it would take it from its users.
-    ...missingIn(to.roles, from.roles).flatMap((role) => when(role !== ROOT, { type: 'deleteRole', role })),
-    ...missingIn(from.revokedSerials, to.revokedSerials).map(
-      (serial): AccessChange => ({ type: 'revokeCertificate', serial }),
-    ),
-    ...when(to.isEnabled && !from.isEnabled, { type: 'setEnabled', isOn: true }),
-  ];
+  return [...changesBetween(from, to)];
 }
 
-function roleChanges(role: string, from: Role | undefined, to: Role): readonly AccessChange[] {
-  return [
-    ...when(from === undefined, { type: 'addRole', role }),
-    ...[...(from ?? [])].flatMap(([target, grant]) => when(!to.has(target), { type: 'revoke', role, grant })),
-    ...[...to].flatMap(([target, grant]) =>
-      when(from?.get(target)?.right !== grant.right, { type: 'grant', role, grant }),
-    ),
-  ];
+/** Yields the changes of `differenceOf` one by one, so that the caller can pause between them. */
+function* changesBetween(from: AccessRules, to: AccessRules): Iterable<AccessChange> {
+  if (to.usesTls && !from.usesTls) yield { type: 'requireTls' };
+  if (from.isEnabled && !to.isEnabled) yield { type: 'setEnabled', isOn: false };
+  if (from.allowsAnonymous !== to.allowsAnonymous) yield { type: 'setAnonymous', isOn: to.allowsAnonymous };
+  for (const [role, grants] of to.roles) yield* roleChanges(role, from.roles.get(role), grants);
+  for (const [name, user] of to.users) yield* userChanges(name, from.users.get(name), user);
+  yield* tokenChanges(from.tokens, to.tokens);
+  yield* removals(from, to);
+  if (to.isEnabled && !from.isEnabled) yield { type: 'setEnabled', isOn: true };
 }
 
-function userChanges(
+function* roleChanges(role: string, from: Role | undefined, to: Role): Iterable<AccessChange> {
+  if (from === undefined) yield { type: 'addRole', role };
+  for (const [target, grant] of from ?? []) if (!to.has(target)) yield { type: 'revoke', role, grant };
+  for (const [target, grant] of to)
+    if (from?.get(target)?.right !== grant.right) yield { type: 'grant', role, grant };
+}
+
+function* userChanges(
   user: string,
   from: User | undefined,
   { passwordHash, roles }: User,
-): readonly AccessChange[] {
+): Iterable<AccessChange> {
   const [before, after] = [new Set(from?.roles), new Set(roles)];
-  return [
-    ...when(from?.passwordHash !== passwordHash, {
-      type: from === undefined ? 'addUser' : 'setPassword',
-      user,
-      passwordHash,
-    }),
-    ...missingIn(after, before).map((role): AccessChange => ({ type: 'revokeRole', user, role })),
-    ...missingIn(before, after).map((role): AccessChange => ({ type: 'grantRole', user, role })),
-  ];
+  if (from?.passwordHash !== passwordHash)
+    yield { type: from === undefined ? 'addUser' : 'setPassword', user, passwordHash };
+  for (const role of before) if (!after.has(role)) yield { type: 'revokeRole', user, role };
+  for (const role of after) if (!before.has(role)) yield { type: 'grantRole', user, role };
 }
 
-function when(isNeeded: boolean, change: AccessChange): readonly AccessChange[] {
-  return isNeeded ? [change] : [];
+function* tokenChanges(from: AccessRules['tokens'], to: AccessRules['tokens']): Iterable<AccessChange> {
+  for (const id of from.keys()) if (!to.has(id)) yield { type: 'revokeToken', id };
+  for (const [id, token] of to) if (!from.has(id)) yield { type: 'addToken', ...token };
 }
 
-type Names = ReadonlyMap<string, unknown> | ReadonlySet<string>;
+function* removals(from: AccessRules, to: AccessRules): Iterable<AccessChange> {
+  for (const user of from.users.keys()) if (!to.users.has(user)) yield { type: 'deleteUser', user };
+  // The role root has all rights whether or not it was added, and deleting it would take it from its users.
+  for (const role of from.roles.keys())
+    if (role !== ROOT && !to.roles.has(role)) yield { type: 'deleteRole', role };
+  for (const serial of to.revokedSerials)
+    if (!from.revokedSerials.has(serial)) yield { type: 'revokeCertificate', serial };
+}
 
-/** Returns the names of `others` that `names` lacks. */
-function missingIn(names: Names, others: Names): readonly string[] {
-  return [...others.keys()].filter((name) => !names.has(name));
+/** Encoding this many changes takes about half a millisecond. */
+const CHANGES_PER_PAGE = 512;
+
+/** Yields the changes that build the rules from none, in pages. Empty rules have one empty page. */
+export function* pagesOfRules(rules: AccessRules): Iterable<readonly AccessChange[]> {
+  const page: AccessChange[] = [];
+  for (const change of changesBetween(NO_RULES, rules)) {
+    if (page.length === CHANGES_PER_PAGE) yield page.splice(0);
+    page.push(change);
+  }
+  yield page;
 }

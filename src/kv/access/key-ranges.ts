@@ -8,10 +8,24 @@ export class KeyRangeSet {
     this.#ranges = mergeRanges(ranges);
   }
 
+  static union(sets: readonly KeyRangeSet[]): KeyRangeSet {
+    return new KeyRangeSet(sets.flatMap((set) => set.#ranges));
+  }
+
+  get isEmpty(): boolean {
+    return this.#ranges.length === 0;
+  }
+
   /** Returns true if every key of the range is in the set. */
   contains({ start, end }: TextRange): boolean {
     const range = this.#lastStartingAtOrBefore(start);
     return range !== undefined && (range.end === null || (end !== null && end <= range.end));
+  }
+
+  /** Returns the first key from `key` on that is not in the set; null if there is none. */
+  firstGapFrom(key: string): string | null {
+    const end = this.#lastStartingAtOrBefore(key)?.end;
+    return end === null || (end !== undefined && end > key) ? end : key;
   }
 
   /** Returns true if the range overlaps the set. */

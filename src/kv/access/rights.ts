@@ -2,7 +2,7 @@
 import type { TextRange } from '../tables/key-text.ts';
 import { KeyRangeSet } from './key-ranges.ts';
 import type { AccessRight } from './required-rights.ts';
-import type { Grant } from './rules.ts';
+import type { Grant, Role } from './rules.ts';
 
 export type Denial =
   /** The request has no credential, its credential was revoked, or the rules have no user of its name. */
@@ -44,19 +44,40 @@ export function rightsOfGrant(grant: Grant): readonly AccessRight[] {
   }
 }
 
+type KeyRight = 'read' | 'write';
+type RoleKeys = Readonly<Record<KeyRight, KeyRangeSet>>;
+
+/** The keys of a role are merged once for all its users, and for all versions of the rules that leave it unchanged. */
+const keysByRole = new WeakMap<Role, RoleKeys>();
+
+function keysOf(role: Role): RoleKeys {
+  const known = keysByRole.get(role);
+  if (known !== undefined) return known;
+  const grants = [...role.values()].filter((grant) => 'keys' in grant);
+  const except = (other: KeyRight): KeyRangeSet =>
+    new KeyRangeSet(grants.filter(({ right }) => right !== other).map(({ keys }) => keys));
+  const merged = { read: except('write'), write: except('read') };
+  keysByRole.set(role, merged);
+  return merged;
+}
+
+/** Roles may cover a range together. In each round of a check, every role cuts off the beginning that it covers. */
+const MAX_ROUNDS = 8;
+
 /** The rights of a user who does not have the right `all`. */
 export class GrantedRights implements Rights {
-  readonly granted: readonly AccessRight[];
-  readonly #rights: ReadonlySet<AccessRight['right']>;
-  readonly #readable: KeyRangeSet;
-  readonly #writable: KeyRangeSet;
+  readonly #roles: readonly Role[];
+  readonly #keys: readonly RoleKeys[];
+  /** The keys of all roles together. They are merged only for a range that needs more than `MAX_ROUNDS`. */
+  readonly #unions: Partial<Record<KeyRight, KeyRangeSet>> = {};
 
-  constructor(grants: readonly Grant[]) {
-    const granted = grants.flatMap(rightsOfGrant);
-    this.granted = granted;
-    this.#rights = new Set(granted.map(({ right }) => right));
-    this.#readable = rangesFor('read', granted);
-    this.#writable = rangesFor('write', granted);
+  constructor(roles: readonly Role[]) {
+    this.#roles = roles;
+    this.#keys = roles.map(keysOf);
+  }
+
+  get granted(): readonly AccessRight[] {
+    return this.#roles.flatMap((role) => [...role.values()].flatMap(rightsOfGrant));
   }
 
   check(required: readonly AccessRight[]): Denial | null {
@@ -67,19 +88,29 @@ export class GrantedRights implements Rights {
   #has(needed: AccessRight): boolean {
     switch (needed.right) {
       case 'read':
-        return this.#readable.contains(needed.keys);
       case 'write':
-        return this.#writable.contains(needed.keys);
+        return this.#covers(needed.right, needed.keys);
       case 'someWrite':
-        return this.#rights.has('write');
+        return this.#keys.some(({ write }) => !write.isEmpty);
       case 'observe':
+        return this.#roles.some((role) => role.has('observe') || role.has('snapshot'));
       case 'snapshot':
       case 'all':
-        return this.#rights.has(needed.right);
+        return this.#roles.some((role) => role.has(needed.right));
     }
   }
-}
 
-function rangesFor(right: 'read' | 'write', granted: readonly AccessRight[]): KeyRangeSet {
-  return new KeyRangeSet(granted.flatMap((each): TextRange[] => (each.right === right ? [each.keys] : [])));
+  #covers(right: KeyRight, range: TextRange): boolean {
+    let { start } = range;
+    for (let round = 0; round < MAX_ROUNDS; round += 1) {
+      const before = start;
+      for (const keys of this.#keys) {
+        if (keys[right].contains({ start, end: range.end })) return true;
+        start = keys[right].firstGapFrom(start) ?? start;
+      }
+      if (start === before) return false;
+    }
+    this.#unions[right] ??= KeyRangeSet.union(this.#keys.map((keys) => keys[right]));
+    return this.#unions[right].contains(range);
+  }
 }

@@ -12,7 +12,8 @@ export interface KeyGrant {
 export type Grant = KeyGrant | { readonly right: 'observe' | 'snapshot' | 'all' };
 
 /** The grants of a role, each under its `targetOf`. */
-export type Role = ReadonlyMap<string, Grant>;
+export type Role = Iterable<[string, Grant]> &
+  Pick<ReadonlyMap<string, Grant>, 'size' | 'get' | 'has' | 'values'>;
 
 export interface User {
   /** The hash of the password (server/logins/passwords.ts); null if the user has none. */
@@ -28,6 +29,8 @@ export interface AccessToken {
   readonly expiresAtMs: number | null;
 }
 
+export type SerialSet = Iterable<string> & Pick<ReadonlySet<string>, 'size' | 'has'>;
+
 export interface AccessRules {
   /** Whether users are limited to the rights of their roles: etcd's `auth enable`. It implies that a login is needed. */
   readonly isEnabled: boolean;
@@ -40,7 +43,7 @@ export interface AccessRules {
   /** The access tokens, each under its `tokenIdOf`. */
   readonly tokens: ReadonlyMap<string, AccessToken>;
   /** The serial numbers of revoked certificates, in the form of `normalizeSerial`. */
-  readonly revokedSerials: ReadonlySet<string>;
+  readonly revokedSerials: SerialSet;
 }
 
 export const NO_RULES: AccessRules = {
@@ -56,13 +59,6 @@ export const NO_RULES: AccessRules = {
 /** Returns what a grant is about. A role has one grant for each range of keys, as in etcd. */
 export function targetOf(grant: Grant): string {
   return 'keys' in grant ? JSON.stringify([grant.keys.start, grant.keys.end]) : grant.right;
-}
-
-/** Returns the grants of all roles of a user. */
-export function grantsOf({ roles }: Pick<AccessRules, 'roles'>, user: User): readonly Grant[] {
-  return user.roles.flatMap((role): Grant[] =>
-    role === ROOT ? [{ right: 'all' }] : [...(roles.get(role)?.values() ?? [])],
-  );
 }
 
 export function hasAllRights({ roles }: Pick<AccessRules, 'roles'>, user: User): boolean {

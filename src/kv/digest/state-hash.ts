@@ -131,9 +131,17 @@ export class FenceHasher {
   }
 }
 
-/** Hashes the encoded access rules and their revision. */
-export function hashAccess(revision: number, encoded: Bytes): Hash128 {
-  return hashNumbersAndBytes(SEEDS.access, [revision], encoded);
+/** Holds the text that `hashAccess` hashes, unless it is longer. */
+const accessText = new DataView(new ArrayBuffer(1_024));
+
+/** Hashes one item of the access rules, or their revision. `text` is Latin-1. */
+export function hashAccess(text: string): Hash128 {
+  const view = text.length <= accessText.byteLength ? accessText : new DataView(new ArrayBuffer(text.length));
+  for (let at = 0; at < text.length; at++) view.setUint8(at, text.charCodeAt(at));
+  const murmur = new Murmur128();
+  murmur.start(SEEDS.access);
+  murmur.absorb(view, 0, text.length);
+  return murmur;
 }
 
 /** The position among the records of its kind counts, because it decides which record is dropped next. */

@@ -50,7 +50,7 @@ export class CopyOnWriteCapture implements StateCapture {
   readonly #imports: readonly TableRows['imports'][];
   /** A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no copy-on-write. */
   readonly #fences: readonly TableRows['fences'][];
-  readonly #access: readonly TableRows['access'][];
+  readonly #access: Iterable<readonly TableRows['access'][]>;
   readonly #logbook: readonly TableRows['logbook'][];
   #hasStarted = false;
   #isReleased = false;
@@ -63,7 +63,7 @@ export class CopyOnWriteCapture implements StateCapture {
     leases.captured.beginSnapshot();
     sessions.captured.beginSnapshot();
     this.#fences = fences.rows();
-    this.#access = access.rows();
+    this.#access = access.pages();
     this.#logbook = logbook.rows();
     this.appliedIndex = state.appliedIndex;
     this.clusterTimeMs = state.clusterTimeMs;
@@ -93,7 +93,7 @@ export class CopyOnWriteCapture implements StateCapture {
       leaseLimit: this.#leaseLimit.map((row) => [row]),
       sessions: this.#tables.sessions.captured.pages(maxCost),
       fences: [this.#fences],
-      access: this.#access.map((row) => [row]),
+      access: this.#access,
       logbook: [this.#logbook],
       imports: this.#imports.map((row) => [row]),
       records: this.#history.records(maxCost),

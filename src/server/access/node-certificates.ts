@@ -7,6 +7,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import path from 'node:path';
 import type { SecureContext } from 'node:tls';
+import type { SerialSet } from '../../kv/access/rules.ts';
 import { createPeerTlsContext, TlsDialler } from '../../transport/index.ts';
 import type { Clock, DialPeer, TlsKeys, CertificateCheckResult } from '../../transport/index.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
@@ -31,7 +32,7 @@ export class NodeCertificates {
   readonly #dials: TlsDialler;
   readonly #keyFiles: PolledFile<TlsFileContents, LoadedKeys>;
   readonly #poller: FilePoller;
-  #revokedSerials: ReadonlySet<string> = new Set();
+  #revokedSerials: SerialSet = new Set();
 
   private constructor(folder: string, log: Logger, keyFiles: PolledFile<TlsFileContents, LoadedKeys>) {
     this.#folder = folder;
@@ -93,7 +94,7 @@ export class NodeCertificates {
   }
 
   /** Takes the revocations of the access rules, and closes the dialled connections that they concern. */
-  setRevokedSerials(serials: ReadonlySet<string>): void {
+  setRevokedSerials(serials: SerialSet): void {
     const hasChanged = serials.size > 0 || this.#revokedSerials.size > 0;
     this.#revokedSerials = serials;
     if (hasChanged) this.#dials.recheckCertificates();

@@ -1,6 +1,6 @@
 /** The rules with which `quorate init --access` founds a cluster. */
 import { encodeChanges } from '../../kv/access/change-codec.ts';
-import { applyChanges } from '../../kv/access/changes.ts';
+import { applyChanges } from '../../kv/access/rules-draft.ts';
 import { differenceOf } from '../../kv/access/difference.ts';
 import { NO_RULES } from '../../kv/access/rules.ts';
 import { MAX_FIRST_RULES_BYTES } from '../../wire/defaults.ts';
