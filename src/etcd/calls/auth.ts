@@ -222,8 +222,13 @@ function oldName(name: string): string {
 }
 
 function sortedNames(encoded: Iterable<string>): readonly string[] {
-  const names = Array.from(encoded, (name) => Buffer.from(unescape(name)));
-  return names.toSorted((one, other) => Buffer.compare(one, other)).map(String);
+  // Latin-1 strings sort by their bytes, as etcd's names do. A name without an escape is ASCII, and needs no conversion.
+  const names = Array.from(encoded, (name) =>
+    name.includes('%') ? Buffer.from(unescape(name)).toString('latin1') : name,
+  );
+  return names
+    .toSorted()
+    .map((name) => (/^[ -~]*$/u.test(name) ? name : Buffer.from(name, 'latin1').toString()));
 }
 
 function requireAdmin(call: CallContext): void {

@@ -294,19 +294,27 @@ function isAdminOrEndsLeases({ operation }: WriteRequest): boolean {
 
 /** Returns the keys under the operation's field `prefix` if it has one, or else its fields, such as `revision 7`. */
 function adminTargetOf(operation: Operation): Omit<AuditSubject, 'audit'> {
-  if (operation.type === 'accessChange')
-    return { changes: withinRecord(describeChanges(decodeChanges(operation.changes) ?? [])) };
+  if (operation.type === 'accessChange') return { changes: changeLinesOf(operation.changes) };
   if (operation.type === 'logbookWrite')
     return { target: `${LOGBOOK_KINDS[operation.kind]} ${operation.atMs}` };
   if (operation.type === 'importBatch')
     return { target: `id ${operation.id}, batch ${operation.number}, ${operation.records.length} records` };
   if (operation.type === 'importFinish') {
-    const changes = withinRecord(describeChanges(decodeChanges(operation.accessChanges) ?? []));
+    const changes = changeLinesOf(operation.accessChanges);
     return { target: `id ${operation.id}, revision ${operation.revision}`, changes };
   }
   if ('prefix' in operation) return formatRecordKeys([toLatin1Range(prefixRange(operation.prefix))]);
   const fields = Object.keys(OPS[operation.type].request);
   return { target: fields.map((name) => `${name} ${String(Reflect.get(operation, name))}`).join(', ') };
+}
+
+/** A record has no room for more changes, and describing a grant takes tens of microseconds. */
+const MAX_DESCRIBED_CHANGES = 1_024;
+
+function changeLinesOf(encoded: Uint8Array): readonly string[] {
+  const changes = decodeChanges(encoded) ?? [];
+  const described = changes.slice(0, MAX_DESCRIBED_CHANGES);
+  return withinRecord(describeChanges(described), changes.length - described.length);
 }
 
 function outcomeWithoutResponse(request: ClientRequest): Outcome {
@@ -342,16 +350,17 @@ function formatRecordKeys(ranges: readonly TextRange[]): Pick<AuditRecord, 'keys
 }
 
 /** Returns as many of the lines as fit into one record, and the number of the others. */
-function withinRecord(lines: readonly string[]): readonly string[] {
+function withinRecord(lines: readonly string[], omitted: number): readonly string[] {
   const shown: string[] = [];
   let leftBytes = MAX_KEYS_BYTES;
   for (const line of lines) {
-    if (leftBytes < MIN_KEY_BYTES) return [...shown, `and ${lines.length - shown.length} more`];
+    if (leftBytes < MIN_KEY_BYTES) break;
     const text = truncate(line, leftBytes);
     shown.push(text);
     leftBytes -= jsonBytesOf(text);
   }
-  return shown;
+  const more = omitted + lines.length - shown.length;
+  return more === 0 ? shown : [...shown, `and ${more} more`];
 }
 
 function truncate(text: string, maxBytes: number): string {

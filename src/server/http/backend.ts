@@ -77,6 +77,7 @@ export class HttpBackend
       | 'credential'
       | 'require'
       | 'rights'
+      | 'readAccess'
       | 'audit'
       | 'init'
       | 'recover'
@@ -125,7 +126,7 @@ export class HttpBackend
       bodies: this.bodies,
       require: (right, operation) => this.#require(caller, right, operation),
       rights: () => this.#rightsOf(caller),
-      readAccess: (timeoutMs) => this.readAccess(timeoutMs),
+      readAccess: (timeoutMs) => this.#readAccess(timeoutMs, principal),
       readLogbook: (timeoutMs) => this.readLogbook(timeoutMs),
       audit: (action) => this.#owner.audit?.record({ audit: 'admin', principal, address, ...action }),
       status: () => this.status(),
@@ -294,8 +295,10 @@ export class HttpBackend
     return await this.#requireCore().takeSnapshot(caller.principal);
   }
 
-  async readAccess(timeoutMs: number): Promise<AccessState> {
+  async #readAccess(timeoutMs: number, principal: Sender['principal']): Promise<AccessState> {
     await this.catchUp(timeoutMs);
+    // One read barrier releases many callers, and each may go on to list thousands of names.
+    await this.bodies.waitForLongStep(principal);
     const { state } = this.#owner.access;
     if (state === null) throw new Error('a node has answered a read without having the access rules');
     return state;

@@ -66,6 +66,7 @@ async function dispatch(request: IncomingMessage, response: ServerResponse, node
     if (request.method !== 'GET' && request.method !== 'HEAD') return sendNotAllowed(response, 'GET, HEAD');
     if (isDashboardRequest(request, url.path)) return serveDashboard(response, url.path);
     if (OBSERVE_PATHS.has(url.path)) node.require({ right: 'observe' }, url.path);
+    if (url.path === '/v1/rights') return await sendRights(response, node);
     const probe = PROBES.get(url.path);
     if (probe !== undefined) return await probe(response, url, node);
     return serveHealth(response, url, node);
@@ -274,8 +275,6 @@ function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode):
     case '/v1/clients':
       checkParamNames('clients', url);
       return sendJson(response, 200, sumUsage(node.clientUsage()));
-    case '/v1/rights':
-      return sendRights(response, node);
     case '/v1/ages':
       return sendJson(response, 200, { ages: revisionsParam(url).map((revision) => node.ageOf(revision)) });
     default:

@@ -3,21 +3,30 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
 import { encodeChanges, isChangeList } from '../../kv/access/change-codec.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
-import { differenceOf } from '../../kv/access/difference.ts';
-import { NO_RULES } from '../../kv/access/rules.ts';
+import { pagesOfRules } from '../../kv/access/difference.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
 import type { KvClient } from '../../api/local-client.ts';
 import { readBody } from './bodies.ts';
 import type { HttpNode } from './http-node.ts';
 import { checkParamNames, integerParam, invalidArgumentError, timeoutOf } from './params.ts';
 import type { HttpTarget } from './request-target.ts';
-import { sendJson } from './responses.ts';
+import { sendBody, sendJson } from './responses.ts';
 
 /** Answers with the changes that build the present rules from none. */
 export async function sendAccess(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
   checkParamNames('memberList', url);
-  const { revision, rules } = await node.readAccess(timeoutOf(url));
+  const state = await node.readAccess(timeoutOf(url));
   node.require({ right: 'all' }, 'access');
-  sendJson(response, 200, { revision, changes: differenceOf(NO_RULES, rules) });
+  sendBody(response, 'application/json', { bytes: state.bytes, pieces: piecesOfAccess(state) }, node);
+}
+
+function* piecesOfAccess({ revision, rules }: AccessState): Iterable<Uint8Array> {
+  let before = `{"revision":${revision},"changes":[`;
+  for (const page of pagesOfRules(rules)) {
+    yield Buffer.from(before + JSON.stringify(page).slice(1, -1));
+    before = ',';
+  }
+  yield Buffer.from(']}\n');
 }
 
 export async function serveAccessChange(
@@ -37,6 +46,7 @@ export async function serveAccessChange(
 
 async function readChanges(request: IncomingMessage, node: HttpNode): Promise<readonly AccessChange[]> {
   const body = await readBody(request, node, MAX_ACCESS_BYTES);
+  await node.bodies.waitForLongStep(node.principal);
   try {
     const changes: unknown = JSON.parse(body.toString());
     if (isChangeList(changes)) return changes;
@@ -63,7 +73,8 @@ export async function changeAccess(
 }
 
 /** Sends the caller's own rights. A range is `[start, end)` in Base64, and `end` is null if it has none. */
-export function sendRights(response: ServerResponse, node: HttpNode): void {
+export async function sendRights(response: ServerResponse, node: HttpNode): Promise<void> {
+  await node.bodies.waitForLongStep(node.principal);
   const rights = node.rights().map((each) => {
     if (!('keys' in each)) return each;
     const { start, end } = each.keys;

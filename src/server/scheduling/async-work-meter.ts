@@ -26,7 +26,15 @@ export class AsyncWorkMeter {
   readonly wait = async (principal: Principal): Promise<void> => {
     this.#endPiece();
     if (this.#lane.mayRun(principal)) return this.#beginPiece(principal);
-    await new Promise<void>((resolve) => {
+    await this.waitInQueue(principal);
+  };
+
+  /**
+   * Like `wait`, for a piece that may use up the budget. It never begins together with others, as the pieces do whose
+   * callers reach `wait` in the same round of promise callbacks.
+   */
+  readonly waitInQueue = (principal: Principal): Promise<void> =>
+    new Promise<void>((resolve) => {
       const run = (): 'done' => {
         resolve();
         this.#beginPiece(principal);
@@ -35,7 +43,6 @@ export class AsyncWorkMeter {
       };
       this.#lane.add({ principal, run });
     });
-  };
 
   #beginPiece(principal: Principal): void {
     this.#lane.charge(principal, MIN_PIECE_US);

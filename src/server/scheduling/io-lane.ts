@@ -42,6 +42,10 @@ export class IoLane extends Lane {
     this.#options = options;
   }
 
+  get clock(): Pick<Clock, 'now'> {
+    return this.#options.clock;
+  }
+
   /** Records that a frame or a call of the principal has arrived. */
   recordArrival(principal: Principal): void {
     this.pauses.recordFrame(principal);
