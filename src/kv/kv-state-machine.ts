@@ -299,12 +299,14 @@ class KvStateMachine implements StateMachine {
   }
 
   get isFragmented(): boolean {
-    return this.#state.values.isFragmented;
+    const { values } = this.#state;
+    return values.isFragmented || values.coldStore?.canShrink === true;
   }
 
   cleanUp(maxEvents: number, before: ChangePosition = Number.POSITIVE_INFINITY): number {
     this.#state.unfinished.finish();
     const { history, records } = this.#state.tables;
+    this.#state.values.coldStore?.shrink();
     records.defragmenter.advance(maxEvents * DEFRAG_COST_PER_EVENT);
     return history.freeCompactedEvents(Math.min(maxEvents, before - history.events.front));
   }

@@ -177,6 +177,7 @@ export interface StateMachine {
    * - Frees at most `maxEvents` history events (key changes) that compaction has made unreadable, fewer if keys are long,
    *   and returns how many were freed. Events at position `before` or later are kept.
    * - Spends about as much time again on defragmenting the storage of values (rows/value-blocks.ts).
+   * - Returns some disk space of freed values to the file system.
    */
   cleanUp(maxEvents: number, before?: ChangePosition): number;
 

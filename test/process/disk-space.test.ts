@@ -3,6 +3,7 @@
  * @module-tag mount
  */
 import { randomBytes } from 'node:crypto';
+import { statfs } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
@@ -108,6 +109,38 @@ test('deleting data frees disk space, also if that data has filled the disks', a
   await waitFor('a put', async () => await db.put('new', value).catch(() => undefined), 20_000);
   expect((await db.get('kept'))?.text()).toBe('whole');
 });
+
+test.for<readonly [string, number]>([
+  ['all keys', 0],
+  ['all keys but those at the end of the scratch file', 24],
+])(
+  'when values beyond the memory budget have filled the disks, deleting %s brings puts back',
+  async ([, kept]) => {
+    const budget = ['--memory-budget-bytes', String(MIB), '--snapshot-log-bytes', String(8 * MIB)];
+    await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE), ...budget);
+    const { cluster } = disks;
+    const db = await cluster.connect();
+    const valueOf = (at: number): string => `${at} `.padEnd(MIB / 4, String(at));
+    for (let at = 0; at < 320; at += 1) await db.put(`fill/${at}`, valueOf(at));
+    for (let at = 0; at < kept; at += 1) await db.put(`kept/${at}`, valueOf(at));
+    await caughtUp(cluster);
+    for (const node of cluster.nodes) await disks.diskOf(node).leave(RESERVE / 4);
+    await rejectsPuts(cluster, db);
+
+    const { revision } = await db.delete({ prefix: 'fill/' });
+    await db.compact(revision + 1);
+    const compactedAt = performance.now();
+    await waitFor('a put', async () => await db.put('new', 'value').catch(() => undefined), 20_000);
+    report(`puts are back ${milliseconds(performance.now() - compactedAt)} after the compaction`);
+    for (const node of cluster.nodes) {
+      await waitFor(`${node.id} uses less space than the deleted values had`, async () => {
+        const { blocks, bfree, bsize } = await statfs(disks.diskOf(node).path);
+        return (blocks - bfree) * bsize < 80 * MIB ? true : undefined;
+      });
+    }
+    for (let at = 0; at < kept; at += 1) expect((await db.get(`kept/${at}`))?.text()).toBe(valueOf(at));
+  },
+);
 
 test.for<readonly [string, boolean]>([
   ['what the doctor says brings puts back', false],

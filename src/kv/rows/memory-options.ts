@@ -14,6 +14,10 @@ export interface ColdBlockStore {
   /** Returns a copy of a byte range of a block. Throws if the data is corrupt. */
   read(block: ColdBlockHandle, offset: number, length: number): Bytes;
   free(block: ColdBlockHandle): void;
+  /** Whether freed blocks still take disk space that `shrink` can return. */
+  readonly canShrink: boolean;
+  /** Returns some of that space to the file system, in about a millisecond. Throws if the store is broken. */
+  shrink(): void;
   /** Frees all blocks. The store must not be used afterwards. */
   close(): void;
 }

@@ -346,6 +346,11 @@ export class ValueBlocks {
     return block !== this.#open && 2 * block.liveBytes < block.bytes;
   }
 
+  /** The store of the blocks on disk; null if all values stay in memory. */
+  get coldStore(): Pick<ColdBlockStore, 'canShrink' | 'shrink'> | null {
+    return this.#cold;
+  }
+
   /** Frees the blocks on disk. This object must not be used afterwards. */
   close(): void {
     this.#cold?.close();

@@ -68,6 +68,8 @@ export const WITHOUT_VALUES: StateOptions = {
         read: () => {
           throw new Error('cannot read a value: this command loaded the state without its values');
         },
+        canShrink: false,
+        shrink: () => {},
         free: () => {},
         close: () => {},
       },

@@ -5,6 +5,7 @@
 import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/memory-options.ts';
 
 export class MemoryBlocks implements ColdBlockStore {
+  readonly canShrink = false;
   readonly #blocks = new Map<ColdBlockHandle, Uint8Array>();
   #written = 0;
 
@@ -29,6 +30,8 @@ export class MemoryBlocks implements ColdBlockStore {
   free(block: ColdBlockHandle): void {
     if (!this.#blocks.delete(block)) throw new Error(`block ${block} is free already`);
   }
+
+  shrink(): void {}
 
   close(): void {
     this.#blocks.clear();

@@ -9,8 +9,10 @@
  * Reading a value of 256 B reads one page, which takes about 7 µs from the system's page cache; reading the whole slot
  * would take 37 µs (Node 20). The pages that were read last stay cached, which speeds up reads of adjacent values. All
  * other caching is left to the operating system.
+ *
+ * Node.js cannot punch holes into a file. So `shrink` moves the last slots into free ones, and truncates the file.
  */
-import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, ftruncateSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/memory-options.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -23,9 +25,14 @@ const SLOT_BYTES = 64 * 1_024;
 const PAGE_BYTES = 4 * 1_024;
 const PAGES_PER_SLOT = SLOT_BYTES / PAGE_BYTES;
 const PRIVATE_FILE_MODE = 0o600;
+/** The file keeps this many free slots (1 MiB), so that it is not truncated after every freed block. */
+const SPARE_SLOTS = 16;
+/** One call of `shrink` cuts off at most this many slots, and moves the data of at most this many. */
+const MAX_SLOTS_CUT = 64;
+const MAX_SLOTS_MOVED = 4;
 
 interface StoredBlock {
-  readonly slots: readonly number[];
+  readonly slots: number[];
   readonly bytes: number;
 }
 
@@ -43,8 +50,11 @@ export class ScratchFile implements ColdBlockStore {
   #descriptor: number | null = null;
   readonly #blocks: (StoredBlock | null)[] = [];
   readonly #freeBlocks: ColdBlockHandle[] = [];
-  #slotCount = 0;
+  /** For each slot of the file: its block or, if the slot is free, its position in `#freeSlots`. */
+  readonly #slots: (StoredBlock | number)[] = [];
   readonly #freeSlots: number[] = [];
+  /** True if the disk had no space to move a slot. `shrink` then pauses until another block is freed. */
+  #isShrinkPaused = false;
   /** The checksum of each page that was written. */
   readonly #checksums: number[] = [];
   readonly #buffer = new Uint8Array(SLOT_BYTES);
@@ -59,25 +69,36 @@ export class ScratchFile implements ColdBlockStore {
    * other errors.
    */
   write(content: Uint8Array): ColdBlockHandle | null {
-    const slots: number[] = [];
-    for (let at = 0; at < content.length; at += SLOT_BYTES) slots.push(this.#allocateSlot());
-    try {
-      for (const [position, slot] of slots.entries()) {
-        this.#writeSlot(slot, content.subarray(position * SLOT_BYTES, (position + 1) * SLOT_BYTES));
+    const stored: StoredBlock = { slots: [], bytes: content.length };
+    for (let at = 0; at < content.length; at += SLOT_BYTES) {
+      const slot = this.#store(stored, content.subarray(at, at + SLOT_BYTES));
+      if (slot === null) {
+        for (const written of stored.slots) this.#freeSlot(written);
+        return null;
       }
-    } catch (error) {
-      this.#freeSlots.push(...slots);
-      const code = errorCodeOf(error);
-      if (code === 'ENOSPC' || code === 'EDQUOT' || isOutOfDescriptors(error)) return null;
-      throw this.#ioError(error);
+      stored.slots.push(slot);
     }
     const block = this.#freeBlocks.pop() ?? this.#blocks.length;
-    this.#blocks[block] = { slots, bytes: content.length };
+    this.#blocks[block] = stored;
     return block;
   }
 
-  #allocateSlot(): number {
-    return this.#freeSlots.pop() ?? this.#slotCount++;
+  /** Writes a part of a block into a free or new slot, and returns the slot. Fails as `write` does. */
+  #store(block: StoredBlock, part: Uint8Array): number | null {
+    const slot = this.#freeSlots.at(-1) ?? this.#slots.length;
+    try {
+      this.#writeSlot(slot, part);
+    } catch (error) {
+      if (isDiskFull(error) || isOutOfDescriptors(error)) return null;
+      throw this.#ioError(error);
+    }
+    this.#freeSlots.pop();
+    this.#slots[slot] = block;
+    return slot;
+  }
+
+  #freeSlot(slot: number): void {
+    this.#slots[slot] = this.#freeSlots.push(slot) - 1;
   }
 
   #writeSlot(slot: number, part: Uint8Array): void {
@@ -141,9 +162,54 @@ export class ScratchFile implements ColdBlockStore {
   }
 
   free(block: ColdBlockHandle): void {
-    this.#freeSlots.push(...this.#requireBlock(block).slots);
+    for (const slot of this.#requireBlock(block).slots) this.#freeSlot(slot);
+    this.#isShrinkPaused = false;
     this.#blocks[block] = null;
     this.#freeBlocks.push(block);
+  }
+
+  get canShrink(): boolean {
+    return this.#freeSlots.length > SPARE_SLOTS && !this.#isShrinkPaused && this.#descriptor !== null;
+  }
+
+  shrink(): void {
+    if (!this.canShrink) return;
+    for (let cut = 0, moved = 0; cut < MAX_SLOTS_CUT && moved < MAX_SLOTS_MOVED && this.canShrink; cut += 1) {
+      const last = this.#slots.at(-1);
+      if (typeof last === 'number') this.#cutFreeSlot(last);
+      else if (last !== undefined) {
+        this.#moveLastSlot(last);
+        moved += 1;
+      }
+    }
+    this.#checksums.length = this.#slots.length * PAGES_PER_SLOT;
+    try {
+      ftruncateSync(this.#descriptor ?? -1, this.#slots.length * SLOT_BYTES);
+    } catch (error) {
+      // A copy-on-write file system needs space even to truncate. The next call cuts off these slots too.
+      if (!isDiskFull(error)) throw this.#ioError(error);
+    }
+  }
+
+  /** Removes the last slot of the file, which is at `position` in `#freeSlots`. */
+  #cutFreeSlot(position: number): void {
+    this.#slots.pop();
+    const other = this.#freeSlots.pop();
+    if (other === undefined || position === this.#freeSlots.length) return;
+    this.#freeSlots[position] = other;
+    this.#slots[other] = position;
+  }
+
+  /** Removes the last slot of the file, which belongs to `block`, by moving its data into a free slot. */
+  #moveLastSlot(block: StoredBlock): void {
+    const last = this.#slots.length - 1;
+    const position = block.slots.indexOf(last);
+    const bytes = Math.min(block.bytes - position * SLOT_BYTES, SLOT_BYTES);
+    const slot = this.#store(block, this.#readSlot(last, 0, bytes, bytes));
+    this.#isShrinkPaused = slot === null;
+    if (slot === null) return;
+    block.slots[position] = slot;
+    this.#slots.pop();
   }
 
   close(): void {
@@ -171,6 +237,11 @@ export class ScratchFile implements ColdBlockStore {
     const hint = 'No durable data is lost. Start the node again, and check its disk and memory for faults.';
     return new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } });
   }
+}
+
+function isDiskFull(error: unknown): boolean {
+  const code = errorCodeOf(error);
+  return code === 'ENOSPC' || code === 'EDQUOT';
 }
 
 /** Opens a file and unlinks it at once. A crash in between leaves an empty file, which is reused later. */

@@ -1,4 +1,4 @@
-import { symlinkSync, writeFileSync } from 'node:fs';
+import { statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -77,5 +77,34 @@ test('reading changed or missing bytes of the scratch file fails with IO_FAILED'
   expect(() => file.read(block, 8_999, 1)).toThrow(expect.objectContaining({ code: 'IO_FAILED' }));
   writeFileSync(target, written.subarray(0, 10_000));
   expect(() => file.read(block, 19_000, 10)).toThrow(expect.objectContaining({ code: 'IO_FAILED' }));
+  file.close();
+});
+
+test.each<[string, (place: number) => boolean]>([
+  ['none', () => false],
+  ['the last ones', (place) => place >= 130],
+  ['every tenth', (place) => place % 10 === 9],
+])('the scratch file shrinks in steps to the blocks that remain: %s', async (_, remains) => {
+  const folder = await temporaryFolder();
+  const target = path.join(folder, 'target');
+  symlinkSync(target, path.join(folder, 'scratch'));
+  const file = new ScratchFile(path.join(folder, 'scratch'));
+  const source = content(1, 301_000);
+  const write = (place: number) => {
+    const written = source.subarray(place, place + (SIZES[place % SIZES.length] ?? 0));
+    return { written, block: file.write(written) ?? -1 };
+  };
+  const all = Array.from({ length: 140 }, (_each, place) => write(place));
+  const kept = all.filter((_each, place) => remains(place));
+  for (const each of all) if (!kept.includes(each)) file.free(each.block);
+  file.shrink();
+  expect(file.canShrink).toBe(true);
+  for (let place = 140; file.canShrink; place += 1) {
+    kept.push(write(place));
+    file.shrink();
+  }
+  const slots = kept.reduce((sum, { written }) => sum + Math.ceil(written.length / 65_536), 0);
+  expect(statSync(target).size).toBeLessThanOrEqual((slots + 16) * 65_536);
+  for (const { block, written } of kept) expectAllOf(file, block, written);
   file.close();
 });

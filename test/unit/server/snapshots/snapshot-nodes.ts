@@ -197,7 +197,14 @@ export class SnapshotNode {
 /** Returns a new state memory, which is in the set until it is closed. */
 export function memoryIn(open: Set<MemoryOptions>): MemoryOptions {
   const close = (): void => void open.delete(memory);
-  const cold = { write: () => null, read: () => expect.unreachable(), free: () => {}, close };
+  const cold = {
+    write: () => null,
+    read: () => expect.unreachable(),
+    canShrink: false,
+    shrink: () => {},
+    free: () => {},
+    close,
+  };
   const memory = { ...ALL_IN_MEMORY, spill: { budgetBytes: Number.POSITIVE_INFINITY, cold } };
   open.add(memory);
   return memory;
