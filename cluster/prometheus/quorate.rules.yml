@@ -146,6 +146,14 @@ groups:
           summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left, now or in a day"
           runbook: docs/operations.md#a-disk-is-filling
 
+      - alert: QuorateSnapshotsFail
+        expr: quorate_snapshot_failing == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot make a snapshot, so its log grows"
+          runbook: docs/operations.md#snapshots-fail
+
       - alert: QuorateMemoryFilling
         expr: quorate_heap_live_bytes / quorate_heap_limit_bytes > 0.6
         for: 10m

@@ -16,7 +16,7 @@ import {
 import { checkCommits } from './commits.ts';
 import { checkImport } from './import.ts';
 import { checkLinks } from './links.ts';
-import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies } from './resources.ts';
+import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies, checkSnapshots } from './resources.ts';
 import {
   checkMembershipChanges,
   checkForkedHistories,
@@ -57,6 +57,7 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkZones,
   checkLatencies,
   checkDiskSpace,
+  checkSnapshots,
   checkMemory,
   checkTableQuotas,
   checkFencedWrites,

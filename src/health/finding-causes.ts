@@ -148,6 +148,11 @@ const TABLE = {
     check: 'fails',
     meaning: 'A file of a node was damaged and is being replaced.',
   },
+  'snapshot-failing': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'A node cannot make a snapshot, so its log grows and it gives no backup.',
+  },
   'certificate-ends': {
     level: 'warning',
     meaning: 'The certificate of a node, or its CA, expires within 30 days.',

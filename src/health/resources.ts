@@ -89,6 +89,16 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
   ];
 }
 
+/** Leaves out the nodes that are short of disk space, because `checkDiskSpace` names that cause. */
+export function checkSnapshots({ responding }: ClusterFacts): readonly Finding[] {
+  return responding.flatMap(({ id, status }): readonly Finding[] => {
+    if (status.snapshotFailure === null || isLowOnDisk(status)) return [];
+    const what = `${id} reports: ${status.snapshotFailure}. Its log grows until a later attempt succeeds. Check its disk, and report a bug if the disk is healthy:`;
+    const command = withMachineComment(id, 'df -h; dmesg --level err,warn | tail');
+    return [{ cause: 'snapshot-failing', nodes: [id], what, command }];
+  });
+}
+
 function formatNeededSpace({ reserveBytes }: ParsedStatus): string {
   return formatSize(SHORTAGE_END_SHARE * reserveBytes);
 }

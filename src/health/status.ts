@@ -60,6 +60,7 @@ const statusSchema = v.looseObject({
   commitIndex: v.number(),
   appliedIndex: v.number(),
   isBehind: flag,
+  snapshotFailure: v.nullish(v.string(), null),
   hasVote: v.optional(v.boolean()),
   isVoter: v.optional(v.boolean()),
   isReplica: flag,

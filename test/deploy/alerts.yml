@@ -248,6 +248,17 @@ tests:
           - { labels: '{alertname="QuorateDiskFilling"}', value: 1 }
       - { expr: *firing, eval_time: 30m, exp_samples: [] }
 
+  - name: snapshots fail for twenty minutes
+    interval: 1m
+    input_series:
+      - { series: 'quorate_snapshot_failing{job="quorate",instance="n1"}', values: "0x5 1x20 0x20" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="QuorateSnapshotsFail"}', value: 1 }
+      - { expr: *firing, eval_time: 30m, exp_samples: [] }
+
   - name: keys take 65 % of the heap
     interval: 1m
     input_series:

@@ -189,6 +189,7 @@ type ConsensusStatus = Pick<
   | 'commitIndex'
   | 'appliedIndex'
   | 'snapshotIndex'
+  | 'snapshotFailure'
   | 'membersIndex'
   | 'isBehind'
   | 'hasVote'
@@ -219,6 +220,7 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
     durableIndex: raft?.durableIndex ?? 0,
     appliedIndex: machine?.appliedIndex ?? 0,
     snapshotIndex: core?.snapshotIndex ?? 0,
+    snapshotFailure: core?.snapshotFailure ?? null,
     membersIndex: core?.raft.membershipAt(raft?.committed ?? 0).index ?? 0,
     revision: machine?.revision ?? 0,
     clusterTimeMs: machine?.clusterTimeMs ?? 0,

@@ -183,6 +183,10 @@ export class NodeCore implements RunningCore {
     return this.#snapshotStore.manifests[0]?.last.index ?? 0;
   }
 
+  get snapshotFailure(): string | null {
+    return this.#snapshots.failure;
+  }
+
   /** Takes a snapshot that contains everything that is applied now. Rejects with the errors of `Snapshots.take`. */
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot> {
     return this.#snapshots.take(this.machine.appliedIndex, principal);

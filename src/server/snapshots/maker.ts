@@ -6,6 +6,9 @@
  *   3  delete what the snapshot makes unnecessary (retention.ts)
  *
  * If the disk has too little space, the size of the snapshot is only measured, without writing it.
+ *
+ * A failed snapshot loses nothing, because the log is kept. So the node runs on, reports the failure, and tries again
+ * after increasing pauses.
  */
 import type { StateCapture, StateMachine } from '../../kv/index.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
@@ -16,6 +19,7 @@ import type { SnapshotMetadata, SnapshotStore, SnapshotWriter } from '../../stor
 import type { Cancel } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { StageTimer } from '../metrics/stage-timer.ts';
@@ -82,7 +86,8 @@ export interface MakerOptions {
   readonly isShortOfMemory: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
-  readonly onNoSpace: () => void;
+  /** Called when a snapshot could not be made. */
+  readonly notMade: (error: QuorateError) => void;
   /**
    * Returns true if a peer, a client or a log repair waits for a snapshot. A snapshot is then made even if the log is
    * short.
@@ -92,7 +97,7 @@ export interface MakerOptions {
   readonly isBackupAwaited: () => boolean;
   readonly made: (manifest: SnapshotManifest) => void;
   readonly warn: (message: string) => void;
-  /** Called after a disk error other than a full disk. The node must stop. */
+  /** Called if a value of the state cannot be read from the scratch file. The node must stop. */
   readonly failed: (error: unknown) => void;
   readonly explain?: DecisionLogger | undefined;
 }
@@ -154,6 +159,8 @@ export class SnapshotMaker {
   #measureAt: Millis = 0;
   /** How many snapshots were abandoned for lack of memory since the last complete one. */
   #restarts = 0;
+  /** Why the last attempt failed, and the space that it had; null once a snapshot is complete. */
+  #failure: { readonly error: QuorateError; readonly availableBytes: number } | null = null;
   #cancel: Cancel = () => {};
   #halted = false;
 
@@ -170,6 +177,11 @@ export class SnapshotMaker {
     return this.#current !== null;
   }
 
+  /** Why the last snapshot could not be made; null if it was made. */
+  get failure(): string | null {
+    return this.#failure?.error.message ?? null;
+  }
+
   /** Records the totals of the applied log. Returns true if a snapshot is due by them. */
   recordLogAndCheckDue(log: AppliedLogTotals): boolean {
     this.#log = log;
@@ -183,13 +195,13 @@ export class SnapshotMaker {
     if (this.#current !== null && this.#pinsTooMuchMemory(this.#current)) return this.#abandon(this.#current);
     const freesSpace = this.#wouldFreeSpace();
     const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex) || freesSpace === 'yes';
-    const isDue = isWanted || this.#isDueByLogGrowth;
+    const isDue = isWanted || this.#isDueByLogGrowth || this.#failure !== null;
     if (!isDue && freesSpace === 'no') return;
     // After a failed snapshot, wait for the backoff before writing another. A dry run, which only measures the
     // snapshot's size, may start during the backoff. If the snapshot now fits on the disk, the dry run ends the
     // backoff. So the node frees disk space soon after keys are deleted and history is compacted.
     const mayWrite = this.#mayAttempt;
-    const mayBegin = mayWrite || freesSpace === 'perhaps';
+    const mayBegin = mayWrite || (freesSpace === 'perhaps' && this.#failure?.error.code === 'NO_SPACE');
     if (this.#current !== null || this.#halted || !mayBegin) return;
     const now = applied();
     // Wait until the current term is durable. Otherwise a restart could find a snapshot with a later term than the
@@ -200,7 +212,11 @@ export class SnapshotMaker {
       { about: 'snapshots' },
       `the ${isWritten ? 'snapshot' : 'measurement of a snapshot'} at entry ${now.last.index} begins: ${this.#snapshotReason}`,
     );
-    this.#begin(now, isWritten);
+    try {
+      this.#begin(now, isWritten);
+    } catch (error) {
+      this.#giveUp(error);
+    }
   }
 
   #pinsTooMuchMemory({ log, facts, hasAllRows }: SnapshotInProgress): boolean {
@@ -212,20 +228,27 @@ export class SnapshotMaker {
 
   /** Ends a snapshot without a pause. It is still due, so the next review begins another one. */
   #abandon({ id }: SnapshotInProgress): void {
-    const { store, failed, explain } = this.#options;
-    explain?.(
+    this.#options.explain?.(
       { about: 'snapshots' },
       `snapshot ${id} is abandoned: it keeps compacted keys, and memory is short`,
     );
     this.#restarts += 1;
+    this.#discardCurrentSnapshot();
+  }
+
+  /** Files that cannot be deleted now are deleted after the next complete snapshot. */
+  #discardCurrentSnapshot(): void {
+    const { store, warn } = this.#options;
+    const id = this.#current?.id;
     this.#releaseCurrentSnapshot();
-    store.discard(id).catch(failed);
+    if (id !== undefined) store.discard(id).catch((error: unknown) => warn(messageOf(error)));
   }
 
   get #snapshotReason(): string {
     const { store, machine, isAwaited, isShortOfDisk } = this.#options;
     if (store.hasLostSnapshot) return 'an earlier one is damaged';
     if (isAwaited(machine.appliedIndex)) return 'a node or a client waits for it';
+    if (this.#failure !== null) return 'the last attempt failed';
     if (isShortOfDisk() && !this.#isDueByLogGrowth) return 'it may free space on the disk';
     const { bytes, replayMs } = this.#log;
     const [moreBytes, moreMs] = [bytes - this.#logBefore.bytes, replayMs - this.#logBefore.replayMs];
@@ -247,10 +270,13 @@ export class SnapshotMaker {
   }
 
   /**
-   * Whether a snapshot may be attempted: the backoff after the last failure is over, or a client waits for a backup.
+   * Whether a snapshot may be attempted: the backoff after the last failure is over, a client waits for a backup, or
+   * the last attempt lacked space and there is much more now, as after the scratch file has shrunk.
    */
   get #mayAttempt(): boolean {
-    return this.#backoff.isOver || this.#options.isBackupAwaited();
+    if (this.#backoff.isOver || this.#options.isBackupAwaited()) return true;
+    if (this.#failure?.error.code !== 'NO_SPACE') return false;
+    return this.#availableBytes > (1 + WORTHWHILE_SHARE) * this.#failure.availableBytes + WORTHWHILE_BYTES;
   }
 
   /** The bytes that a new snapshot would let this node delete: the last snapshot and the log after it. */
@@ -356,14 +382,14 @@ export class SnapshotMaker {
     return isUrgent ? MIN_PAUSE_MS : Math.max(MIN_PAUSE_MS, writeLimiter.waitMs());
   }
 
-  /** Encodes the next part of the state. If a value cannot be read from disk, fails the node and returns null. */
+  /** Encodes the next part of the state. Returns null if the scratch file is damaged: only a restart repairs that. */
   #nextChunk(current: SnapshotInProgress): IteratorResult<Uint8Array | null> | null {
     const { stages, failed } = this.#options;
     const before = stages.enter('snapshot');
     try {
       return current.chunks.next();
     } catch (error) {
-      if (!QuorateError.is(error)) throw error;
+      if (!QuorateError.is(error) || error.code !== 'IO_FAILED') throw error;
       failed(error);
       return null;
     } finally {
@@ -372,7 +398,13 @@ export class SnapshotMaker {
   }
 
   #continueAfter(current: SnapshotInProgress, pause: (task: () => void) => Cancel): void {
-    this.#cancel = pause(() => this.#writeNextChunk(current));
+    this.#cancel = pause(() => {
+      try {
+        this.#writeNextChunk(current);
+      } catch (error) {
+        this.#giveUp(error);
+      }
+    });
   }
 
   #finish(current: SnapshotInProgress): void {
@@ -392,6 +424,7 @@ export class SnapshotMaker {
     this.#rowsKnown = rows;
     this.#logBefore = log;
     this.#restarts = 0;
+    this.#failure = null;
     this.#backoff.succeeded();
     this.#expectedBytes = manifest.bytes;
     this.#compactRevisionKnown = manifest.compactRevision;
@@ -399,7 +432,7 @@ export class SnapshotMaker {
   }
 
   /** Records the snapshot size that a dry run has measured. If it fits on the disk, the backoff is reset. */
-  #onDryRunFinished({ bytes, facts, rows, begunAt }: SnapshotInProgress): void {
+  #onDryRunFinished({ bytes, maxBytes, facts, rows, begunAt }: SnapshotInProgress): void {
     this.#releaseCurrentSnapshot();
     this.#rowsKnown = rows;
     this.#expectedBytes = bytes;
@@ -407,26 +440,38 @@ export class SnapshotMaker {
     const now = this.#options.clock.now();
     this.#measureAt = now + DRY_RUN_PAUSE_FACTOR * (now - begunAt);
     if (bytes <= this.#availableBytes) this.#backoff.succeeded();
-    else if (this.#mayAttempt) this.#reportNoSpace(bytes);
+    else if (this.#mayAttempt) this.#reportNoSpace(bytes, maxBytes);
   }
 
   #onFailed(current: SnapshotInProgress, error: unknown): void {
     if (this.#current !== current) return;
     if (QuorateError.is(error) && error.code === 'NO_SPACE') this.#abortForNoSpace(current);
-    else this.#options.failed(error);
+    else this.#giveUp(error);
   }
 
-  #abortForNoSpace({ id, bytes }: SnapshotInProgress): void {
-    const { store, failed } = this.#options;
-    this.#releaseCurrentSnapshot();
-    store.discard(id).catch(failed);
+  /** Ends the attempt after an error other than a full disk. */
+  #giveUp(cause: unknown): void {
+    this.#discardCurrentSnapshot();
+    const code = QuorateError.is(cause) && cause.code === 'IO_FAILED' ? 'IO_FAILED' : 'INTERNAL';
+    const message = `a snapshot could not be made: ${messageOf(cause)}`;
+    this.#report(new QuorateError(code, message, { cause, outcome: 'not-applied' }), this.#availableBytes);
+  }
+
+  #abortForNoSpace({ bytes, maxBytes }: SnapshotInProgress): void {
+    this.#discardCurrentSnapshot();
     this.#expectedBytes = Math.max(this.#expectedBytes, bytes);
-    this.#reportNoSpace(bytes);
+    this.#reportNoSpace(bytes, maxBytes);
   }
 
-  #reportNoSpace(bytes: number): void {
+  #reportNoSpace(bytes: number, maxBytes: number): void {
+    const message = `not enough disk space for a snapshot of ${bytes} bytes`;
+    this.#report(new QuorateError('NO_SPACE', message), maxBytes);
+  }
+
+  #report(error: QuorateError, availableBytes: number): void {
     const when = this.#backoff.failed();
-    this.#options.onNoSpace();
-    this.#options.warn(`not enough disk space for a snapshot of ${bytes} bytes; ${when}`);
+    this.#failure = { error, availableBytes };
+    this.#options.notMade(error);
+    this.#options.warn(`${error.message}; ${when}`);
   }
 }

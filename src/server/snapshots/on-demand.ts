@@ -48,7 +48,7 @@ export class SnapshotsOnDemand {
 
   /**
    * Resolves with a snapshot that contains the entry `through`, and keeps it on disk until it is released. Rejects with
-   * OVERLOADED or NO_SPACE, or with SHUTTING_DOWN if the node stops first.
+   * OVERLOADED, with the error of a failed snapshot, or with SHUTTING_DOWN if the node stops first.
    */
   async take(through: LogIndex, principal: Principal): Promise<PinnedSnapshot> {
     if (this.#requests.size === MAX_PINNED) {

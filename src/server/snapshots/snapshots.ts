@@ -116,9 +116,9 @@ export class Snapshots {
     this.#maker = new SnapshotMaker({
       ...options,
       ...effects,
-      onNoSpace: () => {
-        onNoSpace();
-        this.#onDemand.reject(new QuorateError('NO_SPACE', 'not enough disk space for a snapshot'));
+      notMade: (error) => {
+        if (error.code === 'NO_SPACE') onNoSpace();
+        this.#onDemand.reject(error);
       },
       isAwaited,
       isBackupAwaited: () => this.#onDemand.isAwaited,
@@ -149,7 +149,7 @@ export class Snapshots {
   /**
    * Returns a snapshot that includes the log entry at index `through`, and waits for a new one if none does. Rejects
    * with CORRUPT while this node's state differs from a peer's and no majority has confirmed it. Also rejects with
-   * OVERLOADED, NO_SPACE or SHUTTING_DOWN.
+   * OVERLOADED or SHUTTING_DOWN, and with NO_SPACE, IO_FAILED or INTERNAL if the snapshot cannot be made.
    */
   async take(through: LogIndex, principal: Principal): Promise<PinnedSnapshot> {
     if (this.#options.isUnconfirmed()) {
@@ -160,6 +160,10 @@ export class Snapshots {
     const taking = this.#onDemand.take(through, principal);
     this.beginOrPruneIfDue();
     return await taking;
+  }
+
+  get failure(): string | null {
+    return this.#maker.failure;
   }
 
   get isBehind(): boolean {

@@ -88,6 +88,11 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     'The last entry in the newest snapshot.',
     ({ snapshotIndex }) => snapshotIndex,
   ),
+  gauge(
+    'quorate_snapshot_failing',
+    '1 from a failed snapshot until the next complete one.',
+    ({ snapshotFailure }) => Number(snapshotFailure !== null),
+  ),
   gauge('quorate_revision', 'The revision of the store.', ({ revision }) => revision),
   gauge('quorate_keys', 'Keys in the store.', ({ keyCount }) => keyCount),
   {

@@ -69,6 +69,8 @@ export interface NodeStatus {
   readonly appliedIndex: number;
   /** The last entry in this node's newest snapshot; 0 if there is none. */
   readonly snapshotIndex: number;
+  /** Why this node's last snapshot could not be made; null if it was made. */
+  readonly snapshotFailure: string | null;
   /**
    * True while the node fetches a snapshot because the leader has compacted entries that it lacks; its data is stale
    * until then. Also true while the leader has not yet reported its commit index to this node.

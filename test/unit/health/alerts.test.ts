@@ -29,6 +29,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   EventLoopSlow: ['loop-slow'],
   CapacityLow: ['capacity-low'],
   DiskFilling: ['disk-filling', 'disk-short'],
+  SnapshotsFail: ['snapshot-failing'],
   MemoryFilling: ['memory-short'],
   ClockOff: ['clock-off'],
   CertificateEnds: ['certificate-ends'],

@@ -26,6 +26,7 @@ const LINGERING: ReadonlySet<FindingCause> = new Set([
   'disk-slow',
   'loop-slow',
   'disk-damaged',
+  'snapshot-failing',
   'placement-pending',
 ]);
 const LINGER_MS = 61_000;
