@@ -37,7 +37,12 @@ export class ResponseSize {
   #addObject(part: object): void {
     this.bytes += OBJECT_BYTES;
     if (isBytes(part)) this.bytes += part.length;
-    else for (const member of Array.isArray(part) ? part : Object.values(part)) this.add(member);
+    else if (Array.isArray(part)) for (const member of part) this.add(member);
+    else this.#addFields(part);
+  }
+
+  #addFields<T extends object>(part: T): void {
+    for (const name in part) this.add(part[name]);
   }
 }
 

@@ -10,6 +10,7 @@ import { decodeChanges, encodeChanges } from './change-codec.ts';
 import type { AccessChange, ChangeRejection } from './changes.ts';
 import { applyChanges } from './rules-draft.ts';
 import { pagesOfRules } from './difference.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
 
 /**
  * The size of the encoded rules: about 4,000 users who each have a password, a token and a role of their own.
@@ -17,22 +18,15 @@ import { pagesOfRules } from './difference.ts';
  */
 export const MAX_ACCESS_BYTES: number = 2 * 1024 * 1024;
 
-/** The cost of a list of changes, and of each byte that is decoded or hashed. Measured on Node.js 20. */
-const LIST_US = 10;
-const BYTES_PER_US = 16;
-/** The next check of rights merges all grants of a changed role again (rights.ts). */
-const MERGED_GRANT_US = 1;
-
 export class AccessTable {
   /** Empty until the first change, like the digest of any other empty table. */
   readonly digest = new SetDigest();
   #current = new AccessState();
   #totals = new ItemTotals(null);
-  #workUs = 0;
+  readonly #meter: Meter;
 
-  /** The estimated processor time of all changes so far, including refused ones, in microseconds. */
-  get workUs(): number {
-    return this.#workUs;
+  constructor(meter: Meter) {
+    this.#meter = meter;
   }
 
   get current(): AccessState {
@@ -42,7 +36,7 @@ export class AccessTable {
   /** Returns null if the changes have taken effect. */
   change({ ifRevision, changes: bytes }: OperationOf<'accessChange'>): ChangeRejection | null {
     const { rules, revision } = this.#current;
-    this.#workUs += LIST_US + bytes.length / BYTES_PER_US;
+    this.#meter.charge(COST_US.accessChange + COST_US.accessByte * bytes.length);
     const changes = decodeChanges(bytes);
     if (changes === null) return { reason: 'the changes are malformed', subject: '' };
     if (ifRevision !== 0 && ifRevision !== revision)
@@ -50,7 +44,7 @@ export class AccessTable {
     if (changes.length === 0) return null;
     const totals = new ItemTotals(this.#totals);
     const changed = applyChanges(rules, changes, totals.onItem);
-    this.#workUs += totals.hashedBytes / BYTES_PER_US;
+    this.#meter.charge(COST_US.accessByte * totals.hashedBytes);
     if ('reason' in changed) return changed;
     // Revision 1 must go on meaning that no client has set rules.
     const next = new AccessState(
@@ -62,8 +56,9 @@ export class AccessTable {
     const maxBytes = MAX_ACCESS_BYTES * (changes.every(({ type }) => type === 'revokeCertificate') ? 2 : 1);
     if (totals.bytes > Math.max(maxBytes, this.#totals.bytes))
       return { reason: 'the rules would be too large', subject: `the limit is ${MAX_ACCESS_BYTES} bytes` };
+    // The next check of rights merges all grants of a changed role again (rights.ts).
     for (const role of new Set(changes.filter((each) => 'grant' in each).map((each) => each.role)))
-      this.#workUs += MERGED_GRANT_US * (changed.roles.get(role)?.size ?? 0);
+      this.#meter.charge(COST_US.row * (changed.roles.get(role)?.size ?? 0));
     this.#set(next, totals);
     return null;
   }

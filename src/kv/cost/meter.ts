@@ -21,6 +21,9 @@ export const COST_US = {
   row: 1,
   write: 3,
   coldRead: 15,
+  /** A list of access changes is applied, and its JSON is decoded or hashed. */
+  accessChange: 10,
+  accessByte: 1 / 16,
 } as const;
 
 /** The least that a step costs, so that work without charges also uses up a budget. */

@@ -120,7 +120,7 @@ function emptyTables(meter: Meter, stateLimits: StateLimits, values: ValueBlocks
     leaseLimit: new LeaseLimit(leases.quotas),
     sessions: new SessionTable(meter, stateLimits),
     fences: new FenceTable(meter),
-    access: new AccessTable(),
+    access: new AccessTable(meter),
     logbook: new LogbookTable(meter),
   };
 }

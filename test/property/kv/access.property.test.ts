@@ -8,6 +8,7 @@ import { KeyRangeSet } from '../../../src/kv/access/key-ranges.ts';
 import { GrantedRights } from '../../../src/kv/access/rights.ts';
 import { NO_RULES, targetOf } from '../../../src/kv/access/rules.ts';
 import { SortedMap } from '../../../src/kv/access/sorted-map.ts';
+import { Meter } from '../../../src/kv/cost/meter.ts';
 
 const HASH = `scrypt1$${'A'.repeat(22)}$${'B'.repeat(43)}`;
 const name = fc.constantFrom('root', 'a');
@@ -42,7 +43,7 @@ function change(table: AccessTable, changes: readonly AccessChange[]): void {
 }
 
 function expectExactTotals(table: AccessTable): void {
-  const restored = new AccessTable();
+  const restored = new AccessTable(new Meter());
   for (const row of [...table.pages()].flat()) restored.restore(row);
   expect(restored.digest.toHex()).toBe(table.digest.toHex());
   expect(table.current.bytes).toBe(encodeChanges(differenceOf(NO_RULES, table.current.rules)).length);
@@ -55,7 +56,7 @@ test('after any accepted and refused changes, digest and size are those of the s
   });
   fc.assert(
     fc.property(lists, fc.boolean(), (all, usesTls) => {
-      const table = new AccessTable();
+      const table = new AccessTable(new Meter());
       change(table, [usesTls ? { type: 'requireTls' } : { type: 'addRole', role: 'first' }]);
       for (const changes of all) change(table, changes);
       expectExactTotals(table);
@@ -64,15 +65,16 @@ test('after any accepted and refused changes, digest and size are those of the s
 });
 
 test('with 3,000 users a change hashes only itself and copies no user, and a snapshot has small rows', () => {
-  const table = new AccessTable();
+  const meter = new Meter();
+  const table = new AccessTable(meter);
   change(
     table,
     Array.from({ length: 3_000 }, (_, at) => ({ type: 'addUser', user: `u${at}`, passwordHash: HASH })),
   );
-  const { workUs, current } = table;
+  const [{ workUs }, { current }] = [meter, table];
   change(table, [{ type: 'addRole', role: 'new' }]);
   expect(table.current.rules.users).toBe(current.rules.users);
-  expect(table.workUs - workUs).toBeLessThan(20);
+  expect(meter.workUs - workUs).toBeLessThan(20);
   expect([...table.pages()]).toHaveLength(6);
   expectExactTotals(table);
 });
