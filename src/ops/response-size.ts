@@ -38,11 +38,7 @@ export class ResponseSize {
     this.bytes += OBJECT_BYTES;
     if (isBytes(part)) this.bytes += part.length;
     else if (Array.isArray(part)) for (const member of part) this.add(member);
-    else this.#addFields(part);
-  }
-
-  #addFields<T extends object>(part: T): void {
-    for (const name in part) this.add(part[name]);
+    else for (const name in part) this.add(Reflect.get(part, name));
   }
 }
 

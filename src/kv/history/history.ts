@@ -57,6 +57,11 @@ export class KeyHistory {
   /** Maps each deleted key to the number of the event that deleted it, modulo `EVENT_NUMBER_MODULUS`. */
   readonly #tombstones: KeyHashTable;
   readonly #orderedTombstones: OrderedKeys;
+  /**
+   * The deleted keys that a scan has found compacted, and has taken out of `#orderedTombstones`. So each is skipped only
+   * once, however many scans follow before it is freed. A snapshot may still need them.
+   */
+  readonly #skippedTombstones: OrderedKeys;
   readonly #meter: Meter;
   readonly #totalAtCompactRevision = new SetDigest();
   #compactRevision: Revision = NO_COMPACT_REVISION;
@@ -71,6 +76,7 @@ export class KeyHistory {
     const events = new EventRing(meter, values);
     this.#meter = meter;
     this.#orderedTombstones = new OrderedKeys(meter);
+    this.#skippedTombstones = new OrderedKeys(meter);
     this.events = events;
     this.#tombstones = new KeyHashTable(meter, keySeed, (end) =>
       events.keyTextOf(unwrapEventNumber(end, events.front)),
@@ -123,6 +129,10 @@ export class KeyHistory {
         // Look the key up again: `freeCompactedEvents` may have removed it while this generator was paused.
         const event = this.deletionEventOf(text);
         if (event !== 0 && this.events.revision(event) > this.#compactRevision) found.push(text);
+        else if (this.#orderedTombstones.has(text)) {
+          this.#orderedTombstones.remove(text);
+          this.#skippedTombstones.insert(text);
+        }
         yield;
       }
       const last = some.at(-1);
@@ -134,10 +144,16 @@ export class KeyHistory {
 
   /** Returns at most `max` deleted keys of the range in order, including compacted keys that are not freed yet. */
   deletedKeysInMemory(range: TextRange, max: number): string[] {
-    return this.#orderedTombstones.keys(range, max);
+    const sets = [this.#orderedTombstones, this.#skippedTombstones];
+    return sets
+      .flatMap((set) => set.keys(range, max))
+      .toSorted()
+      .slice(0, max);
   }
 
-  addTombstone(text: string, event: EventNumber): void {
+  /** Indexes the key that `event` has deleted. It shares the event's string, so that a deletion needs no second copy. */
+  addTombstone(event: EventNumber): void {
+    const text = this.events.keyTextOf(event);
     this.#tombstones.add(text, event % EVENT_NUMBER_MODULUS);
     this.#orderedTombstones.insert(text);
   }
@@ -147,7 +163,7 @@ export class KeyHistory {
    * event that had deleted the key, or 0 if the key was not in the index.
    */
   takeTombstone(text: string): EventNumber {
-    if (this.#orderedTombstones.size === 0) return 0;
+    if (this.#orderedTombstones.size + this.#skippedTombstones.size === 0) return 0;
     const event = this.deletionEventOf(text);
     if (event !== 0) this.#removeTombstone(text);
     return event;
@@ -155,7 +171,8 @@ export class KeyHistory {
 
   #removeTombstone(text: string): void {
     this.#tombstones.delete(text);
-    this.#orderedTombstones.remove(text);
+    const isSkipped = this.#skippedTombstones.size > 0 && this.#skippedTombstones.has(text);
+    (isSkipped ? this.#skippedTombstones : this.#orderedTombstones).remove(text);
   }
 
   /**

@@ -4,7 +4,7 @@
  */
 import { withRemainingMs } from '../../ops/expiry.ts';
 import type { KeyHistory } from '../history/history.ts';
-import { keyToLatin1, latin1ToBytes, toLatin1Range } from '../tables/key-text.ts';
+import { keyAfter, keyToLatin1, latin1ToBytes, type TextRange, toLatin1Range } from '../tables/key-text.ts';
 import type {
   Bytes,
   Failure,
@@ -131,7 +131,8 @@ function* scanAtRevision(
   query: ScanQuery,
   limits: PageLimits,
 ): Generator<unknown, HistoricalResult> {
-  const texts = yield* listCurrentAndDeletedKeys(view, query, maxKeysExamined(limits) + 1);
+  const range = toLatin1Range(query.range);
+  const texts = yield* listCurrentAndDeletedKeys(view, range, query, 2);
   const { limit, countOnly } = query;
   const maxRecords = limit === 0 ? limits.maxPageRecords : Math.min(limit, limits.maxPageRecords);
   const found: KvRecord[] = [];
@@ -149,6 +150,12 @@ function* scanAtRevision(
     if (record !== null) count += 1;
     examined += 1;
     yield;
+    if (examined < texts.length) continue;
+    // Double the list, so that listing keys costs no more than examining them, which is counted.
+    const rest = query.reverse
+      ? { start: range.start, end: text }
+      : { start: keyAfter(text), end: range.end };
+    for (const next of yield* listCurrentAndDeletedKeys(view, rest, query, examined)) texts.push(next);
   }
   const more = examined < texts.length;
   const resume = more ? latin1ToBytes(texts[examined - 1] ?? '') : null;
@@ -160,29 +167,14 @@ function* scanAtRevision(
  * has.
  */
 function* listCurrentAndDeletedKeys(
-  { records, history, meter }: ReadView,
-  { range, reverse }: ScanQuery,
+  { records, history }: ReadView,
+  within: TextRange,
+  { reverse }: ScanQuery,
   max: number,
 ): Generator<unknown, string[]> {
-  const within = toLatin1Range(range);
   const present = records.keys(within, reverse, max);
   const deleted = yield* history.deletedKeys(within, reverse, max);
   if (deleted.length === 0) return present;
-  const all: string[] = [];
-  let taken = 0;
-  for (const text of deleted) {
-    meter.countRead(text.length);
-    for (
-      let next = present[taken];
-      next !== undefined && (reverse ? next > text : next < text);
-      next = present[taken]
-    ) {
-      all.push(next);
-      taken += 1;
-      meter.countRead(next.length);
-    }
-    all.push(text);
-    if (meter.isStepFull) yield;
-  }
-  return [...all, ...present.slice(taken)].slice(0, max);
+  const all = [...present, ...deleted].toSorted();
+  return (reverse ? all.toReversed() : all).slice(0, max);
 }

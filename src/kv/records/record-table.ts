@@ -312,7 +312,7 @@ export class RecordTable {
   #deleteRowWithHistory(text: string, row: RowNumber, revision: Revision): void {
     const hash = this.#hasher.hashRemoval(this.#rows.hash(row), revision);
     const event = this.#history.events.appendReplacement(this.#rows, row, revision, hash);
-    this.#history.addTombstone(text, event);
+    this.#history.addTombstone(event);
     this.#releaseRow(text, row);
   }
 
@@ -345,7 +345,7 @@ export class RecordTable {
       this.#order.remove(text);
       this.#rows.releaseValue(created);
       this.#releaseRow(text, created);
-      if (previous !== 0) this.#history.addTombstone(text, previous);
+      if (previous !== 0) this.#history.addTombstone(previous);
       return;
     }
     const lease = row === undefined ? NO_LEASE : this.#rows.lease(row);

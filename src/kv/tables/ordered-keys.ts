@@ -49,6 +49,10 @@ export class OrderedKeys {
     return this.#chunks.length;
   }
 
+  has(key: string): boolean {
+    return this.keys({ start: key, end: null }, 1)[0] === key;
+  }
+
   insert(key: string): void {
     const last = this.#chunks.at(-1);
     // Fast path: keys are often created in ascending order, and appending needs no search.

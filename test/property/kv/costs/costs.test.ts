@@ -27,6 +27,8 @@ import { apply, build, LIMITS, STORES, USER } from './stores.ts';
 const SESSIONS = 6;
 /** A step cannot be divided, so it must be far below the 200 ms that a turn may take. */
 const MAX_STEP_US = 50_000;
+/** All other writes wait for a request, so the limit on its reads must also bound its work. */
+const MAX_REQUEST_US = 2_000_000;
 const MAX_ENCODED_BYTES = 8 << 20;
 /** For the header of a message, and the fixed fields of a few rows. */
 const SLACK_BYTES = 128;
@@ -124,11 +126,14 @@ function sendInNewSession(machine: StateMachine, name: string, operation: Operat
   const opened = apply(machine, { ...request({ type: 'sessionOpen', ttlMs: 60_000 }), principal });
   if (opened?.type !== 'sessionOpen') throw new Error('no session was opened');
   const committed = { ...request(operation), principal, session: opened.session, sequence: 1 } as const;
-  const { revision } = machine;
+  const { revision, workUs } = machine;
   const responses = inOneStep(machine, name, () =>
     machine.begin(machine.appliedIndex + 1, NOW_MS, [committed], 1),
   );
-  while (machine.isUnfinished) inOneStep(machine, name, () => machine.advance(1_000));
+  while (machine.isUnfinished) {
+    inOneStep(machine, name, () => machine.advance(1_000));
+    if (machine.workUs - workUs > MAX_REQUEST_US) expect.fail(`${name}: the work does not end`);
+  }
   const [response] = responses;
   if (response === undefined) throw new Error(`${name} has no response`);
   if (response.type === 'failure')

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/kv/index.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { applyRules } from '../../../support/access-rules.ts';
-import { between, bytes, remove, request } from '../../../unit/kv/store.ts';
+import { between, bytes, compact, remove, request } from '../../../unit/kv/store.ts';
 
 /** An eighth of the sessions and of their bytes, so that few requests fill them. Each has the usual reserve. */
 export const LIMITS = {
@@ -63,6 +63,15 @@ export const STORES: Readonly<Record<string, LargeStore>> = {
   'a range that fills a response': {
     keyAt: shortKey,
     operations: () => times(31_000, (at) => put(shortKey(at))),
+    isSlow: true,
+  },
+  'many deleted keys that are compacted, but not freed': {
+    keyAt: shortKey,
+    operations: () => [
+      ...times(5_000, (at) => put(shortKey(at))),
+      remove(between('k/m', 'k/n')),
+      compact(EARLY_REVISION + 5_001),
+    ],
     isSlow: true,
   },
   'a long history': {
