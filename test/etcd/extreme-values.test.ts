@@ -19,6 +19,7 @@ import { bytes, keys, ops, put } from './support/requests.ts';
 const MAX = 2n ** 63n - 1n;
 const key = bytes('a');
 const LONG = Buffer.alloc(65_536, 'a');
+const LONGEST = LONG.subarray(0, 32 * 1_024);
 
 let cluster: Cluster;
 let address = '';
@@ -47,8 +48,20 @@ const CASES: readonly (readonly [string, Rpc<unknown, unknown>, Fields, RegExp])
   ['version = -1', TXN, holds({ version: -1n }), FAILS],
   ['version > -1', TXN, holds({ version: -1n, result: GREATER }), HOLDS],
   ['version = 2^53', TXN, holds({ version: 2n ** 53n }), FAILS],
-  ['a comparison of a key of 64 KiB', TXN, holds({ key: LONG, version: 0n }), HOLDS],
-  ['a range up to a key of 64 KiB', TXN, { success: [{ request_range: { key, range_end: LONG } }] }, FOUND],
+  ['a comparison of a key of 32 KiB', TXN, holds({ key: LONGEST, version: 0n }), HOLDS],
+  ['a comparison of a key of 64 KiB', TXN, holds({ key: LONG, version: 0n }), /request is too large/u],
+  [
+    'a range up to a key of 32 KiB',
+    TXN,
+    { success: [{ request_range: { key, range_end: LONGEST } }] },
+    FOUND,
+  ],
+  [
+    'a range up to a key of 64 KiB',
+    TXN,
+    { success: [{ request_range: { key, range_end: LONG } }] },
+    /request is too large/u,
+  ],
   ['a read that is nested too deep', TXN, nested(130), /too many operations/u],
   ['a negative revision', TXN, { success: [{ request_range: { key, revision: -MAX } }] }, /compacted/u],
   [

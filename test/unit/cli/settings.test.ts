@@ -59,7 +59,7 @@ test('a node with only the required settings has the documented defaults', () =>
     minElectionTimeoutMs: 300,
     maxElectionTimeoutMs: 600,
     limits: {
-      maxKeyBytes: 1_572_864,
+      maxKeyBytes: 32_768,
       maxValueBytes: 1_572_864,
       maxTxnOps: 128,
       maxConcurrentStreams: 4_294_967_295,

@@ -108,7 +108,7 @@ describe('while no majority has disk space, a leader', () => {
     operations.forEach((operation, place) => bench.say(write(2 + place, operation), 620));
     bench.say(get(50), 620);
     bench.settle(620);
-    bench.settle(670);
+    while (bench.loop.turn(670) === 670);
     expect(rejectedIds(bench)).toEqual([]);
     expect(bench.responses()).toHaveLength(1 + operations.length + 1);
   });
