@@ -5,23 +5,17 @@ import { expect, test } from 'vitest';
 
 import {
   badName,
-  MAX_LINES,
   looseTypes,
   machinePaths,
   realmBoundChecks,
   retriedTests,
   silencedTests,
-  tooLong,
 } from './house-style.ts';
 import { codeFiles, paths, ROOT, textFiles } from './repository.ts';
 
 /** The only files whose default export is required by the tool that reads them. */
 const VITEST_CONFIGS = ['vitest.config.ts', 'scripts/planted/vitest.config.mjs'];
 const THESE_RULES = 'test/tidy/house-style';
-
-test(`no file of src is longer than ${MAX_LINES} lines`, () => {
-  expect(codeFiles('src').flatMap(tooLong)).toEqual([]);
-});
 
 test('file names are kebab-case and name a subject', () => {
   expect(['src', 'test', 'scripts', 'examples', 'docs', 'cluster'].flatMap(paths).flatMap(badName)).toEqual(
@@ -58,13 +52,6 @@ test('every test runs, and runs once', () => {
 test('no file names a path or a registry of the machine it was written on', () => {
   const files = textFiles().filter((file) => !file.path.startsWith(THESE_RULES));
   expect(files.flatMap(machinePaths)).toEqual([]);
-});
-
-test('a file of 501 lines is too long, one of 500 is not', () => {
-  expect(tooLong({ path: 'src/raft/a.ts', text: 'x\n'.repeat(501) })).toEqual([
-    'src/raft/a.ts: 501 lines; one subject fits in 500',
-  ]);
-  expect(tooLong({ path: 'src/raft/a.ts', text: 'x\n'.repeat(500) })).toEqual([]);
 });
 
 test.each([

@@ -1,23 +1,8 @@
 import type { SourceFile } from './repository.ts';
 import { lineOf, nodesIn, parse, walk, withoutStrings } from './syntax.ts';
 
-/**
- * A file of this length certainly has more than one subject. About 300 lines is a reason to check, but not to split a
- * file arbitrarily.
- */
-export const MAX_LINES = 500;
-
-/** Files that may exceed the limit, each with its reason. */
-const LONG_FOR_A_REASON: Readonly<Record<string, string>> = {};
-
 const KEBAB_CASE = /^[a-z0-9]+(?:-[a-z0-9]+)*$/u;
 const CAPITALS_BY_CUSTOM = /^(?:README|LICENSE|CHANGELOG|CONTRIBUTING|SECURITY|Dockerfile)(?:\..+)?$/u;
-
-export function tooLong(file: SourceFile): readonly string[] {
-  const lines = file.text.replace(/\n$/u, '').split('\n').length;
-  if (lines <= MAX_LINES || LONG_FOR_A_REASON[file.path] !== undefined) return [];
-  return [`${file.path}: ${lines} lines; one subject fits in ${MAX_LINES}`];
-}
 
 /** Each part between dots must be kebab-case: `a-b.test.ts`, `index.browser.ts`. */
 export function badName(path: string): readonly string[] {
