@@ -15,6 +15,7 @@ import {
 } from './configuration.ts';
 import { checkCommits } from './commits.ts';
 import { checkImport } from './import.ts';
+import { checkLostWrites } from './lost-writes.ts';
 import { checkLinks } from './links.ts';
 import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies, checkSnapshots } from './resources.ts';
 import {
@@ -76,7 +77,7 @@ const NOT_ONE_CLUSTER: ReadonlySet<FindingCause> = new Set(['two-clusters', 'pee
 export function diagnose(report: ClusterReport): ClusterHealth {
   const facts = toClusterFacts(report);
   const { leader, size, needed } = facts;
-  const findings = sortBySeverity(runChecks(facts));
+  const findings = sortBySeverity([...runChecks(facts), ...checkLostWrites(facts)]);
   const failedChecks = findings.filter((finding) => failsStatusCheck(finding, report));
   const available = availableVoters(facts).length;
   const failureTolerance =

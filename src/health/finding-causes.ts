@@ -79,6 +79,10 @@ const TABLE = {
     meaning: 'An import has begun and not finished, so clients are refused.',
   },
   'quorum-at-risk': { level: 'warning', meaning: 'If one more node fails, the cluster has no majority.' },
+  'lost-writes': {
+    level: 'warning',
+    meaning: 'A node keeps old data that may have acknowledged writes that the cluster lacks.',
+  },
   'two-nodes': {
     level: 'warning',
     meaning: 'A cluster of two nodes needs both: if one loses its disk, there is no majority.',

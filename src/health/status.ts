@@ -70,6 +70,7 @@ const statusSchema = v.looseObject({
   integrity: v.optional(v.looseObject({ undecided: v.nullable(v.string()), damaged: strings }), {
     undecided: null,
   }),
+  keptFolders: v.optional(v.array(v.looseObject({ path: v.string(), fromIndex: numberOrNull })), []),
   freeBytes: numberOrNull,
   reserveBytes: v.optional(v.number(), 0),
   shortOfSpace: strings,

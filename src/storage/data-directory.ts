@@ -9,9 +9,9 @@
  */
 import type { MemberRecord, Membership, MembershipAt } from '../raft/contract/membership.ts';
 import { QuorateError } from '../wire/errors.ts';
-import type { Genesis } from '../wire/messages/peer-protocol.ts';
+import type { Genesis, LogTail } from '../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../wire/versions.ts';
-import { assertFeatureLevel, corruptError, wrongNodeError } from './contract/errors.ts';
+import { assertFeatureLevel, corruptError, ioError, wrongNodeError } from './contract/errors.ts';
 import { chainStart } from './contract/hash-chain.ts';
 import type { DirectoryHandle, Disk, KeyValueEngine, LogStore } from './contract/interfaces.ts';
 import {
@@ -20,7 +20,7 @@ import {
   toUnusableFolderError,
   hasSnapshots,
   classifyDataFolder,
-  LOST_FOLDER,
+  DELETED_FOLDER,
 } from './directory/folder-inspection.ts';
 import {
   decodeIdentity,
@@ -42,9 +42,16 @@ import {
 import {
   hasOtherVoters,
   isDataLoss,
-  readReplacedDirectory,
+  describeReplacedDirectory,
   replacedBySuccessor,
 } from './directory/data-loss.ts';
+import {
+  judgeLostFolder,
+  type KeptFolder,
+  type LostFolder,
+  type LostVerdict,
+  readLostFolders,
+} from './directory/lost-folders.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
 import { openLog } from './log/log-opening.ts';
 import type { DurableLog } from './log/log-store.ts';
@@ -52,6 +59,9 @@ import { initialWatermarkFile, WATERMARK_FILE } from './log/watermark-slots.ts';
 import type { Schedule } from './log/watermark.ts';
 import { SNAPSHOT_CHUNK_BYTES, type SnapshotManifest, type SnapshotStore } from './snapshots/interfaces.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
+
+/** How often a node that keeps a lost folder looks whether an operator has removed it. */
+const KEPT_FOLDER_POLL_MS = 500;
 
 export interface DataDirectoryOptions {
   readonly path: string;
@@ -114,8 +124,11 @@ async function openOrCreate(
   const names = await handle.list();
   const kind = classifyDataFolder(handle.path, names);
   const known = kind === 'ours' ? await readIdentity(handle, options.nodeId, options.levels) : null;
-  if (kind === 'unfinished renewal') await handle.quarantineData();
-  else if (kind !== 'ours') await assertLogNeverWritten(handle);
+  if (kind === 'unfinished quarantine') {
+    await handle.quarantineData();
+    return await openOrCreate(handle, options, lost);
+  }
+  if (kind !== 'ours') await assertLogNeverWritten(handle);
 
   await handle.create();
   const warnings = [...(await handle.restrictPermissions())];
@@ -127,16 +140,15 @@ async function openOrCreate(
   });
   try {
     const found = await readIdentity(handle, options.nodeId, options.levels);
-    const replaces = kind === 'unfinished renewal' ? await readReplacedDirectory(handle, lost) : null;
+    const lostFolders = await readLostFolders(handle, names);
+    const replaces = kind === 'unfinished renewal' ? describeReplacedDirectory(lostFolders, lost) : null;
     const identity =
       found ?? (await writeInitialFiles(handle, options.nodeId, options.randomBytes, replaces));
-    // The subfolder `lost/` holds unusable old data, which the node deletes when it rejoins its cluster. If the node
-    // has rejoined and `lost/` still exists, a crash interrupted that step, so delete the subfolder now.
-    if (identity.genesis !== null && !identity.keepsLostData && names?.includes(LOST_FOLDER) === true)
-      await handle.removeQuarantinedData();
+    if (names?.includes(DELETED_FOLDER) === true) await handle.removeQuarantinedData(DELETED_FOLDER);
     const peerWriteCounts = await handle.files.read(PEER_WRITE_COUNTS_FILE);
     return new DataDirectory({
       identity,
+      lostFolders,
       peerWriteCounts: peerWriteCounts === null ? {} : decodePeerWriteCounts(peerWriteCounts),
       handle,
       engine,
@@ -152,6 +164,7 @@ async function openOrCreate(
 
 interface DataDirectoryParts {
   readonly identity: IdentityRecord;
+  readonly lostFolders: readonly LostFolder[];
   readonly peerWriteCounts: PeerWriteCounts;
   readonly handle: DirectoryHandle;
   readonly engine: KeyValueEngine;
@@ -173,6 +186,10 @@ export class DataDirectory {
   #peerWriteCounts: PeerWriteCounts;
   #log: DurableLog | null = null;
   #saving: Promise<void> = Promise.resolve();
+  #lostFolders: readonly LostFolder[];
+  #isPolling = false;
+  #polled: Promise<void> = Promise.resolve();
+  #isClosed = false;
 
   constructor(parts: DataDirectoryParts) {
     this.#parts = parts;
@@ -181,6 +198,8 @@ export class DataDirectory {
     this.#peerWriteCounts = parts.peerWriteCounts;
     this.#warnings = [...parts.warnings];
     this.#snapshots = this.#createSnapshotStore(parts.hadSnapshots);
+    this.#lostFolders = parts.lostFolders;
+    this.#watchKeptFolders();
   }
 
   #createSnapshotStore(hadSnapshots: boolean): SnapshotFiles {
@@ -238,32 +257,73 @@ export class DataDirectory {
    * Records that this node has joined the cluster. `membership` must be committed and must contain this node's current
    * member id.
    *
-   * Also deletes the subfolder `lost/`, which holds this node's unusable old data. That data is no longer needed: a
-   * majority has committed `membership`, so that majority also has all earlier committed entries. If the cluster
-   * is a successor of the old one, `lost/` stays until `deleteLostData`.
+   * Also deletes this node's old data of the same cluster. That data is no longer needed: a majority has committed
+   * `membership`, so that majority also has all earlier committed entries.
    */
   async completeJoin(genesis: Genesis, membership: MembershipAt): Promise<void> {
     const memberSince = membership.index;
-    const keepsLostData = this.#identity.replaces?.successor !== undefined;
     await this.#updateIdentityFile({
       genesis: normalizeGenesis(genesis),
       membership,
       memberSince,
       replaces: null,
-      keepsLostData,
     });
-    if (!keepsLostData) await this.#wrapDiskErrors(() => this.#parts.handle.removeQuarantinedData());
+    await this.#deleteLostFolders(['superseded']);
   }
 
-  /** Deletes the subfolder `lost/` that `completeJoin` has kept. Call it when the node has the data of its cluster. */
+  /** The lost folders that only a person may delete. */
+  get keptFolders(): readonly KeptFolder[] {
+    return this.#lostFolders.flatMap((folder) => {
+      const verdict = judgeLostFolder(folder, this.#identity);
+      if (verdict.kind !== 'kept') return [];
+      const clusterId = folder.former?.genesis?.clusterId ?? null;
+      return { path: `${this.#parts.handle.path}/${folder.name}`, clusterId, fromIndex: verdict.fromIndex };
+    });
+  }
+
+  /** Whether `deleteLostData` has something to delete. */
+  get hasRedundantData(): boolean {
+    return this.#lostFolders.some((folder) => judgeLostFolder(folder, this.#identity).kind !== 'kept');
+  }
+
+  /** Deletes the lost folders of which the cluster has every write. Call it when the node has the data of its cluster. */
   async deleteLostData(): Promise<void> {
-    if (!this.#identity.keepsLostData) return;
-    this.#identity = { ...this.#identity, keepsLostData: false };
-    // Both steps are queued at once, so that `close` and `replaceWithEmpty` wait for both.
-    await Promise.all([
-      this.#updateIdentityFile({ keepsLostData: false }),
-      this.#enqueue(() => this.#parts.handle.removeQuarantinedData()),
-    ]);
+    await this.#deleteLostFolders(['superseded', 'taken over']);
+  }
+
+  async #deleteLostFolders(kinds: readonly LostVerdict['kind'][]): Promise<void> {
+    const isDue = (folder: LostFolder): boolean =>
+      kinds.includes(judgeLostFolder(folder, this.#identity).kind);
+    if (!this.#lostFolders.some(isDue)) return;
+    this.#lostFolders = this.#lostFolders.filter((folder) => !isDue(folder));
+    await this.#enqueue(async () => {
+      // An operator may have exchanged a folder since it was read.
+      const folders = await this.#readLostFolders();
+      for (const { name } of folders.filter(isDue)) await this.#parts.handle.removeQuarantinedData(name);
+      this.#lostFolders = folders.filter((folder) => !isDue(folder));
+    });
+  }
+
+  async #readLostFolders(): Promise<readonly LostFolder[]> {
+    const { handle } = this.#parts;
+    return await readLostFolders(handle, await handle.list());
+  }
+
+  #watchKeptFolders(): void {
+    if (this.#isClosed || this.#isPolling || this.keptFolders.length === 0) return;
+    this.#isPolling = true;
+    this.#parts.options.schedule(KEPT_FOLDER_POLL_MS, () => {
+      if (!this.#isClosed) this.#polled = this.#pollLostFolders();
+    });
+  }
+
+  async #pollLostFolders(): Promise<void> {
+    const before = this.#lostFolders;
+    // If the directory cannot be listed, the folders stay reported.
+    const found = await this.#readLostFolders().catch(() => before);
+    if (this.#lostFolders === before) this.#lostFolders = found;
+    this.#isPolling = false;
+    this.#watchKeptFolders();
   }
 
   /** Closes the log, which must not be in use, and records that this node never runs it again. */
@@ -277,7 +337,14 @@ export class DataDirectory {
    * successor's first snapshot must be stored and end behind the log. From then on the older snapshots belong to another
    * cluster and are ignored, and `openLog` replaces the log by that snapshot, as it does with a fetched one.
    */
-  async foundSuccessor(genesis: Genesis, { id, last, membership }: SnapshotManifest): Promise<void> {
+  async foundSuccessor(genesis: Genesis, snapshot: SnapshotManifest): Promise<void> {
+    const { id, last, membership } = snapshot;
+    // The snapshot is about to become the only copy of the data.
+    if (!(await this.#snapshots.isIntact(snapshot)))
+      throw ioError(
+        `${this.#parts.handle.path} has not stored the first snapshot of the successor`,
+        new Error('it reads back damaged'),
+      );
     const first = { index: last.index, membership };
     await this.#updateIdentityFile({ genesis, membership: first, memberSince: 0, retired: null });
     await this.#wrapDiskErrors(() => this.#snapshots.deleteAllExcept(new Set([id])));
@@ -292,8 +359,20 @@ export class DataDirectory {
     const retired = { kind: 'succeeded', successor, roster } as const;
     const replaced = replacedBySuccessor(replaces?.incarnation ?? null, retired);
     if (genesis === null) return await this.#updateIdentityFile({ replaces: replaced });
-    await this.#updateIdentityFile({ retired });
+    await this.#updateIdentityFile({ retired: { ...retired, log: await this.#readLogTail() } });
     await this.replaceWithEmpty(replaced.reason);
+  }
+
+  /** Returns how the log on disk ends; null if it is damaged. The log must not be in use. */
+  async #readLogTail(): Promise<LogTail | null> {
+    await this.#log?.close();
+    try {
+      const { last, terms } = (await this.openLog({ voters: [], outgoing: [], learners: [] })).recovered;
+      return { lastIndex: last.index, terms };
+    } catch (error) {
+      if (!isDataLoss(error)) throw error;
+      return null;
+    }
   }
 
   /** Whether the cluster has other nodes from which lost data could be fetched again. */
@@ -307,16 +386,17 @@ export class DataDirectory {
    */
   async replaceWithEmpty(reason: string): Promise<void> {
     const { handle, options } = this.#parts;
-    await this.#saving;
-    await this.#wrapDiskErrors(async () => {
+    await this.#enqueue(async () => {
       await this.#log?.close();
       await this.#engine.close();
       handle.close();
       await handle.quarantineData();
       this.#log = null;
       this.#engine = await handle.openLog({ createIfMissing: true });
-      const replaces = await readReplacedDirectory(handle, reason);
+      const lostFolders = await this.#readLostFolders();
+      const replaces = describeReplacedDirectory(lostFolders, reason);
       this.#identity = await writeInitialFiles(handle, options.nodeId, options.randomBytes, replaces);
+      this.#lostFolders = lostFolders;
       this.#snapshots = this.#createSnapshotStore(false);
       this.#peerWriteCounts = {};
     });
@@ -365,6 +445,8 @@ export class DataDirectory {
     const saving = this.#saving.then(() => this.#wrapDiskErrors(work));
     this.#saving = saving.catch(() => {});
     await saving;
+    // A new identity can change the verdict on a lost folder.
+    this.#watchKeptFolders();
   }
 
   async #wrapDiskErrors(work: () => Promise<void>): Promise<void> {
@@ -403,10 +485,12 @@ export class DataDirectory {
 
   /** Waits for pending writes, closes the log and all files, and releases the directory's lock. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     try {
       await this.#log?.close();
     } finally {
       await this.#saving;
+      await this.#polled;
       this.#parts.handle.close();
       await this.#engine.close();
     }

@@ -33,6 +33,7 @@ export {
   snapshotLastIndex,
 } from './snapshots/manifest.ts';
 export { assertFeatureLevel } from './contract/errors.ts';
+export type { KeptFolder } from './directory/lost-folders.ts';
 export { isDataLoss } from './directory/data-loss.ts';
 export { isOutOfDescriptors } from './disk/descriptor-retry.ts';
 export { ScratchFile } from './disk/scratch-file.ts';

@@ -25,7 +25,7 @@ const DAMAGES: readonly { readonly name: string; readonly inflict: (log: string)
 test.each(DAMAGES)(
   'a node recovers by itself with every acknowledged record when $name',
   { tags: ['long'] },
-  async ({ inflict }) => {
+  async ({ name, inflict }) => {
     await using cluster = await startCluster();
     const db = await cluster.connect();
     const load = await loadRecords(db, MIME_RECORDS, LOAD);
@@ -39,7 +39,8 @@ test.each(DAMAGES)(
     expect(new Set(states).size, states.join('\n')).toBe(1);
     const own = await cluster.connect({ only: [damaged] });
     expect(await differences(own, load)).toEqual([]);
-    expect(await readdir(damaged.dataDir)).not.toContain('lost');
+    // Without its identity, the node cannot tell to which cluster the old data belongs.
+    expect((await readdir(damaged.dataDir)).includes('lost')).toBe(name.includes('identity'));
 
     // The recovered node counts for the quorum again: with another node down, every write needs it.
     const other = (await cluster.followers()).find((node) => node !== damaged);

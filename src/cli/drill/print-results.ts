@@ -112,7 +112,7 @@ function toFailoverRow(record: FailoverRecord): OutputRow {
   if (recovery === undefined) return toReportRow(at, ['leader-lost', from, to, lasted, '-', '-']);
   const { isLossless, completeUntilMs } = recovery;
   const after = completeUntilMs === null ? null : new Date(completeUntilMs).toJSON();
-  const lost = isLossless ? '0' : after === null ? 'unknown' : `those after ${after}`;
+  const lost = isLossless ? 'none expected' : after === null ? 'unknown' : `those after ${after}`;
   return toReportRow(at, ['majority-lost', '-', to, lasted, lost, '-']);
 }
 

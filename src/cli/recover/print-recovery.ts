@@ -57,7 +57,7 @@ function describeLoss(
 ): readonly string[] {
   if (isLossless)
     return [
-      'No acknowledged write is lost: the survivors are at least half of the voters.',
+      'The survivors are at least half of the voters. They have every acknowledged write, unless one of them runs on an older copy of its data, which only the other nodes can tell.',
       'If the other nodes still run, do not recover them too: that would make two separate clusters.',
     ];
   const at = (ms: number): string => `${new Date(ms).toISOString()} (${formatDuration(nowMs - ms)} ago)`;
@@ -87,14 +87,13 @@ export async function printResult(
     ]);
   }
   const { clusterId, members, succession, outlook } = result;
-  const inspect = `On an old node that still has its data, quorate inspect log DIR/lost --from ${succession.committedIndex + 1} --keys lists the writes that may be lost.`;
   await printLines(out, [
     `${outlook === null ? 'Recovered already' : 'Recovered'}: cluster ${clusterId} has the members ${members.join(', ')}. ` +
       `It continues from index ${succession.lastIndex} and revision ${succession.revision} of its predecessor.`,
     ...(outlook === null
       ? ['quorate report shows whether writes may be lost.']
       : describeLoss(outlook, nowMs).slice(0, 1)),
-    ...(outlook?.isLossless === true ? [] : [inspect]),
+    'An old node that returns with further writes keeps them in lost/. Once it is a member again, quorate doctor shows how to import them.',
     `${members.length < 3 ? 'It tolerates no failure yet. ' : ''}quorate member add ID adds an old or a new node.`,
   ]);
 }
@@ -104,8 +103,8 @@ function toJson(result: RecoveryResult, before: Assessment | null): object {
   const loss = { isLossless: outlook?.isLossless ?? null, completeUntilMs: outlook?.completeUntilMs ?? null };
   if (result.kind === 'recovered') {
     const { clusterId, members, succession } = result;
-    const { predecessors, lastIndex, revision, committedIndex } = succession;
-    const takenOver = { predecessor: predecessors[0], lastIndex, revision, inspectFrom: committedIndex + 1 };
+    const { predecessors, lastIndex, revision } = succession;
+    const takenOver = { predecessor: predecessors[0], lastIndex, revision };
     return { clusterId, isNew: outlook !== null, members, ...takenOver, ...loss };
   }
   const survivors = before?.survivors.map(({ id, zone, state }) => ({ id, zone, ...state.log.last }));

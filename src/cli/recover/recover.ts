@@ -29,6 +29,12 @@ const logSchema = v.object({
   leaderLostAtMs: time,
 });
 
+const takenOverSchema = v.object({
+  lastIndex: v.number(),
+  revision: v.number(),
+  terms: v.array(v.object({ from: v.number(), term: v.number(), id: v.number() })),
+});
+
 const reportSchema = v.object({
   id: v.string(),
   member: v.string(),
@@ -39,9 +45,8 @@ const reportSchema = v.object({
   succession: v.nullable(
     v.object({
       predecessors: strings,
-      lastIndex: v.number(),
-      revision: v.number(),
-      committedIndex: v.number(),
+      ...takenOverSchema.entries,
+      earlier: v.array(takenOverSchema),
       survivors: strings,
     }),
   ),

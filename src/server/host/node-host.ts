@@ -97,6 +97,8 @@ export type NodeDirectory = Pick<
   | 'retire'
   | 'foundSuccessor'
   | 'yieldToSuccessor'
+  | 'keptFolders'
+  | 'hasRedundantData'
   | 'deleteLostData'
   | 'snapshots'
   | 'close'

@@ -7,7 +7,7 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Membership } from '../../raft/contract/membership.ts';
 import { OfflineDirectory } from '../../storage/offline/offline-directory.ts';
-import { LOST_FOLDER } from '../../storage/directory/folder-inspection.ts';
+import { readLostFolders } from '../../storage/directory/lost-folders.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { assertFeatureLevel, type IdentityRecord, openDataDirectory } from '../../storage/index.ts';
 import { systemClock } from '../../transport/index.ts';
@@ -52,8 +52,12 @@ export async function openLatestData(folder: string): Promise<OfflineDirectory> 
   const offline = await openOfflineDirectory(folder);
   const identity = await readIdentity(offline).catch(() => null);
   if ((identity?.replaces ?? null) === null) return offline;
+  const folders = await readLostFolders(offline, await offline.list().catch(() => null));
+  const newest =
+    folders.findLast(({ former }) => former !== null && former.genesis !== null) ?? folders.at(-1);
+  if (newest === undefined) return offline;
   await offline[Symbol.asyncDispose]();
-  return await openOfflineDirectory(path.join(folder, LOST_FOLDER));
+  return await openOfflineDirectory(path.join(folder, newest.name));
 }
 
 /** Reads the identity file of the directory. Rejects with CORRUPT or FORMAT_UNSUPPORTED. */

@@ -52,6 +52,7 @@ export interface StatusSources {
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
   readonly freeBytes: number | null;
+  readonly keptFolders: NodeStatus['keptFolders'];
   readonly heap: HeapStatus | null;
   readonly access: Pick<NodeAccess, 'state' | 'needsLogin'>;
   readonly caFingerprints: Readonly<Record<string, string>> | null;
@@ -103,6 +104,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
       ...(sources.lifecycle?.comparison ?? { agreedIndex: 0, undecided: null }),
       ...(core?.scrubber.status ?? NEVER_SCRUBBED),
     },
+    keptFolders: sources.keptFolders,
     freeBytes: sources.freeBytes,
     reserveBytes: settings.diskReserveBytes,
     shortOfSpace: core?.loop.space.membersShortOf('disk').map(nodeNameOf) ?? [],

@@ -1,5 +1,5 @@
 /** Says why a node does not serve: its phase, and what it waits for. */
-import type { IdentityRecord } from '../../storage/index.ts';
+import type { IdentityRecord, KeptFolder } from '../../storage/index.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { describeRetirement } from '../recovery/survivor.ts';
@@ -11,6 +11,7 @@ export interface ConditionSources {
   /** The phase if nothing is wrong with the node: starting, serving or stopping. */
   readonly phase: NodeCondition['phase'];
   readonly identity: IdentityRecord | null;
+  readonly keptFolders: readonly KeptFolder[];
   readonly lifecycle: Pick<CoreLifecycle, 'core' | 'recoveryReason' | 'stallReason'> | null;
   readonly peers: Pick<Peers, 'forks' | 'waitingFor'> | null;
   readonly disk: { readonly waitingFor: string | null };
@@ -20,7 +21,7 @@ export function conditionOf(sources: ConditionSources): NodeCondition {
   const { settings, phase, identity, lifecycle, peers, disk } = sources;
   const { core = null, recoveryReason = null, stallReason = null } = lifecycle ?? {};
   if (core !== null) return { phase, waitingFor: '' };
-  const retirement = identity === null ? null : describeRetirement(identity, settings);
+  const retirement = identity === null ? null : describeRetirement(identity, sources.keptFolders);
   if (retirement !== null) return { phase: 'retired', waitingFor: retirement };
   const fork = peers?.forks.list.find(({ stopped }) => stopped === settings.id);
   if (fork !== undefined) return { phase: 'forked', waitingFor: fork.message };

@@ -282,7 +282,7 @@ export class RunningNode {
   #joinCluster(directory: NodeDirectory): void {
     if (this.#closing !== null) return;
     const { replaces } = directory.identity;
-    const retirement = describeRetirement(directory.identity, this.#settings);
+    const retirement = describeRetirement(directory.identity, directory.keptFolders);
     if (retirement !== null) this.#log.warn({ code: 'RECOVERING', event: 'retired' }, retirement);
     else if (replaces !== null)
       this.#log.warn(
@@ -400,7 +400,7 @@ export class RunningNode {
     const { core } = this;
     if (core !== null) this.#recentEvents.turn(core);
     if (core !== null) this.#failovers?.turn(core);
-    if (this.#directory?.identity.keepsLostData === true && isCoreReady(core))
+    if (this.#directory?.hasRedundantData === true && isCoreReady(core))
       this.#directory.deleteLostData().catch((error: unknown) => this.#fail(error));
     if (!this.#isReady && isCoreReady(this.core)) {
       this.#isReady = true;
@@ -418,7 +418,16 @@ export class RunningNode {
   get #condition(): NodeCondition {
     const [lifecycle, peers, disk] = [this.#lifecycle, this.#peers, this.#disk];
     const identity = this.#directory?.identity ?? null;
-    return conditionOf({ settings: this.#settings, phase: this.#phase, identity, lifecycle, peers, disk });
+    const keptFolders = this.#directory?.keptFolders ?? [];
+    return conditionOf({
+      settings: this.#settings,
+      keptFolders,
+      phase: this.#phase,
+      identity,
+      lifecycle,
+      peers,
+      disk,
+    });
   }
 
   status(): NodeStatus {
@@ -431,6 +440,7 @@ export class RunningNode {
       recentEvents: this.#recentEvents,
       connections: this.#clients.port.count,
       freeBytes: this.#disk.freeBytes,
+      keptFolders: this.#directory?.keptFolders ?? [],
       heap: this.#heap?.status ?? null,
       access: this.#access,
       caFingerprints: this.#host.caFingerprints?.() ?? null,

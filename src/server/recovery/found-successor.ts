@@ -16,7 +16,7 @@ import type { LogIndex } from '../../raft/contract/types.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { memberRecord } from '../../wire/log/membership-codec.ts';
-import type { Genesis } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, TakenOver } from '../../wire/messages/peer-protocol.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { firstRevision, writeFirstSnapshot } from '../backups/restored-directories.ts';
 import { genesisMembership } from '../cluster/genesis-members.ts';
@@ -32,6 +32,8 @@ import type { FoundStep } from './steps.ts';
 
 /** How many predecessors a genesis record lists. Nodes and clients of an even older cluster see an unrelated one. */
 const MAX_PREDECESSORS = 16;
+/** How many terms of each predecessor it lists. An old node whose log ends before them keeps its data. */
+const MAX_TAKEN_TERMS = 32;
 /** How much of the log is applied between two reads. The node answers requests for its status in between. */
 const READ_BYTES = 1024 * 1024;
 
@@ -92,7 +94,7 @@ async function applyLogThrough(
 async function storeSuccessor(
   founding: Founding,
   machine: StateMachine,
-  { last, commitHint, memberships }: LogStore['recovered'],
+  { last, terms, memberships }: LogStore['recovered'],
 ): Promise<void> {
   const { settings, host, directory, predecessor, step, interrupt } = founding;
   const { id } = settings;
@@ -106,7 +108,8 @@ async function storeSuccessor(
     ),
     lastIndex: last.index,
     revision: machine.revision,
-    committedIndex: commitHint,
+    terms: terms.slice(-MAX_TAKEN_TERMS),
+    earlier: takenOverBy(predecessor).slice(0, MAX_PREDECESSORS - 1),
     survivors: [id, ...invited].toSorted(),
   };
   const voters = [{ id, incarnation: directory.identity.incarnation }];
@@ -119,7 +122,17 @@ async function storeSuccessor(
   const source = { machine, randomBytes: (count: number) => host.randomBytes(count), interrupt };
   const start = await writeFirstSnapshot([directory.snapshots], { clusterId, term, membership }, source);
   await directory.foundSuccessor(genesis, start);
-  founding.log.warn({ clusterId, ...succession }, 'this node has founded a successor cluster');
+  const { predecessors, lastIndex, revision, survivors } = succession;
+  founding.log.warn(
+    { clusterId, predecessors, lastIndex, revision, survivors },
+    'this node has founded a successor cluster',
+  );
+}
+
+function takenOverBy({ succession }: Genesis): readonly TakenOver[] {
+  if (succession === undefined) return [];
+  const { lastIndex, revision, terms, earlier } = succession;
+  return [{ lastIndex, revision, terms }, ...earlier];
 }
 
 function firstMembership(

@@ -6,11 +6,15 @@
  * The other survivors need no further step. Like every old node, they learn of the successor from the response to a
  * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
  */
-import path from 'node:path';
 import type { Membership, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex, LogPosition } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
-import { type IdentityRecord, isDataLoss, type SurvivorRecord } from '../../storage/index.ts';
+import {
+  type IdentityRecord,
+  isDataLoss,
+  type KeptFolder,
+  type SurvivorRecord,
+} from '../../storage/index.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
@@ -216,19 +220,21 @@ export class Survivor {
 /** Returns why a node with this identity is retired and what the operator can do, or null if it is not retired. */
 export function describeRetirement(
   { nodeId, retired, replaces }: IdentityRecord,
-  { dataDir }: NodeSettings,
+  keptFolders: readonly KeptFolder[],
 ): string | null {
   if (retired !== null)
     return `quorate recover has retired ${nodeId}. If that command was interrupted, repeat it`;
   const succession = replaces?.successor?.succession;
   if (replaces === null || succession === undefined) return null;
-  const lost = shellQuote(path.join(dataDir, 'lost'));
-  if (succession.survivors.includes(nodeId))
-    return `${replaces.reason}. ${nodeId} asks to join it, and keeps its former data in ${lost} until then`;
-  return (
-    `${replaces.reason}. quorate inspect log ${lost} --from ${succession.committedIndex + 1} --keys lists the ` +
-    `writes that may be lost. To bring ${nodeId} back, which deletes that folder, run quorate member add ${nodeId}`
+  const kept = keptFolders.map(
+    ({ path, fromIndex }) =>
+      `${nodeId} keeps writes that may be lost${fromIndex === null ? '' : `, from index ${fromIndex} on`}: ` +
+      `quorate export lost.jsonl --lost ${shellQuote(path)} saves them`,
   );
+  const next = succession.survivors.includes(nodeId)
+    ? `${nodeId} asks to join the successor`
+    : `To bring ${nodeId} back, run quorate member add ${nodeId}`;
+  return [replaces.reason, ...kept, next].join('. ');
 }
 
 function shapeOf(

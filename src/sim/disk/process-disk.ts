@@ -10,7 +10,12 @@ import type {
   OpenEngineOptions,
   DirectoryHandle,
 } from '../../storage/index.ts';
-import { LOG_FOLDER, LOST_FOLDER } from '../../storage/directory/folder-inspection.ts';
+import {
+  LOG_FOLDER,
+  LOST_FOLDER,
+  nextLostFolder,
+  UNFINISHED_LOST_FOLDER,
+} from '../../storage/directory/folder-inspection.ts';
 import { IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { corruptError, lockedError } from '../../storage/contract/errors.ts';
 import { snapshotIdOfFile } from '../../storage/snapshots/manifest.ts';
@@ -150,6 +155,10 @@ function deletesNewestBlock({ records }: DiskImage, change: DiskChange): boolean
   return newest !== undefined && change.deletes.some((key) => keyText(key) === keyText(newest.key));
 }
 
+function isInLostFolder(name: string): boolean {
+  return name.startsWith(LOST_FOLDER) && name.includes('/');
+}
+
 class SimulatedDirectory implements DirectoryHandle {
   readonly path: string;
   readonly files: FileEngine;
@@ -166,7 +175,11 @@ class SimulatedDirectory implements DirectoryHandle {
   list(): Promise<readonly string[] | null> {
     const { image } = this.#device;
     return this.#process.after(this.#device.drawReadLatencyMs(), () =>
-      image.exists ? [...(image.hasLog ? [LOG_FOLDER] : []), ...image.files.keys()] : null,
+      image.exists
+        ? [...(image.hasLog ? [LOG_FOLDER] : []), ...image.files.keys()].filter(
+            (name) => !isInLostFolder(name),
+          )
+        : null,
     );
   }
 
@@ -210,7 +223,7 @@ class SimulatedDirectory implements DirectoryHandle {
 
   /**
    * Simulates moving a damaged directory's data into its `lost` subfolder. The simulation keeps only the identity file
-   * in that subfolder, and deletes all other data.
+   * in that subfolder, and deletes all other data. A file with the name of the subfolder stands for the subfolder.
    */
   async quarantineData(): Promise<void> {
     const device = this.#device;
@@ -219,18 +232,28 @@ class SimulatedDirectory implements DirectoryHandle {
       return [...device.image.files.keys()].filter((name) => !name.startsWith(LOST_FOLDER));
     });
     const identity = device.image.files.get(IDENTITY_FILE);
-    if (!device.image.files.has(LOST_FOLDER)) {
-      if (identity !== undefined) await this.files.replace(`${LOST_FOLDER}/${IDENTITY_FILE}`, identity);
-      await this.files.replace(LOST_FOLDER, new Uint8Array(0));
+    // The simulated disk cannot rename, so the file that stands for the unfinished folder holds its final name.
+    const begun = identity === undefined ? device.image.files.get(UNFINISHED_LOST_FOLDER) : undefined;
+    const folder =
+      begun === undefined ? nextLostFolder([...device.image.files.keys()]) : Buffer.from(begun).toString();
+    if (begun === undefined) {
+      await this.#process.writeAsync({
+        kind: 'replace',
+        name: `${folder}/${IDENTITY_FILE}`,
+        content: identity ?? null,
+      });
+      await this.files.replace(UNFINISHED_LOST_FOLDER, Buffer.from(folder));
     }
     await this.files.remove(IDENTITY_FILE);
+    await this.files.replace(folder, new Uint8Array(0));
     for (const name of names) if (name !== IDENTITY_FILE) await this.files.remove(name);
     await this.#process.writeAsync({ kind: 'log', records: null });
+    await this.files.remove(UNFINISHED_LOST_FOLDER);
   }
 
-  async removeQuarantinedData(): Promise<void> {
-    await this.files.remove(`${LOST_FOLDER}/${IDENTITY_FILE}`);
-    await this.files.remove(LOST_FOLDER);
+  async removeQuarantinedData(folder: string): Promise<void> {
+    await this.files.remove(folder);
+    await this.files.remove(`${folder}/${IDENTITY_FILE}`);
   }
 
   close(): void {

@@ -173,7 +173,16 @@ function observedDirectory(
         : renew(() => directory.yieldToSuccessor(...successor)),
     retire: (record) => directory.retire(record),
     foundSuccessor: (...beginning) => directory.foundSuccessor(...beginning),
-    deleteLostData: () => directory.deleteLostData(),
+    get keptFolders() {
+      return directory.keptFolders;
+    },
+    get hasRedundantData() {
+      return directory.hasRedundantData;
+    },
+    deleteLostData: () => {
+      kernel.expectMicrotasks();
+      return directory.deleteLostData();
+    },
     saveForkPoint: (forked) => {
       observe({ type: 'ended', node: identityOf(directory).node });
       return directory.saveForkPoint(forked);

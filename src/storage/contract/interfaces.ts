@@ -84,15 +84,12 @@ export interface DirectoryHandle {
   /** Opens the log's database, which locks the directory. Rejects with DATA_LOCKED, CORRUPT or a disk error. */
   openLog(options: OpenEngineOptions): Promise<KeyValueEngine>;
   /**
-   * Moves unusable data out of the way: moves all of Quorate's files into the subfolder `lost/`, starting with the
-   * identity file. If `lost/` already holds data from an earlier loss, that older data is kept and the current files
-   * are deleted. Rejects with DATA_LOCKED while another process has the log open.
+   * Moves all of Quorate's files into a new subfolder (`nextLostFolder`), starting with the identity file, or finishes
+   * such a move. Deletes nothing. Rejects with DATA_LOCKED while another process has the log open.
    */
   quarantineData(): Promise<void>;
-  /**
-   * Durably removes the subfolder `lost/`, where `quarantineData` put unusable data. Does nothing if it does not exist.
-   */
-  removeQuarantinedData(): Promise<void>;
+  /** Durably removes a subfolder that `quarantineData` has made. Does nothing if it does not exist. */
+  removeQuarantinedData(folder: string): Promise<void>;
   /** Closes the file descriptors that `files` holds open. The log's database must be closed separately. */
   close(): void;
 }

@@ -3,23 +3,18 @@
  * new random directory id. This is safe for Raft: the other nodes see the old member as a failed server, and the new
  * member has not voted or acknowledged anything yet.
  *
- *   1  quarantine  move the identity file into `lost/`, then all other files
+ *   1  quarantine  move the identity file into `lost.partial/`, then all other files, and rename it to `lost/`
  *   2  create      create an empty log, its watermark file, and last a new identity file that records the reason
- *   3  clean up    once the node is a member of its cluster again, delete `lost/`
+ *   3  clean up    delete `lost/`, if the cluster is known to have its writes (lost-folders.ts)
  *
- * A directory that has `lost/` but no identity is an unfinished replacement, and the next start continues it.
- *
- * `lost/` is kept until the node is a member again. Only then is it certain that a majority has everything that was
- * ever acknowledged. Until then `lost/` may be the last copy. A successor cluster begins on a single disk, so a node
- * that joins one keeps `lost/` until it has fetched the data.
+ * A directory that has such a folder but no identity is an unfinished replacement, and the next start continues it.
  */
 import type { MemberRecord } from '../../raft/contract/membership.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { memberId } from '../../wire/names/member-id.ts';
-import { LOST_FOLDER } from './folder-inspection.ts';
-import { decodeIdentity, IDENTITY_FILE, type IdentityRecord, type ReplacedDirectory } from './identity.ts';
-import type { DirectoryHandle } from '../contract/interfaces.ts';
+import type { IdentityRecord, ReplacedDirectory } from './identity.ts';
+import type { LostFolder } from './lost-folders.ts';
 
 /**
  * Whether the error means that data is permanently lost. Returns false for disk errors, lock conflicts and missing
@@ -43,13 +38,10 @@ export function hasOtherVoters(identity: IdentityRecord | null, hasPeers: boolea
   return (identity.membership?.membership.voters ?? founders).some((id) => id !== self);
 }
 
-/** Describes the old directory that was moved to the subfolder `lost/`, for storing in the new identity file. */
-export async function readReplacedDirectory(
-  { files, path }: DirectoryHandle,
-  reason: string,
-): Promise<ReplacedDirectory> {
-  const record = await files.read(`${LOST_FOLDER}/${IDENTITY_FILE}`);
-  const former = record === null ? null : tryDecodeIdentity(record, path);
+/** Describes the newest old directory whose identity is readable, for storing in the new identity file. */
+export function describeReplacedDirectory(folders: readonly LostFolder[], reason: string): ReplacedDirectory {
+  const former = folders.findLast((each) => each.former !== null)?.former;
+  if (former?.genesis === null && former.replaces !== null) return former.replaces;
   if (former?.retired?.kind === 'succeeded') return replacedBySuccessor(former.incarnation, former.retired);
   return {
     reason,
@@ -67,12 +59,4 @@ export function replacedBySuccessor(
   const { clusterId, voters } = successor;
   const reason = `quorate recover has replaced its cluster by ${clusterId}, founded on ${voters[0]?.id}`;
   return { reason, incarnation, clusterId, roster, successor };
-}
-
-function tryDecodeIdentity(record: Uint8Array, path: string): IdentityRecord | null {
-  try {
-    return decodeIdentity(record, path);
-  } catch {
-    return null;
-  }
 }

@@ -5,7 +5,7 @@
  *   quorate.watermark   how many writes to the log were durable; reveals writes that LevelDB has lost
  *   quorate.remembered  how many durable writes each peer has reported; reveals a peer whose disk was rolled back
  *   log/                the LevelDB database; its lock protects the whole directory
- *   lost/               unusable old data, kept until the node has rejoined its cluster (data-loss.ts)
+ *   lost/, lost.2/, …   data that the node has given up, kept until its cluster is known to have it (lost-folders.ts)
  *   snapshots/          snapshots of the state machine; created with the first snapshot
  *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
  */
@@ -20,6 +20,27 @@ import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 
 export const LOG_FOLDER = 'log';
 export const LOST_FOLDER = 'lost';
+/** Collects the files that are given up. It gets the name of a lost folder when it has all of them. */
+export const UNFINISHED_LOST_FOLDER = 'lost.partial';
+/** The name of a lost folder while it is deleted, so that a crash leaves no part that looks like damaged data. */
+export const DELETED_FOLDER = 'quorate.deleted';
+
+/** Returns the lost folders among `names`, the oldest first. */
+export function lostFoldersAmong(names: readonly string[]): readonly string[] {
+  return names
+    .filter((name) => /^lost(?:\.[1-9]\d{0,5})?$/u.test(name))
+    .toSorted((a, b) => numberOf(a) - numberOf(b));
+}
+
+/** Returns the name for a further lost folder. Existing folders keep their names, which an operator may have noted. */
+export function nextLostFolder(names: readonly string[]): string {
+  const newest = lostFoldersAmong(names).at(-1);
+  return newest === undefined ? LOST_FOLDER : `${LOST_FOLDER}.${numberOf(newest) + 1}`;
+}
+
+function numberOf(lostFolder: string): number {
+  return Number(lostFolder.split('.')[1] ?? 1);
+}
 
 /** The files that may be left behind if a crash interrupts the creation of a data directory. */
 const PARTIAL_CREATION_FILES: ReadonlySet<string> = new Set([
@@ -33,6 +54,8 @@ export type FolderKind =
   | 'absent'
   /** The directory is empty or only partly created. The node has never voted or acknowledged anything with it. */
   | 'fresh'
+  /** Only a part of the unusable data has been moved aside. */
+  | 'unfinished quarantine'
   /** Unusable data was moved to the subfolder `lost/`, and the replacement directory is not complete yet. */
   | 'unfinished renewal'
   | 'ours';
@@ -43,11 +66,12 @@ export type FolderKind =
 export function classifyDataFolder(folder: string, names: readonly string[] | null): FolderKind {
   if (names === null) return 'absent';
   if (names.includes(IDENTITY_FILE)) return 'ours';
-  if (names.includes(LOST_FOLDER)) return 'unfinished renewal';
+  if (names.includes(UNFINISHED_LOST_FOLDER)) return 'unfinished quarantine';
   if (hasSnapshots(names))
     throw corruptError(`${folder} has snapshots but its file ${IDENTITY_FILE} is missing`);
   if (names.includes(PEER_WRITE_COUNTS_FILE))
     throw corruptError(`${folder} has lost its file ${IDENTITY_FILE}`);
+  if (lostFoldersAmong(names).length > 0) return 'unfinished renewal';
   const unknownFile = names.find((name) => !PARTIAL_CREATION_FILES.has(name));
   if (unknownFile !== undefined) throw notDataDirectoryError(folder, unknownFile);
   return 'fresh';

@@ -5,7 +5,7 @@
  */
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import type { Genesis, FoundingVoter, Succession } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, FoundingVoter, LogTail, Succession } from '../../wire/messages/peer-protocol.ts';
 import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
 import {
   isHexId,
@@ -15,7 +15,7 @@ import {
   encodeChecksummedJson,
 } from '../contract/checksummed-json.ts';
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
-import { isMembership, isRoster } from '../snapshots/manifest.ts';
+import { isMembership, isRoster, isTermRun } from '../snapshots/manifest.ts';
 
 export const IDENTITY_FILE = 'quorate.identity';
 export const DIRECTORY_VERSION = 4;
@@ -43,8 +43,6 @@ export interface IdentityRecord {
   readonly forked: ForkPoint | null;
   /** Normally null. Set by a recovery: the node never runs its log again. */
   readonly retired: Retirement | null;
-  /** True from joining a successor cluster until the node has fetched its data. So long it keeps `lost/`. */
-  readonly keepsLostData: boolean;
   /** The newest committed membership that this node knows; null until members first change. */
   readonly membership: MembershipAt | null;
 }
@@ -60,7 +58,13 @@ export type Retirement =
   /** `quorate recover` has stopped this node. Its log may become the beginning of a successor cluster. */
   | SurvivorRecord
   /** This node has met the successor of its cluster, and is about to move its data to `lost/`. */
-  | { readonly kind: 'succeeded'; readonly successor: Genesis; readonly roster: readonly MemberRecord[] };
+  | {
+      readonly kind: 'succeeded';
+      readonly successor: Genesis;
+      readonly roster: readonly MemberRecord[];
+      /** How its log ends; null if the log is damaged. */
+      readonly log: LogTail | null;
+    };
 
 /** What a survivor remembers, so that an interrupted recovery can go on. Times are in milliseconds since 1970. */
 export interface SurvivorRecord {
@@ -95,7 +99,7 @@ export function newIdentity(
   replaces: ReplacedDirectory | null = null,
 ): IdentityRecord {
   const incarnation = Buffer.from(randomBytes(INCARNATION_BYTES)).toString('hex');
-  const marks = { replaces, distrusted: null, forked: null, retired: null, keepsLostData: false };
+  const marks = { replaces, distrusted: null, forked: null, retired: null };
   return { nodeId, incarnation, genesis: null, membership: null, memberSince: 0, ...marks };
 }
 
@@ -108,7 +112,6 @@ export function encodeIdentity({
   distrusted,
   forked,
   retired,
-  keepsLostData,
   membership,
 }: IdentityRecord): Uint8Array {
   const marks = {
@@ -117,7 +120,6 @@ export function encodeIdentity({
     ...(distrusted === null ? {} : { distrusted }),
     ...(forked === null ? {} : { forked }),
     ...(retired === null ? {} : { retired }),
-    ...(keepsLostData ? { keepsLostData } : {}),
     ...(membership === null ? {} : { membership }),
   };
   return encodeChecksummedJson({ nodeId, incarnation, genesis, ...marks }, DIRECTORY_VERSION);
@@ -144,19 +146,20 @@ function parseIdentity(parsed: JsonObject | null): IdentityRecord | null {
 
 function parseMarks(
   parsed: JsonObject,
-): Pick<IdentityRecord, 'replaces' | 'distrusted' | 'forked' | 'retired' | 'keepsLostData'> | null {
-  const { replaces = null, distrusted = null, forked = null, retired = null, keepsLostData } = parsed;
+): Pick<IdentityRecord, 'replaces' | 'distrusted' | 'forked' | 'retired'> | null {
+  const { replaces = null, distrusted = null, forked = null, retired = null } = parsed;
   if (distrusted !== null && typeof distrusted !== 'string') return null;
   if (replaces !== null && !isReplacedDirectory(replaces)) return null;
   if (forked !== null && !isForkPoint(forked)) return null;
   if (retired !== null && !isRetirement(retired)) return null;
-  return { replaces, distrusted, forked, retired, keepsLostData: keepsLostData === true };
+  return { replaces, distrusted, forked, retired };
 }
 
 function isRetirement(value: unknown): value is Retirement {
   if (!isObject(value)) return false;
   const { kind, successor, roster, clients, founder, completeUntilMs, leaderLostAtMs } = value;
-  if (kind === 'succeeded') return isGenesis(successor) && isRoster(roster);
+  if (kind === 'succeeded')
+    return isGenesis(successor) && isRoster(roster) && (value['log'] === null || isLogTail(value['log']));
   return (
     kind === 'survivor' &&
     isTextList(clients) &&
@@ -199,10 +202,15 @@ function isGenesis(value: unknown): value is Genesis {
 
 function isSuccession(value: unknown): value is Succession {
   if (!isObject(value)) return false;
-  const { predecessors, lastIndex, revision, committedIndex, survivors } = value;
-  return (
-    isTextList(predecessors) && [lastIndex, revision, committedIndex].every(isIndex) && isTextList(survivors)
-  );
+  const { predecessors, earlier, survivors } = value;
+  if (!isTextList(predecessors) || !isTextList(survivors) || !Array.isArray(earlier)) return false;
+  return [value, ...earlier].every((each: unknown) => isLogTail(each) && isIndex(each['revision']));
+}
+
+function isLogTail(value: unknown): value is JsonObject {
+  if (!isObject(value)) return false;
+  const { lastIndex, terms } = value;
+  return isIndex(lastIndex) && Array.isArray(terms) && terms.every(isTermRun);
 }
 
 /** Copies the cluster's founding record with its fields in a fixed order, so that records can be compared as JSON. */

@@ -9,7 +9,9 @@ import {
   errorCodeOf,
   toUnusableFolderError,
   LOG_FOLDER,
-  LOST_FOLDER,
+  DELETED_FOLDER,
+  nextLostFolder,
+  UNFINISHED_LOST_FOLDER,
 } from '../directory/folder-inspection.ts';
 import { IDENTITY_FILE } from '../directory/identity.ts';
 import type {
@@ -51,7 +53,7 @@ class LocalDirectory implements DirectoryHandle {
     this.path = folder;
     this.files = new NodeFileEngine(folder);
     this.#log = path.join(folder, LOG_FOLDER);
-    this.#lostFolder = path.join(folder, LOST_FOLDER);
+    this.#lostFolder = path.join(folder, UNFINISHED_LOST_FOLDER);
   }
 
   async list(): Promise<readonly string[] | null> {
@@ -135,17 +137,22 @@ class LocalDirectory implements DirectoryHandle {
     this.files.close();
     const names = ((await listFolder(this.path)) ?? []).filter(isQuorateFile);
     const before = (await listFolder(this.#lostFolder)) ?? [];
-    const isEarlierLoss = before.length > 0 && names.includes(IDENTITY_FILE);
+    // An operator may have copied files back after an interrupted move. A rename would overwrite the originals.
+    if (names.some((name) => before.includes(name))) await this.#finishLostFolder();
     await ensureFolderDurably(this.#lostFolder);
     for (const name of names.toSorted((a, b) => Number(b === IDENTITY_FILE) - Number(a === IDENTITY_FILE))) {
-      const source = path.join(this.path, name);
-      if (isEarlierLoss || before.includes(name)) await rm(source, { recursive: true });
-      else await rename(source, path.join(this.#lostFolder, name));
+      await rename(path.join(this.path, name), path.join(this.#lostFolder, name));
       // Sync right after moving the identity file, before any other file is moved. If the process then crashes, the
       // next start sees that the identity file is gone, and moves the remaining files.
       if (name === IDENTITY_FILE) await this.#syncDataAndLostFolders();
     }
+    await this.#finishLostFolder();
+  }
+
+  async #finishLostFolder(): Promise<void> {
     await this.#syncDataAndLostFolders();
+    await rename(this.#lostFolder, path.join(this.path, nextLostFolder((await listFolder(this.path)) ?? [])));
+    await syncFolder(this.path);
   }
 
   async #syncDataAndLostFolders(): Promise<void> {
@@ -153,8 +160,13 @@ class LocalDirectory implements DirectoryHandle {
     await syncFolder(this.path);
   }
 
-  async removeQuarantinedData(): Promise<void> {
-    await rm(this.#lostFolder, { recursive: true, force: true });
+  async removeQuarantinedData(folder: string): Promise<void> {
+    const deleted = path.join(this.path, DELETED_FOLDER);
+    await rename(path.join(this.path, folder), deleted).catch((error: unknown) => {
+      if (errorCodeOf(error) !== 'ENOENT') throw error;
+    });
+    await syncFolder(this.path);
+    await rm(deleted, { recursive: true, force: true });
     await syncFolder(this.path);
   }
 

@@ -104,7 +104,7 @@ function isPosition(value: unknown): value is LogPosition {
   return isObject(value) && isCount(value['index']) && isCount(value['term']);
 }
 
-function isTermRun(value: unknown): boolean {
+export function isTermRun(value: unknown): boolean {
   return isObject(value) && [value['from'], value['term'], value['id']].every(isCount);
 }
 

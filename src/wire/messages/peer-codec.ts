@@ -29,6 +29,7 @@ import type {
   PeerMessage,
   SnapshotManifest,
   Succession,
+  TakenOver,
 } from './peer-protocol.ts';
 import {
   bool,
@@ -131,11 +132,14 @@ const hexId: Shape<string> = {
 
 const founders = list(record<FoundingVoter>({ id: name, incarnation: hexId }));
 
+const runs = list(record<TermRun>({ from: count, term: count, id: count }));
+
 const succession = record<Succession>({
   predecessors: list(hexId),
   lastIndex: count,
   revision: count,
-  committedIndex: count,
+  terms: runs,
+  earlier: list(record<TakenOver>({ lastIndex: count, revision: count, terms: runs })),
   survivors: list(name),
 });
 
@@ -289,8 +293,6 @@ const snapshotId: Shape<string> = {
     throw new SchemaMismatchError('a snapshot name must consist of its index and 8 hex digits');
   },
 };
-
-const runs = list(record<TermRun>({ from: count, term: count, id: count }));
 
 /** Term runs. They must be in order, because they are searched and may become part of this node's log. */
 const terms: Shape<readonly TermRun[]> = {

@@ -219,15 +219,24 @@ export interface Genesis {
   readonly firstRules?: string;
 }
 
+/** Identifies the newest entries of a log. */
+export interface LogTail {
+  readonly lastIndex: LogIndex;
+  /** The newest runs, in index order. */
+  readonly terms: readonly TermRun[];
+}
+
+/** The log that a recovery has taken over, and the revision after it. */
+export interface TakenOver extends LogTail {
+  readonly revision: number;
+}
+
 /** What a successor cluster has taken over from the cluster that it replaces. */
-export interface Succession {
+export interface Succession extends TakenOver {
   /** The ids of the replaced cluster and of its own predecessors, the newest first. */
   readonly predecessors: readonly string[];
-  /** The last log entry that was taken over, and the revision after it. */
-  readonly lastIndex: LogIndex;
-  readonly revision: number;
-  /** Up to this index the log was known to be committed. Later entries may differ from those of other old nodes. */
-  readonly committedIndex: LogIndex;
+  /** What earlier recoveries have taken over from the second and each further one of `predecessors`. */
+  readonly earlier: readonly TakenOver[];
   /** The names of the founder and of the nodes that it has invited, sorted. */
   readonly survivors: readonly string[];
 }

@@ -180,7 +180,10 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
         predecessors: fc.array(hexId, { maxLength: 3 }),
         lastIndex: count,
         revision: count,
-        committedIndex: count,
+        terms: fc.array(fc.record({ from: count, term: count, id: count }), { maxLength: 3 }),
+        earlier: fc.array(fc.record({ lastIndex: count, revision: count, terms: fc.constant([]) }), {
+          maxLength: 2,
+        }),
         survivors: fc.array(name, { maxLength: 3 }),
       }),
     }),

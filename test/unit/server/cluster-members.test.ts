@@ -42,7 +42,6 @@ class Node {
       distrusted: null,
       forked: null,
       retired: null,
-      keepsLostData: false,
     };
     this.identity = { nodeId: id, incarnation: incarnationOf(id), genesis, membership, ...marks };
     const given = namesIn(peers).map((each) => `${each}=${each}:7401`);

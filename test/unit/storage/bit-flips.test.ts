@@ -103,7 +103,6 @@ describe('a flipped bit', () => {
       distrusted: null,
       forked: null,
       retired: null,
-      keepsLostData: false,
       membership: null,
     };
     const record = encodeIdentity(identity);

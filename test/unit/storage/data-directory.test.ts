@@ -48,7 +48,6 @@ describe('a data directory', () => {
       distrusted: null,
       forked: null,
       retired: null,
-      keepsLostData: false,
       membership: null,
     });
     expect(incarnation).toMatch(/^[0-9a-f]{32}$/u);

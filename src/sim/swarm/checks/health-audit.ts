@@ -19,8 +19,13 @@ const OUTAGE_MS = 5_000;
 const CALM_MS = 8_000;
 const DIAGNOSE_EVERY_MS = 1_000;
 
-/** Warnings that are true without a fault, because of the plan's members, limits and clients. */
-const STANDING: ReadonlySet<FindingCause> = new Set(['two-nodes', 'quota-reached', 'writes-fenced']);
+/** Warnings that are true because of the plan's members, limits and clients, or that last until a person acts. */
+const STANDING: ReadonlySet<FindingCause> = new Set([
+  'two-nodes',
+  'quota-reached',
+  'writes-fenced',
+  'lost-writes',
+]);
 /** Warnings about the last minute, or about repairs that may take as long. */
 const LINGERING: ReadonlySet<FindingCause> = new Set([
   'disk-slow',

@@ -155,7 +155,8 @@ const SUCCESSION = {
   predecessors: ['old'],
   lastIndex: 9,
   revision: 1,
-  committedIndex: 9,
+  terms: [],
+  earlier: [],
   survivors: ['a', 'b'],
 };
 

@@ -1,0 +1,95 @@
+/**
+ * Decides whether a node may delete a data directory that it has given up (`lost/`, `lost.2/`, …). It needs proof that
+ * its cluster has every acknowledged write of that folder. The proof follows from the folder's identity file and the
+ * node's own, so it is found anew after every crash and every further recovery:
+ *
+ *   the folder belongs to                       it is deleted
+ *   no cluster                                  when the node is a member
+ *   the node's cluster, and has not forked      when the node has joined again: a majority has committed that
+ *   a predecessor that handed on its whole log  when the node has fetched the data: a successor begins on one disk
+ *   anything else, or it cannot be read         only by a person
+ */
+import type { LogIndex } from '../../raft/contract/types.ts';
+import type { Genesis, LogTail, TakenOver } from '../../wire/messages/peer-protocol.ts';
+import type { DirectoryHandle } from '../contract/interfaces.ts';
+import { lostFoldersAmong } from './folder-inspection.ts';
+import { decodeIdentity, IDENTITY_FILE, type IdentityRecord } from './identity.ts';
+
+export interface LostFolder {
+  readonly name: string;
+  /** The identity file in the folder; null if it is missing or damaged. */
+  readonly former: IdentityRecord | null;
+}
+
+/** A folder that may have acknowledged writes that the node's cluster lacks. */
+export interface KeptFolder {
+  readonly path: string;
+  /** The cluster whose data it has; null if that is unknown. */
+  readonly clusterId: string | null;
+  /** The first index of its log that the cluster lacks; null if the node cannot tell. */
+  readonly fromIndex: LogIndex | null;
+}
+
+export type LostVerdict =
+  | { readonly kind: 'awaits join' | 'superseded' | 'taken over' }
+  | { readonly kind: 'kept'; readonly fromIndex: LogIndex | null };
+
+const CANNOT_TELL: LostVerdict = { kind: 'kept', fromIndex: null };
+
+export function judgeLostFolder({ former }: LostFolder, own: IdentityRecord): LostVerdict {
+  if (former === null) return CANNOT_TELL;
+  const { genesis, forked, retired } = former;
+  if (genesis === null) return { kind: own.genesis === null ? 'awaits join' : 'superseded' };
+  if (genesis.clusterId === (own.genesis ?? own.replaces)?.clusterId) {
+    if (forked !== null) return { kind: 'kept', fromIndex: forked.index };
+    if (own.genesis === null) return { kind: 'awaits join' };
+    // An older copy that was put back beside the folder has not joined after it.
+    return own.memberSince > former.memberSince ? { kind: 'superseded' } : CANNOT_TELL;
+  }
+  const taken = takenOverFrom(genesis.clusterId, own.genesis ?? own.replaces?.successor);
+  const log = retired?.kind === 'succeeded' ? retired.log : null;
+  if (taken === null || log === null) return CANNOT_TELL;
+  const shared = lastSharedIndex(log, taken);
+  // Every log of a successor begins with its first snapshot, which ends one entry behind what was taken over.
+  const firstIndex = (genesis.succession?.lastIndex ?? -1) + 1;
+  if (log.lastIndex <= (shared ?? firstIndex)) return { kind: 'taken over' };
+  return { kind: 'kept', fromIndex: shared === null ? null : shared + 1 };
+}
+
+/** Returns what `successor` has of the cluster `clusterId`; null if that is none of its predecessors. */
+export function takenOverFrom(clusterId: string, successor: Genesis | undefined): TakenOver | null {
+  const succession = successor?.succession;
+  if (succession === undefined) return null;
+  return [succession, ...succession.earlier][succession.predecessors.indexOf(clusterId)] ?? null;
+}
+
+/**
+ * Returns the last index up to which two logs of one cluster are known to be equal (Log Matching, Raft §5.3); null if
+ * they list no common leader. The term id must match too, because older copies of data can repeat a term.
+ */
+export function lastSharedIndex(one: LogTail, other: LogTail): LogIndex | null {
+  const common = one.terms.findLast(
+    ({ term, id }) => id !== 0 && other.terms.some((run) => run.term === term && run.id === id),
+  );
+  if (common === undefined) return null;
+  const endIn = ({ terms, lastIndex }: LogTail): LogIndex =>
+    (terms.find(({ term }) => term > common.term)?.from ?? lastIndex + 1) - 1;
+  return Math.min(endIn(one), endIn(other));
+}
+
+/** Reads the lost folders among the `names` of a data directory, the oldest first. */
+export async function readLostFolders(
+  { files, path }: DirectoryHandle,
+  names: readonly string[] | null,
+): Promise<readonly LostFolder[]> {
+  const folders: LostFolder[] = [];
+  for (const name of lostFoldersAmong(names ?? [])) {
+    const former = await files
+      .read(`${name}/${IDENTITY_FILE}`)
+      .then((record) => (record === null ? null : decodeIdentity(record, path)))
+      // Old data that cannot be read must not stop the node. The folder is then kept and reported.
+      .catch(() => null);
+    folders.push({ name, former });
+  }
+  return folders;
+}
