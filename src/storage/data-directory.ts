@@ -9,7 +9,7 @@
  */
 import type { MemberRecord, Membership, MembershipAt } from '../raft/contract/membership.ts';
 import { QuorateError } from '../wire/errors.ts';
-import type { Genesis, LogTail } from '../wire/messages/peer-protocol.ts';
+import type { Genesis, LogTail, NamedAddress } from '../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../wire/versions.ts';
 import { assertFeatureLevel, corruptError, ioError, wrongNodeError } from './contract/errors.ts';
 import { chainStart } from './contract/hash-chain.ts';
@@ -423,6 +423,10 @@ export class DataDirectory {
   /** Records for good that this directory has another history than its cluster. The data stays as it is. */
   async saveForkPoint(forked: ForkPoint): Promise<void> {
     await this.#updateIdentityFile({ forked });
+  }
+
+  async saveLastClients(lastClients: readonly NamedAddress[]): Promise<void> {
+    await this.#updateIdentityFile({ lastClients });
   }
 
   async savePeerWriteCounts(peerWriteCounts: PeerWriteCounts): Promise<void> {

@@ -44,3 +44,4 @@ export type { JoinRequesterHandlers } from './peers/join-requester.ts';
 export { TlsDialler } from './sockets/tls-dialler.ts';
 export type { PeerTrust } from './sockets/tls-dialler.ts';
 export { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from './sockets/websocket-options.ts';
+export { exchangeStanding, type StandingOutcome } from './peers/standing-exchange.ts';

@@ -135,7 +135,14 @@ async function killAt(step: RecoveryStep['step'], survivors: readonly LocalNode[
   const endpoints = survivors.map(({ client }) => client);
   let victim: LocalNode | undefined;
   const command = recover(
-    { endpoints, isDryRun: false, acceptsLoss: false, without: [], bumpRevision: null, timeoutMs: 60_000 },
+    {
+      endpoints,
+      isDryRun: false,
+      acceptsLoss: false,
+      without: ['n1', 'n2', 'n3'],
+      bumpRevision: null,
+      timeoutMs: 60_000,
+    },
     {
       ask: async (client, request, timeoutMs) => {
         if (request.step !== step) return await askNode(connection, client, request, timeoutMs);
@@ -162,7 +169,7 @@ async function relaunch(node: LocalNode): Promise<void> {
 }
 
 test.for(['without a kill', 'with a kill at each step'])(
-  'a synchronous site takes over without a flag and without a loss, %s',
+  'a synchronous site takes over without a loss, %s',
   { timeout: TIMEOUT_MS },
   async (variant) => {
     await using sites = await startZones('aaabbb', { clientZone: 'b' });
@@ -191,7 +198,7 @@ test.for(['without a kill', 'with a kill at each step'])(
       await relaunch(joiner);
     }
     const begunAtMs = performance.now();
-    expect(await sites.quorate('recover')).toMatchObject({ code: 0 });
+    expect(await sites.quorate('recover', '--without', 'n1,n2,n3')).toMatchObject({ code: 0 });
     const commandMs = performance.now() - begunAtMs;
     await load.firstWriteSentAfter(begunAtMs);
     const resumedAtMs =

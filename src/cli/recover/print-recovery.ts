@@ -1,23 +1,30 @@
 /** Prints what `quorate recover` has found and done. As JSON it prints one object, at the end. */
 import { formatDuration } from '../../health/format.ts';
-import { type Answer, type Assessment, hasData } from '../../server/recovery/assessment.ts';
+import { type Absence, type Answer, type Assessment, hasData } from '../../server/recovery/assessment.ts';
 import type { RecoveryResult } from '../../server/recovery/procedure.ts';
 import type { Outlook } from '../../server/recovery/steps.ts';
 import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
 import type { Output } from '../terminal/output.ts';
 
+const ABSENCES: Readonly<Record<Absence, string>> = {
+  'left-out': 'runs, but is left out by --without',
+  'peers-only': 'runs, but answers only its peers: add its address to --endpoints',
+  'no-answer': 'no answer',
+  'not-asked': 'not asked: its client address is not known; add it to --endpoints',
+};
+
 export async function printAssessment(out: Output, assessment: Assessment, nowMs: number): Promise<void> {
   if (out.format === 'json') return;
   const rows = [
     ...assessment.answers.map((answer) => cellsOf(answer, assessment)),
-    ...assessment.missing.map((id) => [id, '-', '-', '-', 'no answer']),
+    ...assessment.absences.map(({ id, why }) => [id, '-', '-', '-', ABSENCES[why]]),
   ];
   await out.printMany(
     ['NODE', 'ZONE', 'TERM', 'INDEX', 'STATE'],
     rows.map((cells) => cells.map(printable)).map((cells) => ({ json: null, raw: cells.join('\t'), cells })),
   );
-  const { chosen, leader, hasMajority } = assessment;
-  if (chosen !== null && leader === null && !hasMajority)
+  const { chosen, obstacle } = assessment;
+  if (chosen !== null && obstacle === null)
     await printLines(out, [...describeLoss(assessment, nowMs), ...describeEffects(assessment)]);
 }
 
@@ -81,7 +88,7 @@ export async function printResult(
 ): Promise<void> {
   if (out.format === 'json') return await out.write(`${toPrintableJson(toJson(result, before))}\n`);
   if (result.kind === 'possible') {
-    const flag = before?.isLossless === true ? '' : ' --accept-loss';
+    const flag = before === null ? '' : flagsFor(before);
     return await printLines(out, [
       `Nothing was changed. quorate recover${flag} founds a successor on ${before?.chosen?.id}.`,
     ]);
@@ -98,6 +105,12 @@ export async function printResult(
   ]);
 }
 
+function flagsFor({ isLossless, otherHalf, missingFounders, absences }: Assessment): string {
+  const leftOut = absences.flatMap(({ id, why }) => (why === 'left-out' ? id : []));
+  const without = [...new Set([...otherHalf, ...missingFounders, ...leftOut])].join(',');
+  return `${without === '' ? '' : ` --without ${without}`}${isLossless ? '' : ' --accept-loss'}`;
+}
+
 function toJson(result: RecoveryResult, before: Assessment | null): object {
   const outlook = result.kind === 'possible' ? before : result.outlook;
   const loss = { isLossless: outlook?.isLossless ?? null, completeUntilMs: outlook?.completeUntilMs ?? null };
@@ -112,6 +125,7 @@ function toJson(result: RecoveryResult, before: Assessment | null): object {
     clusterId: before?.clusterId,
     survivors,
     missing: before?.missing,
+    absences: before?.absences,
     founder: before?.chosen?.id,
     ...loss,
   };

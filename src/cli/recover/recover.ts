@@ -16,6 +16,7 @@ import type { Output } from '../terminal/output.ts';
 import { printAssessment, printResult } from './print-recovery.ts';
 
 const strings = v.array(v.string());
+const addresses = v.array(v.object({ id: v.string(), address: v.string() }));
 const time = v.nullable(v.number());
 
 const logSchema = v.object({
@@ -41,6 +42,8 @@ const reportSchema = v.object({
   zone: v.nullable(v.string()),
   peer: v.string(),
   clients: strings,
+  lastClients: addresses,
+  peers: v.nullable(v.object({ running: strings, obstacle: v.nullable(v.string()) })),
   clusterId: v.nullable(v.string()),
   succession: v.nullable(
     v.object({
@@ -48,6 +51,7 @@ const reportSchema = v.object({
       ...takenOverSchema.entries,
       earlier: v.array(takenOverSchema),
       survivors: strings,
+      formerPeers: addresses,
     }),
   ),
   state: v.variant('kind', [

@@ -111,6 +111,11 @@ export class ClusterMembers {
     return this.#founders;
   }
 
+  /** The newest membership, which may be uncommitted; null while this node is not a member of a cluster. */
+  get newest(): MembershipAt | null {
+    return this.#uncommitted ?? this.#committedMembership;
+  }
+
   /** The log index of the newest committed membership. */
   get index(): LogIndex {
     return this.#committedMembership?.index ?? 0;
@@ -209,7 +214,11 @@ export class ClusterMembers {
 
   /** Whether the log, the data directory or the settings name `name` as a present or a former node. */
   hasHeardOf(name: string): boolean {
-    const listed = [...this.#settings.peers, ...(this.#genesis?.voters ?? [])];
+    const listed = [
+      ...this.#settings.peers,
+      ...(this.#genesis?.voters ?? []),
+      ...(this.#genesis?.succession?.formerPeers ?? []),
+    ];
     return (
       this.hasName(name) ||
       listed.some(({ id }) => id === name) ||

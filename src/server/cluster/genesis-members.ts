@@ -10,6 +10,11 @@ export function genesisMembership(genesis: Genesis): MembershipAt {
   return { index: 0, membership: { voters, outgoing: [], learners: [] } };
 }
 
+/** Returns the id of a cluster, followed by those of its predecessors. */
+export function lineageOf(genesis: Genesis | null): readonly string[] {
+  return genesis === null ? [] : [genesis.clusterId, ...(genesis.succession?.predecessors ?? [])];
+}
+
 export function isSuccessorOf({ succession }: Genesis, clusterId: string | null): boolean {
   return clusterId !== null && succession?.predecessors.includes(clusterId) === true;
 }

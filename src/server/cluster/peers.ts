@@ -4,19 +4,26 @@ import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.
 import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ForkPoint, IdentityRecord } from '../../storage/index.ts';
-import { type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
+import { exchangeStanding, type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
 import type { ExpectedPeerIds, FrameSocket, PeerEndpoint } from '../../transport/index.ts';
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
-import type { Genesis, PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import type {
+  Genesis,
+  PeerHello,
+  PeerMessage,
+  JoinRequest,
+  Standing,
+} from '../../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
-import { ForkDetector } from './fork-detector.ts';
+import { type Fork, ForkDetector } from './fork-detector.ts';
 import { BootstrapRunner } from './bootstrap-runner.ts';
 import type { CertifiedPeer } from '../host/listening.ts';
 import type { HostClock, NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { createDecisionLogger } from '../host/logger.ts';
 import type { LoopEvent } from '../loop/loop-types.ts';
 import { PeerMetrics, type PeerTraffic } from '../metrics/peer-metrics.ts';
+import { Canvasser } from './canvasser.ts';
 import { ClusterMembers } from './cluster-members.ts';
 import { CopyDetector, type NodeCopy } from './copy-detector.ts';
 import { isAddress, notAMemberMessage } from './membership-plans.ts';
@@ -27,7 +34,7 @@ import { isName } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
 import { linkOptions, ownPeerAddress } from './link-options.ts';
-import { clusterIdOf, isSuccessorOf, newestGenesisOf } from './genesis-members.ts';
+import { clusterIdOf, isSuccessorOf, lineageOf, newestGenesisOf } from './genesis-members.ts';
 import { type MemberChangeNode, MemberChangeRequests } from './member-change-requests.ts';
 
 /**
@@ -72,12 +79,13 @@ export class Peers {
   readonly changes: MemberChangeRequests;
   readonly founding: BootstrapRunner;
   readonly forks: ForkDetector;
+  readonly canvasser: Canvasser;
   /** The connected nodes with their client addresses, except for those that have another history. */
   readonly linked = new Map<MemberId, string>();
   /** Each connected node by its name: its member id, which identifies its data directory, and its client address. */
   readonly #connected = new Map<string, { readonly peer: MemberId; readonly client: string }>();
   /** The client address that each node had when it was last connected, by its name. */
-  readonly lastClients = new Map<string, string>();
+  readonly lastClients: Map<string, string>;
   /** When each member last disconnected. A member without an entry counts as disconnected since `#startedAt`. */
   readonly #disconnectedAt = new Map<MemberId, Millis>();
   /** Why the latest handshake with each node of `--peers` has failed. `init` reports it. */
@@ -85,7 +93,7 @@ export class Peers {
   readonly #supportedLevels: SupportedLevels;
   readonly #startedAt: Millis;
   readonly #clock: HostClock;
-  readonly #directory: Pick<NodeDirectory, 'identity'>;
+  readonly #directory: Pick<NodeDirectory, 'identity' | 'saveLastClients'>;
   /** The identity with which this object was made. */
   readonly #identity: IdentityRecord;
   readonly #recentEvents: RecentEvents;
@@ -102,6 +110,7 @@ export class Peers {
     this.#identity = directory.identity;
     this.#recentEvents = recentEvents;
     this.#effects = effects;
+    this.lastClients = new Map(directory.identity.lastClients.map(({ id, address }) => [id, address]));
     this.#linkFailures = new Map(settings.peers.map(({ id }) => [id, null]));
     const levels = host.levels ?? FEATURE_LEVELS;
     this.#supportedLevels = new SupportedLevels(host.clock, levels.max);
@@ -137,6 +146,7 @@ export class Peers {
           sender.isStranger === true
             ? this.#respondToStranger(request)
             : this.#onJoinRequest(request, sender),
+        onStanding: (standing) => this.canvasser.respond(standing),
         onWarning: (warning) => this.#onLinkWarning(warning),
       },
     );
@@ -149,8 +159,17 @@ export class Peers {
       isMember: (name) => this.members.known?.members.has(name) === true,
       send: (peer, message) => this.#links.send(nodeNameOf(peer), message),
       stop: (forked) => effects.forked(forked),
-      alarm: ({ peer, index, message }) =>
-        recentEvents.log.error({ code: 'HISTORY_FORKED', peer, index }, message),
+      alarm: (fork) => this.#logAlarm(fork),
+    });
+    this.canvasser = new Canvasser({
+      clock: host.clock,
+      identity: directory.identity,
+      own: () => this.#standing(options.self.client),
+      exchange: (...exchange) => exchangeStanding(options, ...exchange),
+      others: () => this.members.others,
+      formerPeers: () => this.#formerPeers(settings),
+      alarm: (fork) => this.#logAlarm(fork),
+      returns: (reason) => effects.replaced(reason),
     });
     this.founding = new BootstrapRunner({
       self: options.self,
@@ -232,6 +251,7 @@ export class Peers {
     if (replaces !== null) this.founding.recordExistingCluster(nodeId);
     if (this.founding.awaitsInit) this.#recentEvents.log.info({ event: 'empty' }, this.founding.waitingFor);
     this.forks.start();
+    this.canvasser.start();
     this.#joinScheduler.start();
   }
 
@@ -277,6 +297,7 @@ export class Peers {
 
   async close(): Promise<void> {
     this.changes.close();
+    this.canvasser.stop();
     this.#joinScheduler.stop();
     await this.#links.close();
   }
@@ -300,6 +321,49 @@ export class Peers {
       this.#effects.succeeded(successor, roster);
   }
 
+  #logAlarm({ peer, index, message }: Fork): void {
+    this.#recentEvents.log.error({ code: 'HISTORY_FORKED', peer, index }, message);
+  }
+
+  #standing(client: string): Standing {
+    const { identity } = this.#directory;
+    const { newest } = this.members;
+    const { voters = [], outgoing = [], learners = [] } = newest?.membership ?? {};
+    const view = this.#effects.core()?.loop.view;
+    return {
+      type: 'standing',
+      member: memberId(identity.nodeId, identity.incarnation),
+      client,
+      lineage: lineageOf(identity.genesis),
+      state: standingStateOf(identity),
+      leader: view?.hasReachableLeader === true ? view.leader : null,
+      voterLists: [voters, outgoing].filter((list) => list.length > 0),
+      learners,
+      membershipIndex: newest?.index ?? 0,
+      linked: [...this.linked.keys()],
+    };
+  }
+
+  /** Returns the addresses of all former and present nodes, except for those of this node and the connected ones. */
+  #formerPeers(settings: NodeSettings): readonly PeerEndpoint[] {
+    const former = (this.#identity.genesis?.succession?.formerPeers ?? []).flatMap(({ id, address }) =>
+      isAddress(address) ? { id, address: parseEndpoint(address) } : [],
+    );
+    const isOurs = (address: string): boolean =>
+      address === ownPeerAddress(settings) ||
+      [...this.linked.keys()].some((id) => this.members.isAddressOf(id, address));
+    return [...former, ...this.members.others].filter(({ address }) => !isOurs(formatEndpoint(address)));
+  }
+
+  #rememberClient(name: string, client: string): void {
+    if (this.lastClients.get(name) === client) return;
+    for (const id of this.lastClients.keys()) if (!this.members.hasName(id)) this.lastClients.delete(id);
+    this.lastClients.set(name, client);
+    this.#directory
+      .saveLastClients([...this.lastClients].map(([id, address]) => ({ id, address })))
+      .catch((error: unknown) => this.#effects.failed(error));
+  }
+
   #missingMembers(): readonly PeerEndpoint[] {
     const { nodeId, retired } = this.#identity;
     if (retired !== null) return this.members.others;
@@ -309,7 +373,7 @@ export class Peers {
   #onLinkUp(name: string, hello: PeerHello): void {
     const peer = memberId(name, hello.incarnation);
     this.#connected.set(name, { peer, client: hello.client });
-    this.lastClients.set(name, hello.client);
+    this.#rememberClient(name, hello.client);
     this.#setLinkFailure(name, null);
     this.linked.set(peer, hello.client);
     this.members.onLinkUp(peer, hello.zone);
@@ -471,6 +535,19 @@ export class Peers {
     // that, so no warning is logged.
     this.#joinScheduler.requestNow();
   }
+}
+
+function standingStateOf({
+  nodeId,
+  incarnation,
+  genesis,
+  forked,
+  retired,
+}: IdentityRecord): Standing['state'] {
+  if (retired === null) return genesis !== null && forked === null ? 'running' : 'idle';
+  return retired.kind === 'survivor' && retired.founder?.id === memberId(nodeId, incarnation)
+    ? 'chosen'
+    : 'idle';
 }
 
 function buildJoinRequest(

@@ -85,6 +85,7 @@ export type NodeDirectory = Pick<
   | 'warnings'
   | 'saveGenesis'
   | 'saveMembership'
+  | 'saveLastClients'
   | 'completeJoin'
   | 'hasOtherVoters'
   | 'replaceWithEmpty'

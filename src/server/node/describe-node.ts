@@ -41,6 +41,7 @@ export interface StatusSources {
     Peers,
     | 'linked'
     | 'lastClients'
+    | 'canvasser'
     | 'clientAddressOf'
     | 'forks'
     | 'members'
@@ -129,7 +130,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
       ...new Set([...sources.recentEvents.links.duplicateIds(now), ...copies.map(({ id }) => id)]),
     ],
     copies,
-    forks: sources.peers?.forks.list ?? [],
+    forks: sources.peers === null ? [] : [...sources.peers.forks.list, ...sources.peers.canvasser.alarms],
     insecure: settings.insecure,
     access: accessStatus(sources.access),
     certificateValidMs: sources.certificateValidMs,

@@ -95,6 +95,7 @@ export class RunningNode {
       directory: () => (this.#peers === null || this.#closing !== null ? null : this.#directory),
       running: () => this.#lifecycle?.running ?? null,
       status: () => this.status(),
+      canvass: async () => (await this.#peers?.canvasser.canvass()) ?? null,
       restart: (work) => this.#restartForRecovery(work),
     });
     this.#access = new NodeAccess({ hasTls: (settings.tls ?? null) !== null });

@@ -72,6 +72,7 @@ export function receivePeerMessages(
       case 'durableWrites':
       case 'admitted':
       case 'successor':
+      case 'standing':
       case 'rememberedWrites':
       case 'stateDigest':
       case 'logRegression':

@@ -14,6 +14,17 @@ export interface LogHolder extends Answer {
   readonly state: Extract<SurvivorState, { log: LogSummary }>;
 }
 
+/** What the command knows of the nodes that take no part in the recovery. */
+export interface Bystanders {
+  /** The answers of the nodes that `--without` names. */
+  readonly leftOut: readonly Answer[];
+  /** The names of the members at whose last known client address the command has asked. */
+  readonly asked: readonly string[];
+}
+
+/** Why a member takes no part. `peers-only`: it answers another node, but not the command. */
+export type Absence = 'left-out' | 'peers-only' | 'no-answer' | 'not-asked';
+
 export interface Assessment extends Outlook {
   /** The newest cluster that the nodes know of; null if they know of none. */
   readonly clusterId: string | null;
@@ -27,6 +38,11 @@ export interface Assessment extends Outlook {
   readonly empty: readonly Answer[];
   /** The names of the members that do not answer. */
   readonly missing: readonly string[];
+  readonly absences: readonly { readonly id: string; readonly why: Absence }[];
+  /** The missing voters if they are exactly half, and so could be recovered too without any warning of a loss. */
+  readonly otherHalf: readonly string[];
+  /** Why the cluster must not be replaced; null if no node has given a reason. */
+  readonly obstacle: string | null;
   /** The names of nodes that an earlier attempt has chosen as founder, and that do not answer with their log. */
   readonly missingFounders: readonly string[];
   readonly leader: string | null;
@@ -35,7 +51,10 @@ export interface Assessment extends Outlook {
 }
 
 /** Throws WRONG_CLUSTER if the nodes belong to clusters of which none has replaced the other. */
-export function assess(answers: readonly Answer[]): Assessment {
+export function assess(
+  answers: readonly Answer[],
+  bystanders: Bystanders = { leftOut: [], asked: [] },
+): Assessment {
   const clusterId = newestClusterOf(answers);
   const own = answers.filter((each) => each.clusterId === clusterId);
   const survivors = own
@@ -50,22 +69,61 @@ export function assess(answers: readonly Answer[]): Assessment {
     (founder) => !survivors.some(({ member }) => member === founder),
   );
   const outlook = outlookOf(chosen, survivors);
-  return {
+  const missing = names.filter((name) => !answers.some(({ id }) => id === name)).toSorted();
+  const halves = voterLists
+    .flat()
+    .map(namesOfMembers)
+    .filter((voters) => 2 * countIn(voters, missing) === voters.length);
+  const found = {
     clusterId,
     succession: own[0]?.succession ?? null,
     answers,
     survivors,
     chosen,
     empty: answers.filter((each) => canJoin(each) && names.includes(each.id)),
-    missing: names.filter((name) => !answers.some(({ id }) => id === name)).toSorted(),
+    missing,
+    absences: missing.map((id) => ({ id, why: absenceOf(id, answers, bystanders) })),
+    otherHalf: missing.filter((name) => halves.flat().includes(name)),
     leader:
       survivors.flatMap(({ state }) => (state.kind === 'running' ? (state.leader ?? []) : []))[0] ?? null,
     hasMajority: voterLists.at(-1)?.every((voters) => 2 * countIn(voters, running) > voters.length) ?? false,
-    missingFounders: missingFounders.map((founder) => nodeNameOf(asMemberId(founder))),
+    missingFounders: namesOfMembers(missingFounders),
     ...outlook,
     // A missing founder may have acknowledged writes as the leader of a successor.
     isLossless: outlook.isLossless && missingFounders.length === 0,
   };
+  return { ...found, obstacle: obstacleOf(found, bystanders) };
+}
+
+/** Nodes that are left out count too. Only if they have no majority, as the other half behind a cut link, may they run. */
+function obstacleOf(
+  { clusterId, answers, survivors, leader, hasMajority }: Omit<Assessment, 'obstacle'>,
+  { leftOut }: Bystanders,
+): string | null {
+  if (leader !== null) return `${leader} leads it`;
+  if (hasMajority) return 'a majority of its voters runs';
+  const [reported] = [...answers, ...leftOut].flatMap((each) =>
+    each.clusterId === clusterId ? (each.peers?.obstacle ?? []) : [],
+  );
+  if (reported !== undefined) return reported;
+  const running = leftOut.filter(({ state }) => state.kind === 'running' || state.kind === 'busy');
+  const successor = running.find(({ succession }) => succession?.predecessors.some((id) => id === clusterId));
+  if (successor !== undefined) return `${successor.id} runs in its successor ${successor.clusterId}`;
+  // A node that still opens its directory knows no cluster yet.
+  const names = running.flatMap((each) => ((each.clusterId ?? clusterId) === clusterId ? each.id : []));
+  const lists = survivors[0]?.state.log.voterLists.at(-1)?.map(namesOfMembers);
+  const isMajority = lists?.every((voters) => 2 * countIn(voters, names) > voters.length) === true;
+  return isMajority ? `a majority of its voters runs (${names.join(', ')})` : null;
+}
+
+function absenceOf(name: string, answers: readonly Answer[], { leftOut, asked }: Bystanders): Absence {
+  if (leftOut.some(({ id }) => id === name)) return 'left-out';
+  if (answers.some(({ peers }) => peers?.running.includes(name))) return 'peers-only';
+  return asked.includes(name) ? 'no-answer' : 'not-asked';
+}
+
+function namesOfMembers(members: readonly string[]): readonly string[] {
+  return members.map((member) => nodeNameOf(asMemberId(member)));
 }
 
 /**

@@ -11,13 +11,14 @@
  */
 import type { StateMachine } from '../../kv/index.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { Membership, Placement } from '../../raft/contract/membership.ts';
+import type { Membership, MembershipAt, Placement } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { memberRecord } from '../../wire/log/membership-codec.ts';
-import type { Genesis, TakenOver } from '../../wire/messages/peer-protocol.ts';
-import { memberId } from '../../wire/names/member-id.ts';
+import type { Genesis, NamedAddress, TakenOver } from '../../wire/messages/peer-protocol.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import { firstRevision, writeFirstSnapshot } from '../backups/restored-directories.ts';
 import { genesisMembership } from '../cluster/genesis-members.ts';
 import { ownPeerAddress } from '../cluster/link-options.ts';
@@ -34,6 +35,8 @@ import type { FoundStep } from './steps.ts';
 const MAX_PREDECESSORS = 16;
 /** How many terms of each predecessor it lists. An old node whose log ends before them keeps its data. */
 const MAX_TAKEN_TERMS = 32;
+/** How many addresses of former members it lists. */
+const MAX_FORMER_PEERS = 4 * MAX_MEMBERS;
 /** How much of the log is applied between two reads. The node answers requests for its status in between. */
 const READ_BYTES = 1024 * 1024;
 
@@ -111,6 +114,7 @@ async function storeSuccessor(
     terms: terms.slice(-MAX_TAKEN_TERMS),
     earlier: takenOverBy(predecessor).slice(0, MAX_PREDECESSORS - 1),
     survivors: [id, ...invited].toSorted(),
+    formerPeers: formerPeersOf(founding, memberships),
   };
   const voters = [{ id, incarnation: directory.identity.incarnation }];
   const genesis = { clusterId, clusterName: predecessor.clusterName, voters, succession };
@@ -133,6 +137,24 @@ function takenOverBy({ succession }: Genesis): readonly TakenOver[] {
   if (succession === undefined) return [];
   const { lastIndex, revision, terms, earlier } = succession;
   return [{ lastIndex, revision, terms }, ...earlier];
+}
+
+function formerPeersOf(
+  { settings, directory, predecessor }: Founding,
+  memberships: readonly MembershipAt[],
+): readonly NamedAddress[] {
+  const roster = [directory.identity.membership, memberships.at(-1)].flatMap(
+    (each) => each?.membership.roster ?? [],
+  );
+  const all = [
+    ...roster.map(({ id, address }) => ({ id: nodeNameOf(id), address })),
+    ...settings.peers.map(({ id, address }) => ({ id, address: formatEndpoint(address) })),
+    ...(predecessor.succession?.formerPeers ?? []),
+  ];
+  return [...new Map(all.map((each) => [`${each.id}=${each.address}`, each])).values()].slice(
+    0,
+    MAX_FORMER_PEERS,
+  );
 }
 
 function firstMembership(

@@ -7,19 +7,30 @@
  *   found    that one founds the successor, and invites the others
  *   join     the procedure waits until they vote
  *
- * The conditions are checked before every step. The caller supplies network and clocks, so the simulator runs this code.
+ * The conditions are checked before every step. `retire` and `found` cannot be undone, so a search directly precedes
+ * each: the command asks every member at its last known address, and every node that answers asks its peers.
+ * The caller supplies network and clocks, so the simulator runs this code.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Succession } from '../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
 import { type Answer, assess, type Assessment, founderOf, type LogHolder } from './assessment.ts';
-import type { Outlook, RecoveryRequest, RecoveryStep, SurvivorReport } from './steps.ts';
+import { search } from './search.ts';
+import {
+  notNeededError,
+  type Outlook,
+  type RecoveryRequest,
+  type RecoveryStep,
+  type SurvivorReport,
+} from './steps.ts';
 
 /** How long a node may take to report. One that is silent for so long at the beginning counts as lost. */
 const ANSWER_MS: Millis = 2_000;
+/** The same for a request for which the node first asks its peers. */
+const CANVASS_MS: Millis = 3 * ANSWER_MS;
 const POLL_MS: Millis = 100;
-/** How long the survivors may still name a leader that has lost its majority. */
+/** How long the survivors may still name a leader that has lost its majority, or a link to a node that is gone. */
 const STALE_LEADER_MS: Millis = 3_000;
 
 export interface RecoveryOptions {
@@ -27,7 +38,7 @@ export interface RecoveryOptions {
   readonly endpoints: readonly string[];
   readonly isDryRun: boolean;
   readonly acceptsLoss: boolean;
-  /** The names of nodes that are treated as lost for good. */
+  /** The names of nodes that take no part. The operator confirms that they are off, and are not recovered too. */
   readonly without: readonly string[];
   readonly bumpRevision: number | null;
   readonly timeoutMs: Millis;
@@ -66,10 +77,12 @@ class Recovery {
   readonly #options: RecoveryOptions;
   readonly #ports: RecoveryPorts;
   readonly #deadline: Millis;
-  /** The nodes that answered at the beginning. If one falls silent, the procedure waits, since its log may be the best. */
+  /** The nodes that have answered a search. If one falls silent, the procedure waits, since its log may be the best. */
   #participants: readonly Answer[] = [];
   #founding: { readonly predecessor: string; readonly outlook: Outlook } | null = null;
   #isAssessed = false;
+  /** Whether the current answers come from a search, or the next ones must. */
+  #searchState: 'fresh' | 'stale' | 'due' = 'due';
   #hasDroppedFounder = false;
   #activity = '';
 
@@ -80,11 +93,10 @@ class Recovery {
   }
 
   async run(): Promise<RecoveryResult> {
-    let answers = await this.#discover();
-    this.#participants = answers;
+    let assessment = await this.#search();
     const patientUntil = this.#ports.now() + STALE_LEADER_MS;
     for (;;) {
-      const result = await this.#advance(assess(answers), patientUntil);
+      const result = await this.#advance(assessment, patientUntil);
       if (result !== null) return result;
       if (this.#ports.now() >= this.#deadline) {
         const details = { hint: 'repeat quorate recover: it finishes what has begun' };
@@ -92,59 +104,57 @@ class Recovery {
           details,
         });
       }
-      answers = await this.#survey(this.#participants.map(({ client }) => client));
+      assessment = this.#searchState === 'due' ? await this.#search() : await this.#survey();
     }
   }
 
-  async #discover(): Promise<readonly Answer[]> {
-    const asked = new Set<string>();
-    const found = new Map<string, Answer>();
-    const visit = async (client: string): Promise<void> => {
-      if (asked.has(client)) return;
-      asked.add(client);
-      const [answer] = await this.#survey([client]);
-      if (answer === undefined) return;
-      if (!found.has(answer.member)) found.set(answer.member, answer);
-      await Promise.all(answer.clients.map(visit));
-    };
-    await Promise.all(this.#options.endpoints.map(visit));
-    const { without } = this.#options;
-    const names = [...found.values()].flatMap(({ id, state }) => [
-      id,
-      ...('log' in state ? state.log.names : []),
-    ]);
-    const unknown = without.find((name) => !names.includes(name));
-    if (unknown !== undefined && found.size > 0)
-      throw new QuorateError(
-        'INVALID_ARGUMENT',
-        `--without names "${unknown}", which no node knows as a member`,
-      );
-    const answers = [...found.values()].filter(({ id }) => !without.includes(id));
-    if (answers.length > 0) return answers.toSorted((a, b) => (a.id < b.id ? -1 : 1));
-    throw new QuorateError('UNAVAILABLE', `no survivor answers (tried ${[...asked].join(', ')})`);
+  async #search(): Promise<Assessment> {
+    const { endpoints, without } = this.#options;
+    const known = this.#participants;
+    const { found, tried, asked } = await search(endpoints, known, (client, step) => this.#ask(client, step));
+    const answers = found.filter(({ id }) => !without.includes(id));
+    if (known.length === 0) {
+      requireKnownNames(without, found);
+      if (answers.length === 0)
+        throw new QuorateError('UNAVAILABLE', `no survivor answers (tried ${tried.join(', ')})`);
+    }
+    const silent = known.filter(
+      ({ id, client }) => !answers.some((each) => each.id === id || each.client === client),
+    );
+    this.#participants = [...answers, ...silent];
+    this.#searchState = 'fresh';
+    return assess(answers, { leftOut: found.filter(({ id }) => without.includes(id)), asked });
   }
 
-  async #survey(clients: readonly string[]): Promise<readonly Answer[]> {
+  async #survey(): Promise<Assessment> {
+    this.#searchState = 'stale';
     const answers = await Promise.all(
-      clients.map(async (client) => {
+      this.#participants.map(async ({ client }) => {
         const report = await this.#ask(client, { step: 'survey' });
         return report === null ? [] : [{ ...report, client }];
       }),
     );
-    return answers.flat();
+    return assess(answers.flat());
   }
 
   /** Takes the next step, or waits a moment. Returns null if the procedure must go on. */
   async #advance(assessment: Assessment, patientUntil: Millis): Promise<RecoveryResult | null> {
-    const { clusterId, succession, answers, leader, hasMajority } = assessment;
+    const { clusterId, succession, answers, obstacle, hasMajority } = assessment;
     if (clusterId !== null && succession !== null && this.#isRecovered(assessment, succession))
       return await this.#awaitSurvivors(assessment, clusterId, succession);
     const silent = this.#participants.find(({ client }) => !answers.some((each) => each.client === client));
     if (silent !== undefined) return await this.#wait(`waiting for ${silent.id}, which no longer answers`);
     for (const { id, state } of answers)
       if (state.kind === 'busy') return await this.#wait(`waiting for ${id}: ${state.reason}`);
-    if (leader !== null && !hasMajority && this.#ports.now() < patientUntil)
-      return await this.#wait(`waiting until ${leader} no longer counts as the leader`);
+    if (obstacle !== null && !hasMajority && this.#ports.now() < patientUntil)
+      return await this.#wait(`checking whether the cluster still works: ${obstacle}`);
+    if (this.#searchState === 'fresh' || (this.#isAssessed && isChoosing(assessment)))
+      return await this.#decide(assessment);
+    this.#searchState = 'due';
+    return null;
+  }
+
+  async #decide(assessment: Assessment): Promise<RecoveryResult | null> {
     if (!this.#isAssessed) await this.#ports.assessed(assessment);
     this.#isAssessed = true;
     const chosen = requireRecoverable(assessment, this.#options);
@@ -152,8 +162,9 @@ class Recovery {
     firstRevision(chosen.state.log.revision, { timeOfDayMs: this.#ports.timeOfDayMs(), bumpRevision });
     if (this.#options.isDryRun) return { kind: 'possible' };
     if (!assessment.isLossless && !this.#options.acceptsLoss) throw lossError(assessment);
+    requireOtherHalfOff(assessment, this.#options);
     this.#hasDroppedFounder ||= assessment.missingFounders.length > 0;
-    const isTaken = await this.#takeStep(assessment, chosen, clusterId ?? '');
+    const isTaken = await this.#takeStep(assessment, chosen, assessment.clusterId ?? '');
     if (!isTaken) await this.#ports.sleep(POLL_MS);
     return null;
   }
@@ -229,9 +240,11 @@ class Recovery {
 
   /** Resolves with null if the node does not answer, or if its state has changed since its last report. */
   async #ask(client: string, step: RecoveryStep): Promise<SurvivorReport | null> {
+    const isQuick = step.step === 'choose' || (step.step === 'survey' && step.asksPeers !== true);
+    const answerMs = isQuick ? ANSWER_MS : CANVASS_MS;
     // Founding takes as long as the state is large, and only its response says why it has failed.
     const timeoutMs =
-      step.step === 'found' ? Math.max(ANSWER_MS, this.#deadline - this.#ports.now()) : ANSWER_MS;
+      step.step === 'found' ? Math.max(answerMs, this.#deadline - this.#ports.now()) : answerMs;
     try {
       return await this.#ports.ask(client, { ...step, timeOfDayMs: this.#ports.timeOfDayMs() }, timeoutMs);
     } catch (error) {
@@ -263,22 +276,8 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
 
 /** Returns the survivor that must found the successor. Throws RECOVERY_REJECTED if no recovery may take place. */
 function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions): LogHolder {
-  const { survivors, chosen, leader, hasMajority, missingFounders } = assessment;
-  const retired = survivors.filter(({ state }) => state.kind === 'retired');
-  const rejoin =
-    retired.length === 0
-      ? ''
-      : `. An earlier attempt has retired ${namesOf(retired)}: to rejoin, stop each, move its data directory aside, and start it`;
-  if (leader !== null)
-    throw rejection(
-      `the cluster needs no recovery: ${leader} leads it`,
-      `quorate doctor shows what is wrong, and quorate member remove ID removes a node that is lost${rejoin}`,
-    );
-  if (hasMajority)
-    throw rejection(
-      'the cluster needs no recovery: a majority of its voters runs',
-      `quorate doctor shows why they have no leader${rejoin}`,
-    );
+  const { chosen, obstacle, missingFounders } = assessment;
+  if (obstacle !== null) throw notNeededError(obstacle);
   if (chosen === null) throw noDataError(assessment);
   const name = missingFounders.find((each) => !without.includes(each));
   if (name !== undefined)
@@ -287,6 +286,34 @@ function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions
       `start ${name} and repeat the command. If it is lost for good, keep it off and add --without ${name} --accept-loss`,
     );
   return chosen;
+}
+
+/** Whether the next step is `choose`, which a later one can undo. */
+function isChoosing({ survivors, chosen }: Assessment): boolean {
+  return (
+    survivors.every(({ state }) => state.kind === 'retired') &&
+    survivors.some((each) => founderOf(each) !== chosen?.member)
+  );
+}
+
+function requireKnownNames(without: readonly string[], found: readonly Answer[]): void {
+  const names = found.flatMap(({ id, state }) => [id, ...('log' in state ? state.log.names : [])]);
+  const unknown = without.find((name) => !names.includes(name));
+  // A node that is starting knows no names yet. A successor no longer has those of a command that is repeated.
+  const isFormer = found.some(({ succession }) => succession?.formerPeers.some(({ id }) => id === unknown));
+  if (unknown !== undefined && !isFormer && found.some(({ state }) => 'log' in state))
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      `--without names "${unknown}", which no node knows as a member`,
+    );
+}
+
+function requireOtherHalfOff({ otherHalf }: Assessment, { without }: RecoveryOptions): void {
+  if (otherHalf.every((name) => without.includes(name))) return;
+  throw rejection(
+    `the other half of the voters (${otherHalf.join(', ')}) may only be cut off, and could be recovered too: two clusters would then grant the same locks`,
+    `make sure that those nodes are off, and confirm it with --without ${[...new Set([...without, ...otherHalf])].join(',')}`,
+  );
 }
 
 function noDataError({ succession, clusterId }: Assessment): QuorateError {
@@ -303,7 +330,7 @@ function noDataError({ succession, clusterId }: Assessment): QuorateError {
 function lossError({ survivors }: Assessment): QuorateError {
   return rejection(
     `acknowledged writes may be lost: the survivors (${namesOf(survivors)}) cannot prove that they have them all`,
-    'start more of the voters if you can. Otherwise make sure that the other nodes are off, and add --accept-loss',
+    'start more of the voters if you can. Otherwise make sure that the other nodes are off, and confirm it with --accept-loss',
   );
 }
 

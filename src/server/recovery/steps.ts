@@ -2,7 +2,7 @@
 import type { LogIndex, LogPosition } from '../../raft/contract/types.ts';
 import { isHexId, isObject, type JsonObject } from '../../storage/contract/checksummed-json.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Succession } from '../../wire/messages/peer-protocol.ts';
+import type { NamedAddress, Succession } from '../../wire/messages/peer-protocol.ts';
 import { isAddress } from '../cluster/membership-plans.ts';
 import { isName, MAX_MEMBERS } from '../config/setting-kinds.ts';
 
@@ -13,9 +13,9 @@ import { isName, MAX_MEMBERS } from '../config/setting-kinds.ts';
 export type RecoveryRequest = { readonly timeOfDayMs: number } & RecoveryStep;
 
 export type RecoveryStep =
-  /** Changes nothing. */
-  | { readonly step: 'survey' }
-  /** Stops the node for good, unless it has a leader. `clients` are the client addresses of all survivors. */
+  /** Changes nothing. With `asksPeers` the node first asks its peers, which takes up to 2 s. */
+  | { readonly step: 'survey'; readonly asksPeers?: boolean }
+  /** Stops the node for good, unless it finds a working majority. `clients` are the client addresses of all survivors. */
   | { readonly step: 'retire'; readonly clusterId: string; readonly clients: readonly string[] }
   /** Records the founder, if the one on record is still `replaces`. So two commands cannot choose different ones. */
   | {
@@ -26,7 +26,7 @@ export type RecoveryStep =
     }
   | FoundStep;
 
-/** Founds the successor on the node that was chosen. */
+/** Founds the successor on the node that was chosen, unless it finds a working majority. */
 export interface FoundStep extends Outlook {
   readonly step: 'found';
   readonly clusterId: string;
@@ -58,13 +58,24 @@ export interface SurvivorReport {
   readonly zone: string | null;
   /** The address of its peer port. */
   readonly peer: string;
-  /** The client addresses of the other members, as far as it knows them. */
+  /** The client addresses at which the command that has retired this node reached the survivors. */
   readonly clients: readonly string[];
+  /** The last known client addresses of the other members. */
+  readonly lastClients: readonly NamedAddress[];
+  /** What its peers have just said; null unless it has asked them for this report. */
+  readonly peers: PeerFindings | null;
   /** The cluster that it belongs to or asks to join; null if it knows of none. */
   readonly clusterId: string | null;
   /** null unless that cluster is a successor. */
   readonly succession: Succession | null;
   readonly state: SurvivorState;
+}
+
+export interface PeerFindings {
+  /** The names of the nodes that run at their peer address. */
+  readonly running: readonly string[];
+  /** Why the cluster must not be replaced, such as "n1 leads it"; null if no peer has given a reason. */
+  readonly obstacle: string | null;
 }
 
 export type SurvivorState =
@@ -95,6 +106,16 @@ export interface LogSummary extends Omit<Outlook, 'isLossless'> {
   readonly voterLists: readonly (readonly (readonly string[])[])[];
   /** The names of the members and invited nodes in the last membership. */
   readonly names: readonly string[];
+}
+
+/** Returns the error with which both the command and a node refuse to replace a cluster that works. */
+export function notNeededError(obstacle: string): QuorateError {
+  const hint =
+    'quorate doctor, with all nodes in --endpoints, shows what is wrong. A retired node joins again by itself once it ' +
+    'reaches the leader. No flag overrides this: to give up the nodes that run, and their newer writes, stop them first';
+  return new QuorateError('RECOVERY_REJECTED', `the cluster needs no recovery: ${obstacle}`, {
+    details: { hint },
+  });
 }
 
 /** Parses the name of a step and the JSON of its other fields. Throws INVALID_ARGUMENT. */

@@ -3,6 +3,8 @@
  *
  *   running ── retire ──► retired ── choose ──► retired, with a founder ── found ──► running in the successor
  *
+ * Before `retire` and `found` the node asks its peers, and refuses if they show a working majority.
+ *
  * The other survivors need no further step. Like every old node, they learn of the successor from the response to a
  * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
  */
@@ -21,14 +23,23 @@ import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { asMemberId, memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import { clusterIdOf, genesisMembership, newestGenesisOf } from '../cluster/genesis-members.ts';
 import { ownPeerAddress } from '../cluster/link-options.ts';
-import { nodeNamesOf } from '../cluster/membership-plans.ts';
+import { isAddress, nodeNamesOf } from '../cluster/membership-plans.ts';
+import { type Canvass, obstacleToRecovery } from '../cluster/standings.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { Logger } from '../host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
 import type { LeaderView } from '../loop/leader-view.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import { foundSuccessor } from './found-successor.ts';
-import type { FoundStep, LogSummary, RecoveryRequest, SurvivorReport, SurvivorState } from './steps.ts';
+import {
+  type FoundStep,
+  type LogSummary,
+  notNeededError,
+  type PeerFindings,
+  type RecoveryRequest,
+  type SurvivorReport,
+  type SurvivorState,
+} from './steps.ts';
 
 interface SurvivorCore {
   readonly raft: Pick<Raft, 'status' | 'membershipAt'>;
@@ -43,6 +54,8 @@ export interface SurvivorNode {
   directory(): NodeDirectory | null;
   running(): SurvivorCore | null;
   status(): NodeStatus;
+  /** Asks the node's peers now. Resolves with null if the node restarts or stops meanwhile. */
+  canvass(): Promise<Canvass | null>;
   /** Halts the node at once, runs `work`, and starts the node again from its directory. It fails if `work` rejects. */
   restart(work: () => Promise<void>): Promise<void>;
 }
@@ -70,17 +83,23 @@ export class Survivor {
     this.#stopping.abort(new QuorateError('SHUTTING_DOWN', 'the node is stopping'));
   }
 
-  /** Rejects with CONFLICT or UNAVAILABLE if the step does not fit the node's state, or as `foundSuccessor` does. */
+  /**
+   * Rejects with CONFLICT or UNAVAILABLE if the step does not fit the node's state, with RECOVERY_REJECTED if the
+   * cluster works, or as `foundSuccessor` does.
+   */
   async handle(request: RecoveryRequest): Promise<SurvivorReport> {
     const { clock } = this.#node.host;
     const offsetMs = request.timeOfDayMs - clock.now();
     const timeOfDayMs = (): number => offsetMs + clock.now();
-    if (request.step !== 'survey') await this.#take(request, timeOfDayMs);
-    return this.#report(timeOfDayMs());
+    const asksPeers = request.step === 'survey' ? request.asksPeers === true : request.step !== 'choose';
+    const canvass = asksPeers && this.#node.directory() !== null ? await this.#node.canvass() : null;
+    if (request.step !== 'survey') await this.#take(request, canvass, timeOfDayMs);
+    return this.#report(canvass, timeOfDayMs());
   }
 
   async #take(
     request: Exclude<RecoveryRequest, { step: 'survey' }>,
+    canvass: Canvass | null,
     timeOfDayMs: () => number,
   ): Promise<void> {
     const { id } = this.#node.settings();
@@ -89,6 +108,7 @@ export class Survivor {
     const { genesis, retired, incarnation } = directory.identity;
     if (genesis?.clusterId !== request.clusterId)
       throw new QuorateError('CONFLICT', `${id} does not belong to cluster ${request.clusterId}`);
+    if (request.step !== 'choose') requireNoObstacle(id, canvass);
     if (request.step === 'retire') {
       if (retired === null) await this.#retire(directory, genesis, request.clients, timeOfDayMs());
       return;
@@ -163,18 +183,23 @@ export class Survivor {
     if (refusal !== null) throw refusal;
   }
 
-  #report(timeOfDayMs: number): SurvivorReport {
+  #report(canvass: Canvass | null, timeOfDayMs: number): SurvivorReport {
     const settings = this.#node.settings();
     const { members, incarnation, waitingFor } = this.#node.status();
     const identity = this.#node.directory()?.identity ?? null;
     const survivors = identity?.retired?.kind === 'survivor' ? identity.retired.clients : [];
-    const linked = members.flatMap(({ id, client }) => (id === settings.id || client === '' ? [] : client));
+    const lastClients = [
+      ...members.map(({ id, client, lastClient }) => ({ id, address: lastClient ?? client })),
+      ...(canvass?.heard ?? []).map(({ member, client }) => ({ id: nodeNameOf(member), address: client })),
+    ];
     return {
       id: settings.id,
       member: `${settings.id}#${incarnation}`,
       zone: settings.zone ?? null,
       peer: ownPeerAddress(settings),
-      clients: [...survivors, ...linked],
+      clients: survivors,
+      lastClients: lastClients.filter(({ id, address }) => id !== settings.id && isAddress(address)),
+      peers: canvass === null ? null : findingsOf(canvass),
       clusterId: identity === null ? null : clusterIdOf(identity),
       succession: (identity === null ? null : newestGenesisOf(identity))?.succession ?? null,
       state: identity === null ? { kind: 'busy', reason: waitingFor } : this.#stateOf(identity, timeOfDayMs),
@@ -217,13 +242,33 @@ export class Survivor {
   }
 }
 
+function requireNoObstacle(id: string, canvass: Canvass | null): void {
+  if (canvass === null) throw new QuorateError('UNAVAILABLE', `${id} has restarted while it asked its peers`);
+  const obstacle = obstacleToRecovery(canvass);
+  if (obstacle !== null) throw notNeededError(obstacle);
+}
+
+function findingsOf(canvass: Canvass): PeerFindings {
+  const running = [...canvass.heard.map(({ member }) => nodeNameOf(member)), ...canvass.busy];
+  return { running, obstacle: obstacleToRecovery(canvass) };
+}
+
+function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['retired']>): string {
+  const founder =
+    retired.kind === 'survivor' && retired.founder !== null ? nodeNameOf(retired.founder.id) : nodeId;
+  const condition =
+    founder === nodeId
+      ? ''
+      : `, once ${founder}, which may have founded a successor, answers or is removed with quorate member remove ${founder}`;
+  return `If that command was interrupted, repeat it. If the cluster serves again, ${nodeId} joins it by itself${condition}`;
+}
+
 /** Returns why a node with this identity is retired and what the operator can do, or null if it is not retired. */
 export function describeRetirement(
   { nodeId, retired, replaces }: IdentityRecord,
   keptFolders: readonly KeptFolder[],
 ): string | null {
-  if (retired !== null)
-    return `quorate recover has retired ${nodeId}. If that command was interrupted, repeat it`;
+  if (retired !== null) return `quorate recover has retired ${nodeId}. ${describeWayOn(nodeId, retired)}`;
   const succession = replaces?.successor?.succession;
   if (replaces === null || succession === undefined) return null;
   const kept = keptFolders.map(

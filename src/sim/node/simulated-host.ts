@@ -171,6 +171,7 @@ function observedDirectory(
       directory.identity.genesis === null
         ? directory.yieldToSuccessor(...successor)
         : renew(() => directory.yieldToSuccessor(...successor)),
+    saveLastClients: (clients) => directory.saveLastClients(clients),
     retire: (record) => directory.retire(record),
     foundSuccessor: (...beginning) => directory.foundSuccessor(...beginning),
     get keptFolders() {

@@ -5,7 +5,13 @@
  */
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import type { Genesis, FoundingVoter, LogTail, Succession } from '../../wire/messages/peer-protocol.ts';
+import type {
+  Genesis,
+  FoundingVoter,
+  LogTail,
+  NamedAddress,
+  Succession,
+} from '../../wire/messages/peer-protocol.ts';
 import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
 import {
   isHexId,
@@ -45,6 +51,8 @@ export interface IdentityRecord {
   readonly retired: Retirement | null;
   /** The newest committed membership that this node knows; null until members first change. */
   readonly membership: MembershipAt | null;
+  /** The client address that each other member had when it was last connected. `quorate recover` asks there. */
+  readonly lastClients: readonly NamedAddress[];
 }
 
 export interface ForkPoint {
@@ -100,7 +108,7 @@ export function newIdentity(
 ): IdentityRecord {
   const incarnation = Buffer.from(randomBytes(INCARNATION_BYTES)).toString('hex');
   const marks = { replaces, distrusted: null, forked: null, retired: null };
-  return { nodeId, incarnation, genesis: null, membership: null, memberSince: 0, ...marks };
+  return { nodeId, incarnation, genesis: null, membership: null, memberSince: 0, lastClients: [], ...marks };
 }
 
 export function encodeIdentity({
@@ -113,6 +121,7 @@ export function encodeIdentity({
   forked,
   retired,
   membership,
+  lastClients,
 }: IdentityRecord): Uint8Array {
   const marks = {
     ...(memberSince === 0 ? {} : { memberSince }),
@@ -121,6 +130,7 @@ export function encodeIdentity({
     ...(forked === null ? {} : { forked }),
     ...(retired === null ? {} : { retired }),
     ...(membership === null ? {} : { membership }),
+    ...(lastClients.length === 0 ? {} : { lastClients }),
   };
   return encodeChecksummedJson({ nodeId, incarnation, genesis, ...marks }, DIRECTORY_VERSION);
 }
@@ -136,12 +146,14 @@ export function decodeIdentity(record: Uint8Array, path: string): IdentityRecord
 
 function parseIdentity(parsed: JsonObject | null): IdentityRecord | null {
   if (parsed === null) return null;
-  const { nodeId, incarnation, genesis, memberSince = 0, membership = null } = parsed;
+  const { nodeId, incarnation, genesis, memberSince = 0, membership = null, lastClients = [] } = parsed;
   if (typeof nodeId !== 'string' || !isHexId(incarnation) || !isIndex(memberSince)) return null;
   if (membership !== null && !isMembershipAt(membership)) return null;
   if (genesis !== null && !isGenesis(genesis)) return null;
   const marks = parseMarks(parsed);
-  return marks === null ? null : { nodeId, incarnation, genesis, memberSince, membership, ...marks };
+  return marks === null || !isAddressList(lastClients)
+    ? null
+    : { nodeId, incarnation, genesis, memberSince, membership, lastClients, ...marks };
 }
 
 function parseMarks(
@@ -170,6 +182,12 @@ function isRetirement(value: unknown): value is Retirement {
 
 function isTextList(value: unknown): value is readonly string[] {
   return Array.isArray(value) && value.every((each) => typeof each === 'string');
+}
+
+function isAddressList(value: unknown): value is readonly NamedAddress[] {
+  return (
+    Array.isArray(value) && value.every((each) => isObject(each) && isTextList([each['id'], each['address']]))
+  );
 }
 
 function isIndex(value: unknown): value is LogIndex {
@@ -202,7 +220,8 @@ function isGenesis(value: unknown): value is Genesis {
 
 function isSuccession(value: unknown): value is Succession {
   if (!isObject(value)) return false;
-  const { predecessors, earlier, survivors } = value;
+  const { predecessors, earlier, survivors, formerPeers } = value;
+  if (!isAddressList(formerPeers)) return false;
   if (!isTextList(predecessors) || !isTextList(survivors) || !Array.isArray(earlier)) return false;
   return [value, ...earlier].every((each: unknown) => isLogTail(each) && isIndex(each['revision']));
 }

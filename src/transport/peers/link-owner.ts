@@ -1,5 +1,5 @@
 /** The interface between one peer connection and `PeerLinks`, which manages all peer connections. */
-import type { PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import type { PeerHello, PeerMessage, JoinRequest, Standing } from '../../wire/messages/peer-protocol.ts';
 import type { HandshakeRejected, HandshakeResult } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
 
@@ -62,6 +62,8 @@ export interface LinkOwner<Link> {
   /** Reports the settings that differ between the two nodes but do not prevent the connection, one sentence each. */
   onSettingsMismatch(hello: PeerHello, sentences: readonly string[]): void;
   handleJoinRequest(link: Link, request: JoinRequest): PeerMessage;
+  /** Returns the response to a standing. */
+  handleStanding(link: Link, standing: Standing): PeerMessage;
   /** Called when this node has refused the peer. */
   onPeerRejected(link: Link, hello: PeerHello, rejection: HandshakeRejected): void;
   /** Called when the peer has refused this node. */

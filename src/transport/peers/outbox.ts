@@ -138,6 +138,7 @@ export function estimatedBytes(message: PeerMessage): number {
     case 'snapshotRequest':
     case 'partRequest':
     case 'joinRequest':
+    case 'standing':
     case 'durableWrites':
     case 'rememberedWrites':
     case 'stateDigest':

@@ -10,7 +10,7 @@
  * node only after the handshake.
  */
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
-import type { PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import type { PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { splitFrame, FrameAssembler, MAX_WHOLE_FRAME_BYTES } from './frame-pieces.ts';
 import type { FramePiece } from './frame-pieces.ts';
@@ -226,7 +226,10 @@ export class PeerLink {
   #onHandshakeMessage(message: PeerMessage): 'continue' | 'ended' {
     const isUnidentified = this.#phase.name === 'greeting' && this.remote.dialled === null;
     if (message.type === 'reject' && !isUnidentified) this.#onRejectedByPeer(message);
-    else if (isUnidentified && message.type === 'joinRequest') this.#onJoinRequest(message);
+    else if (isUnidentified && message.type === 'joinRequest')
+      this.#answerAndClose(this.#owner.handleJoinRequest(this, message));
+    else if (isUnidentified && message.type === 'standing')
+      this.#answerAndClose(this.#owner.handleStanding(this, message));
     else if (this.#phase.name === 'greeting' && message.type === 'hello') this.#onHello(message);
     else if (this.#phase.name === 'confirming' && message.type !== 'hello') this.#becomeUp(this.#phase.hello);
     else this.#closeAsInvalid(`${message.type} while ${this.#phase.name}`);
@@ -234,12 +237,12 @@ export class PeerLink {
   }
 
   /**
-   * Answers a request to join the cluster, and closes the connection. Such a request arrives instead of a hello,
-   * because its sender may not be a member yet.
+   * Answers a join request or a standing, and closes the connection. These arrive instead of a hello, because their
+   * sender may not be a member.
    */
-  #onJoinRequest(request: JoinRequest): void {
-    this.#sendFrame([this.#owner.handleJoinRequest(this, request)]);
-    closeWith(this.#socket, CLOSE_GOING_AWAY, 'the join request was answered');
+  #answerAndClose(response: PeerMessage): void {
+    this.#sendFrame([response]);
+    closeWith(this.#socket, CLOSE_GOING_AWAY, 'the request was answered');
     this.#markClosed('closed');
   }
 

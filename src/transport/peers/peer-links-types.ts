@@ -1,7 +1,13 @@
 /** The options, events and status of the connections between nodes. */
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
-import type { Genesis, PeerHello, PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import type {
+  Genesis,
+  PeerHello,
+  PeerMessage,
+  JoinRequest,
+  Standing,
+} from '../../wire/messages/peer-protocol.ts';
 import type { Clock } from '../sockets/clock.ts';
 import type { DialPeer } from '../sockets/frame-socket.ts';
 import type { MemberIncarnations, PeerIdentity } from './handshake.ts';
@@ -66,6 +72,8 @@ export interface PeerLinksHandlers {
   onMessages(peer: string, messages: readonly PeerMessage[]): void;
   /** Answers a node that asks to join, with `admitted` or `reject`. */
   onJoinRequest(request: JoinRequest, sender: ExpectedPeerIds): PeerMessage;
+  /** Returns this node's standing, in response to that of another node. */
+  onStanding(standing: Standing): Standing;
   /** Reports a problem with a connection. The same warning is reported at most every 30 s. */
   onWarning(warning: LinkWarning): void;
 }

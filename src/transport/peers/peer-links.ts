@@ -3,6 +3,7 @@
  * each iteration, the loop calls `send` any number of times and then `flush` once. If a peer connects again, the new
  * connection replaces the old connection, which is probably half-open: the peer has already given it up.
  */
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { Genesis, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../wire/versions.ts';
@@ -335,6 +336,15 @@ export class PeerLinks {
         const impostor = checkCertifiedNodeId(remote.certified, question.nodeId);
         if (impostor !== null) return { type: 'reject', code: impostor.code, message: impostor.message };
         return this.#handlers.onJoinRequest(question, remote);
+      },
+      handleStanding: ({ remote }, standing) => {
+        const impostor = checkCertifiedNodeId(remote.certified, nodeNameOf(standing.member));
+        if (impostor === null && remote.isStranger !== true) return this.#handlers.onStanding(standing);
+        return {
+          type: 'reject',
+          code: 'WRONG_NODE',
+          message: 'this certificate is not that of a known node',
+        };
       },
       onPeerRejected: ({ remote }, hello, { code, message }) => {
         this.#rejected += 1;

@@ -26,7 +26,9 @@ import type {
   Genesis,
   FoundingVoter,
   ClusterInitObjection,
+  NamedAddress,
   PeerMessage,
+  Standing,
   SnapshotManifest,
   Succession,
   TakenOver,
@@ -141,6 +143,7 @@ const succession = record<Succession>({
   terms: runs,
   earlier: list(record<TakenOver>({ lastIndex: count, revision: count, terms: runs })),
   survivors: list(name),
+  formerPeers: list(record<NamedAddress>({ id: name, address: name })),
 });
 
 const firstRules = text(Math.ceil(MAX_FIRST_RULES_BYTES / 3) * 4);
@@ -393,6 +396,20 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   },
   memberChangeResponse: { tag: 51, fields: { request: hexId, result: memberChangeResult } },
   successor: { tag: 37, fields: { genesis } },
+  standing: {
+    tag: 38,
+    fields: {
+      member: memberId,
+      client: name,
+      lineage: list(hexId),
+      state: enumShape<Standing['state']>('running', 'chosen', 'idle'),
+      leader: nullable(memberId),
+      voterLists: list(list(memberId)),
+      learners: list(memberId),
+      membershipIndex: count,
+      linked: list(memberId),
+    },
+  },
   outline: { tag: 35, fields: { outline } },
   forked: { tag: 36, fields: { index: count } },
   stateDigest: { tag: 32, fields: { format: count, at: position, digest: hexId } },

@@ -5,7 +5,14 @@
  */
 import type { Message } from '../../raft/contract/message.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
-import type { LogIndex, LogOutline, LogPosition, Term, TermRun } from '../../raft/contract/types.ts';
+import type {
+  LogIndex,
+  LogOutline,
+  LogPosition,
+  MemberId,
+  Term,
+  TermRun,
+} from '../../raft/contract/types.ts';
 import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
@@ -36,6 +43,7 @@ export type PeerMessage =
     }
   /** Answers a `joinRequest` from a predecessor of the cluster that `genesis` has founded. The receiver must retire. */
   | { readonly type: 'successor'; readonly genesis: Genesis }
+  | Standing
   | ClusterInitMessage
   /**
    * Carries the cluster's founding record: its id and first voters. When a cluster is created, the node with the
@@ -178,6 +186,37 @@ export interface JoinRequest {
   readonly maxLevel: number;
 }
 
+/**
+ * What a node says about itself to a node of any cluster (server/cluster/canvasser.ts). It is sent instead of `hello`.
+ * The receiver answers with its own standing, and closes the connection.
+ */
+export interface Standing {
+  readonly type: 'standing';
+  readonly member: MemberId;
+  /** The address at which the sender accepts clients, as `host:port`. */
+  readonly client: string;
+  /** The id of the sender's cluster, followed by those of its predecessors; empty if the sender has no data. */
+  readonly lineage: readonly string[];
+  /**
+   * `running`: the sender runs its log, or is opening it. `chosen`: it is retired, and may found a successor. `idle`: it
+   * is empty, forked, or retired and not chosen.
+   */
+  readonly state: 'running' | 'chosen' | 'idle';
+  readonly leader: MemberId | null;
+  /** The voters of the sender's newest membership: one list, or two if it is joint. */
+  readonly voterLists: readonly (readonly MemberId[])[];
+  readonly learners: readonly MemberId[];
+  readonly membershipIndex: LogIndex;
+  /** The members to which the sender is connected. */
+  readonly linked: readonly MemberId[];
+}
+
+/** The name of a node, and one of its addresses as `host:port`. */
+export interface NamedAddress {
+  readonly id: string;
+  readonly address: string;
+}
+
 export interface PeerHello {
   readonly type: 'hello';
   /** The range of feature levels (versions of the peer protocol and data formats) that the sender supports. */
@@ -239,6 +278,8 @@ export interface Succession extends TakenOver {
   readonly earlier: readonly TakenOver[];
   /** The names of the founder and of the nodes that it has invited, sorted. */
   readonly survivors: readonly string[];
+  /** The peer addresses of the predecessors' members, the newest first. Another successor may run there. */
+  readonly formerPeers: readonly NamedAddress[];
 }
 
 export interface FoundingVoter {

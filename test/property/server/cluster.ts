@@ -265,6 +265,7 @@ function brief(message: PeerMessage): string {
     case 'joinRequest':
     case 'admitted':
     case 'successor':
+    case 'standing':
     case 'durableWrites':
     case 'rememberedWrites':
     case 'stateDigest':

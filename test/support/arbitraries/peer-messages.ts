@@ -171,6 +171,18 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({ type: fc.constant('reject' as const), code: errorCode, message: name }),
   fc.record({
+    type: fc.constant('standing' as const),
+    member: nodeId,
+    client: name,
+    lineage: fc.array(hexId, { maxLength: 3 }),
+    state: fc.constantFrom('running' as const, 'chosen' as const, 'idle' as const),
+    leader: orNull(nodeId),
+    voterLists: fc.array(fc.array(nodeId, { maxLength: 3 }), { maxLength: 2 }),
+    learners: fc.array(nodeId, { maxLength: 3 }),
+    membershipIndex: count,
+    linked: fc.array(nodeId, { maxLength: 3 }),
+  }),
+  fc.record({
     type: fc.constant('successor' as const),
     genesis: fc.record({
       clusterId: hexId,
@@ -185,6 +197,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
           maxLength: 2,
         }),
         survivors: fc.array(name, { maxLength: 3 }),
+        formerPeers: fc.array(fc.record({ id: name, address: name }), { maxLength: 3 }),
       }),
     }),
   }),

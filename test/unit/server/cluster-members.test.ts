@@ -42,6 +42,7 @@ class Node {
       distrusted: null,
       forked: null,
       retired: null,
+      lastClients: [],
     };
     this.identity = { nodeId: id, incarnation: incarnationOf(id), genesis, membership, ...marks };
     const given = namesIn(peers).map((each) => `${each}=${each}:7401`);

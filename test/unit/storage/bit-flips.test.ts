@@ -103,6 +103,7 @@ describe('a flipped bit', () => {
       distrusted: null,
       forked: null,
       retired: null,
+      lastClients: [],
       membership: null,
     };
     const record = encodeIdentity(identity);

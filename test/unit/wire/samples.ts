@@ -397,6 +397,18 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     minLevel: 2,
     maxLevel: 3,
   },
+  standing: {
+    type: 'standing',
+    member: nodeId('n1'),
+    client: 'a:7400',
+    lineage: ['0123456789abcdef0123456789abcdef'],
+    state: 'running',
+    leader: nodeId('n2'),
+    voterLists: [[nodeId('n1'), nodeId('n2')]],
+    learners: [nodeId('n3')],
+    membershipIndex: 7,
+    linked: [nodeId('n2')],
+  },
   successor: {
     type: 'successor',
     genesis: {
@@ -410,6 +422,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
         terms: [{ from: 860, term: 3, id: 71 }],
         earlier: [{ lastIndex: 20, revision: 9, terms: [] }],
         survivors: ['n1', 'n2'],
+        formerPeers: [{ id: 'n3', address: 'c:7401' }],
       },
     },
   },

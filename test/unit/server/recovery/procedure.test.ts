@@ -32,6 +32,8 @@ function survivor(id: string, voters: string, last = '9@1', changes: Partial<Log
     peer: id,
     zone: null,
     clients: [],
+    lastClients: [],
+    peers: { running: [], obstacle: null },
     clusterId: CLUSTER,
     succession: null,
     state,
@@ -158,6 +160,7 @@ const SUCCESSION = {
   terms: [],
   earlier: [],
   survivors: ['a', 'b'],
+  formerPeers: [],
 };
 
 test('a node that has joined a successor, but has not fetched its data, founds nothing', async () => {

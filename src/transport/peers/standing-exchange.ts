@@ -1,0 +1,77 @@
+/**
+ * Exchanges `standing` messages with the node at one address, on a short-lived connection. Unlike a join request, an
+ * exchange ends by itself and changes no membership, and nodes of any cluster answer it.
+ */
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
+import type { Standing } from '../../wire/messages/peer-protocol.ts';
+import { type Cancel, systemClock } from '../sockets/clock.ts';
+import { dialWebSocket } from '../sockets/dial-socket.ts';
+import type { DialledSocket } from '../sockets/frame-socket.ts';
+import type { PeerEndpoint, PeerLinksOptions } from './peer-links-types.ts';
+
+/** A node has 2 s to answer. Each tick adds an attempt. Ticks are counted, so a pause of this process costs only one. */
+const TICKS = 5;
+const TICK_MS = 400;
+/** After this many refused connections the exchange ends early. */
+const MAX_REFUSALS = 3;
+
+/** `busy`: a peer port is open there, but gives no answer, as while its node opens the data directory. */
+export type StandingOutcome = Standing | 'busy' | 'silent';
+
+/** Calls `done` once and never synchronously, unless the exchange is cancelled before. */
+export function exchangeStanding(
+  options: Pick<PeerLinksOptions, 'clock' | 'dial' | 'maxFrameBytes'>,
+  { id, address }: PeerEndpoint,
+  own: Standing,
+  done: (outcome: StandingOutcome) => void,
+): Cancel {
+  const { clock = systemClock, dial = dialWebSocket, maxFrameBytes } = options;
+  const sockets = new Set<DialledSocket>();
+  let cancelTick: Cancel | null = null;
+  let unanswered: 'busy' | 'silent' = 'silent';
+  let refusals = 0;
+  const cancel = (): void => {
+    cancelTick?.();
+    for (const socket of sockets) if (sockets.delete(socket)) socket.terminate();
+  };
+  const finish = (outcome: StandingOutcome): void => {
+    cancel();
+    done(outcome);
+  };
+  const attempt = (): void => {
+    const socket = dial(address, maxFrameBytes, id);
+    let isOpen = false;
+    const onEnd = (): void => {
+      if (!sockets.delete(socket)) return;
+      socket.terminate();
+      if (isOpen) return;
+      refusals += 1;
+      if (refusals < MAX_REFUSALS) attempt();
+      else if (sockets.size === 0) finish('silent');
+    };
+    sockets.add(socket);
+    socket.on('error', onEnd);
+    socket.on('close', onEnd);
+    socket.on('unexpected-response', onEnd);
+    socket.on('open', () => {
+      if (!sockets.has(socket)) return;
+      isOpen = true;
+      unanswered = 'busy';
+      socket.send(encodePeerMessages([own]));
+    });
+    socket.on('message', (data) => {
+      if (!sockets.has(socket)) return;
+      const decoded = isBytes(data) ? decodePeerFrame(data, options) : null;
+      const [message] = decoded?.ok === true ? decoded.value : [];
+      finish(message?.type === 'standing' ? message : 'busy');
+    });
+  };
+  const tick = (left: number): void => {
+    if (left === 0) return finish(unanswered);
+    cancelTick = clock.schedule(TICK_MS, () => tick(left - 1));
+    attempt();
+  };
+  tick(TICKS);
+  return cancel;
+}

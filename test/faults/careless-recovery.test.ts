@@ -1,0 +1,120 @@
+/**
+ * `quorate recover` beside nodes that still run.
+ * @module-tag long
+ */
+import { rename } from 'node:fs/promises';
+import { expect, test } from 'vitest';
+
+import { endpointsOf } from '../../scripts/harness/cluster.mjs';
+import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { askNode } from '../../src/cli/recover/recover.ts';
+import type { RecoveryStep } from '../../src/server/recovery/steps.ts';
+import { type Ended, quorate } from '../cli/cli-process.ts';
+import { caughtUp, stateOf } from '../support/agreement.ts';
+import { type LocalNode, startCluster } from '../support/cluster.ts';
+import { startZones } from '../support/zones.ts';
+
+const SLOW = { timeout: 180_000 };
+const NOT_NEEDED = { code: 4, err: expect.stringContaining('the cluster needs no recovery') };
+
+/** Runs a command at the nodes' own addresses, which no cut affects. */
+function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<Ended> {
+  return quorate([...args, '--endpoints', endpointsOf(nodes.map(({ addresses }) => addresses))]);
+}
+
+function send({ client }: LocalNode, step: RecoveryStep): ReturnType<typeof askNode> {
+  return askNode({ endpoints: client }, client, { ...step, timeOfDayMs: Date.now() }, 10_000);
+}
+
+async function awaitAlarm(nodes: readonly LocalNode[], expected: 'raised' | 'ended'): Promise<void> {
+  for (const node of nodes)
+    await waitFor(`the alarm of ${node.id} is ${expected}`, async () => {
+      const { forks } = await node.status();
+      return (forks.length > 0 ? 'raised' : 'ended') === expected || undefined;
+    });
+}
+
+test(
+  'an interrupted recovery does not replace the majority that has returned, and its node rejoins',
+  SLOW,
+  async () => {
+    await using cluster = await startCluster();
+    const [others, n3] = [cluster.nodes.slice(0, 2), cluster.node('n3')];
+    await caughtUp(cluster);
+    const before = await n3.status();
+    const clusterId = before.clusterId ?? '';
+    await Promise.all(others.map((node) => node.kill9()));
+    const retired = await waitFor('n3 is retired', () =>
+      send(n3, { step: 'retire', clusterId, clients: [n3.client] }).catch(() => undefined),
+    );
+    const founder = { id: retired?.member ?? '', address: n3.addresses.peer };
+    await send(n3, { step: 'choose', clusterId, founder, replaces: null });
+    await n3.kill9();
+    await Promise.all(others.map((node) => node.start()));
+    const db = await cluster.connect({ only: others });
+    await db.put('while', 'n3 was retired');
+    n3.launch();
+    await waitFor('n3 runs', async () => (await send(n3, { step: 'survey' }))?.clusterId ?? undefined);
+
+    // The node refuses by itself, even if a command has not seen the majority.
+    const outlook = { isLossless: false, completeUntilMs: null, leaderLostAtMs: null };
+    const found = send(n3, { step: 'found', clusterId, invited: [], bumpRevision: null, ...outlook });
+    await expect(found).rejects.toMatchObject({ code: 'RECOVERY_REJECTED' });
+    expect(await run([n3], 'recover', '--accept-loss')).toMatchObject(NOT_NEEDED);
+
+    await n3.ready();
+    expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
+    expect(await n3.status()).toMatchObject({ clusterId });
+    expect((await db.get('while'))?.text()).toBe('n3 was retired');
+  },
+);
+
+test(
+  'a node that is cut off and restarted leads the command to the majority, whatever the flags',
+  SLOW,
+  async () => {
+    await using sites = await startZones('aab', { roundTripMs: 0 });
+    const n3 = sites.cluster.node('n3');
+    await caughtUp(sites.cluster);
+    sites.cut('b');
+    await n3.kill9();
+    n3.launch();
+    await waitFor('n3 runs', async () => (await n3.status()).phase === 'serving' || undefined);
+    expect(await run([n3], 'recover', '--accept-loss')).toMatchObject(NOT_NEEDED);
+    expect(await run([n3], 'recover', '--accept-loss', '--without', 'n1,n2')).toMatchObject(NOT_NEEDED);
+    expect(await n3.status()).toMatchObject({ phase: 'serving' });
+  },
+);
+
+test('two successors raise an alarm on both sides, until a person has chosen one', SLOW, async () => {
+  await using sites = await startZones('aabb', { roundTripMs: 0, clientZone: 'b' });
+  const [a, b] = [sites.nodesIn('a'), sites.nodesIn('b')];
+  await sites.place('--voters', 'a=2,b=2');
+  await caughtUp(sites.cluster);
+  sites.cut('a');
+  await sites.kill('b');
+  expect(await run(a, 'recover', '--without', 'n3,n4')).toMatchObject({ code: 0 });
+  for (const node of b) node.launch();
+  for (const node of b) await waitFor(`${node.id} runs`, () => node.status());
+  expect(await run(b, 'recover', '--without', 'n1,n2')).toMatchObject({ code: 0 });
+  sites.heal();
+
+  await awaitAlarm([...a, ...b], 'raised');
+  for (const [key, side] of Object.entries({ a, b })) {
+    expect(await run(side, 'put', key, 'written')).toMatchObject({ code: 0 });
+    const doctor = await run(side, 'doctor');
+    expect(doctor.out).toContain('choose-between-two-clusters');
+    expect(doctor.code).not.toBe(0);
+  }
+
+  const exported = await run(a, 'export');
+  expect(exported).toMatchObject({ code: 0, out: expect.stringContaining('written') });
+  await sites.kill('a');
+  for (const node of a) {
+    await rename(node.dataDir, `${node.dataDir}.aside`);
+    node.launch();
+    expect(await run(b, 'member', 'add', node.id, '--timeout', '60s')).toMatchObject({ code: 0 });
+  }
+  await awaitAlarm([...a, ...b], 'ended');
+  expect(new Set((await caughtUp(sites.cluster)).map(stateOf)).size).toBe(1);
+});
