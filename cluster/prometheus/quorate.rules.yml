@@ -200,11 +200,13 @@ groups:
 
       # A node forgets the index when it restarts, so Prometheus remembers it. A cluster without an archive has no such index.
       - alert: QuorateArchiveStalled
-        expr: max by (job) (last_over_time(quorate_log_archived_index[7d])) < max by (job) (quorate_commit_index offset 1m)
+        expr: >-
+          max by (job) (quorate_backup_failing) > 0
+          or max by (job) (last_over_time(quorate_log_archived_index[7d])) < max by (job) (quorate_commit_index offset 1m)
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the log archive of {{ $labels.job }} lacks writes that are older than a minute"
+          summary: "the backup folder of {{ $labels.job }} is not usable, or its log archive lacks writes that are older than a minute"
           runbook: docs/operations.md#the-log-archive-has-stalled
 
       - alert: QuorateDrillOverdue

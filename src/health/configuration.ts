@@ -82,6 +82,24 @@ export function checkBackups({ responding, unreachable }: ClusterFacts): readonl
   return [{ cause: 'backup-overdue', nodes: [], what, command }];
 }
 
+/** Reports a backup job that cannot use its folder, and a log archive that has stopped since the last backup. */
+export function checkBackupFolder({ responding, unreachable }: ClusterFacts): readonly Finding[] {
+  const finding = { cause: 'backup-failing', nodes: [], command: null } as const;
+  const [code] = responding.flatMap(({ status }) => status.backupFailure ?? []);
+  if (code !== undefined) {
+    const what = `the backup job cannot write its folder, or files in it are lost (${code}): read the job's log, and check its disk`;
+    return [{ ...finding, what }];
+  }
+  const silentMs = Math.min(...responding.map(({ status }) => status.archiveMsAgo ?? Infinity));
+  const backupMs = Math.min(...responding.map(({ status }) => status.backupMsAgo ?? Infinity));
+  const limitMs = threshold('archiveMs');
+  // The job may read from a node that does not answer here.
+  if (unreachable.length > 0 || silentMs === Infinity || silentMs <= limitMs || backupMs < silentMs - limitMs)
+    return [];
+  const what = `the log archive has fetched nothing for ${formatDuration(silentMs)}: check its job. If you have ended archiving, save a backup`;
+  return [{ ...finding, what }];
+}
+
 /** The last day of security fixes for each major version (https://github.com/nodejs/release). */
 const END_OF_LIFE: Readonly<Record<string, string>> = {
   20: '2026-04-30',

@@ -5,6 +5,7 @@ import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './findi
 import { availableVoters, type ClusterFacts, toClusterFacts, replicatingVoters } from './cluster-facts.ts';
 import { TWO_CLUSTERS_HINT, describeTwoClusters, checkInitialized } from './cluster-identity.ts';
 import {
+  checkBackupFolder,
   checkBackups,
   checkCertificates,
   checkInsecureAccess,
@@ -69,6 +70,7 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkNodejsVersion,
   checkSharedMachines,
   checkInsecureAccess,
+  checkBackupFolder,
   checkBackups,
 ];
 

@@ -170,6 +170,10 @@ const TABLE = {
     level: 'warning',
     meaning: 'Writes without a fencing token are refused, because their prefix is bound to a lock.',
   },
+  'backup-failing': {
+    level: 'warning',
+    meaning: 'The folder of the backup job cannot restore the newest state.',
+  },
   'backup-stopped': { level: 'warning', meaning: 'The job that makes backups has missed several runs.' },
   'clock-off': { level: 'warning', meaning: 'The time of day of a node differs from that of the others.' },
   'settings-differ': { level: 'warning', meaning: 'A setting that should be the same on all nodes differs.' },

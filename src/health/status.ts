@@ -119,6 +119,9 @@ const statusSchema = v.looseObject({
   uptimeMs: v.optional(v.number(), 0),
   backupMsAgo: numberOrNull,
   backupEveryMs: numberOrNull,
+  backupFailure: v.nullish(v.string(), null),
+  archiveMsAgo: numberOrNull,
+  predecessors: strings,
   wallClock: v.nullish(v.looseObject({ nowMs: v.number(), adjustedByMs: v.number() }), null),
 });
 

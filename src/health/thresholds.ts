@@ -116,6 +116,12 @@ const THRESHOLDS = {
     unit: 'intervals',
     why: 'A job retries a failed run, and a single run may take long.',
   },
+  archiveMs: {
+    what: 'a log archive has stopped',
+    value: 60_000,
+    unit: 'ms',
+    why: 'The job asks four times a second, and a restart of it takes seconds.',
+  },
   backupMs: {
     what: 'a backup is overdue, if no job is known',
     value: 8 * 24 * 3_600_000,

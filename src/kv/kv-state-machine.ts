@@ -12,7 +12,7 @@ import type { HistoryInfo } from './history/compaction.ts';
 import { runFenceQuery } from './fences/fence-operations.ts';
 import { keyToLatin1, toLatin1Range } from './tables/key-text.ts';
 import { runLeaseQuery } from './leases/lease-operations.ts';
-import { type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
+import { type DueCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
 import type { Principal } from './contract/principal.ts';
 import type {
   AnyQuery,
@@ -333,9 +333,9 @@ class KvStateMachine implements StateMachine {
     this.#state.stopAtRevision(revision);
   }
 
-  beginNewCluster(beginning: NewClusterIdentity): void {
+  beginNewCluster(beginning: NewClusterIdentity): DueCounts {
     this.#state.unfinished.finish();
-    resetStateForNewCluster(this.#state, beginning);
+    return resetStateForNewCluster(this.#state, beginning);
   }
 }
 

@@ -4,7 +4,7 @@ import type { Logbook } from './logbook/logbook-table.ts';
 import type { Principal } from './contract/principal.ts';
 import type { ImportProgress } from './contract/state-row.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
-import type { NewClusterIdentity } from './state/new-cluster.ts';
+import type { DueCounts, NewClusterIdentity } from './state/new-cluster.ts';
 import type { StateCapture } from './state/capture.ts';
 import type { ChangeLog, ChangePosition } from './records/change-log.ts';
 import type { HistoryInfo } from './history/compaction.ts';
@@ -206,7 +206,7 @@ export interface StateMachine {
    * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call it in a
    * running node.
    */
-  beginNewCluster(beginning: NewClusterIdentity): void;
+  beginNewCluster(beginning: NewClusterIdentity): DueCounts;
 
   /**
    * Makes `apply` skip everything after the change that reaches `revision`, even within an entry. This is for a restore

@@ -29,3 +29,4 @@ export { errorFromTlsFailure } from '../wire/tls-failures.ts';
 export { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
 export { parseWaitQueue } from '../wire/keys/wait-queue-keys.ts';
 export { describeFailures } from '../wire/names/endpoints.ts';
+export { type Lineage, relationTo, successorAmong } from '../wire/names/lineage.ts';

@@ -266,7 +266,9 @@ test('the job reports a gap after compaction and after a restore, and a target i
   await next.put('app/c', 'in the new cluster');
   expect(await runJob(fresh)).toContain('error[WRONG_CLUSTER]: the cluster id has changed');
   expect((await quorate(['snapshot', 'verify', folder])).out.trim().split('\n')).toHaveLength(3);
-  expect(await restoredRecords(folder)).toEqual(await recordsOf(next));
+  expect(await restoredRecords(folder, '--history', next.status().clusterId ?? '')).toEqual(
+    await recordsOf(next),
+  );
 });
 
 test('the job follows a recovery, and both clusters can be restored', { tags: ['long'] }, async () => {
@@ -287,5 +289,7 @@ test('the job follows a recovery, and both clusters can be restored', { tags: ['
   const successor = await cluster.connect({ only: cluster.nodes.slice(0, 1) });
   await archived(folder, (await successor.put('app/b', 'after')).revision);
   expect(await restoredRecords(folder, '--revision', String(revision))).toEqual(before);
-  expect(await restoredRecords(folder)).toEqual(await recordsOf(successor));
+  expect(await restoredRecords(folder, '--history', successor.status().clusterId ?? '')).toEqual(
+    await recordsOf(successor),
+  );
 });

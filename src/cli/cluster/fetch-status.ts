@@ -9,6 +9,8 @@ import {
   formatEndpoint,
   parseEndpoints,
   errorFromTlsFailure,
+  type Lineage,
+  successorAmong,
 } from '../../server/cli-exports.ts';
 import { fetchResponseBody } from './http-request.ts';
 import type { ConnectionSettings } from './http-request.ts';
@@ -25,8 +27,10 @@ export async function fetchNodeStatus(
   connection: ConnectionSettings,
   client: string,
   timeoutMs: number,
+  stop?: AbortSignal,
 ): Promise<StatusResult> {
-  const signal = AbortSignal.timeout(timeoutMs);
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const signal = stop === undefined ? timeout : AbortSignal.any([stop, timeout]);
   const fromMs = Date.now();
   try {
     const status = parseStatus(JSON.parse(await fetchResponseBody(connection, client, '/v1/status', signal)));
@@ -35,7 +39,7 @@ export async function fetchNodeStatus(
   } catch (error) {
     const rejection =
       error instanceof Error ? errorFromTlsFailure(error, connection.tls !== undefined) : null;
-    const why = signal.aborted ? NO_RESPONSE : (rejection?.message ?? describeError(error));
+    const why = timeout.aborted ? NO_RESPONSE : (rejection?.message ?? describeError(error));
     // A node that denies this principal its status, or disagrees about TLS, has still shown that it runs.
     const isDenied = QuorateError.is(error) && ACCESS_DENIED_CODES.has(error.code);
     const isRunning = isDenied || rejection?.code === 'PROTOCOL_MISMATCH';
@@ -55,14 +59,38 @@ function describeError(error: unknown): string {
  * maps client addresses to node ids, so that the report can name a node that does not answer.
  *
  * The report describes one cluster. Throws WRONG_CLUSTER if the given endpoints belong to several. A node of another
- * cluster at the address of a member counts as not answering.
+ * cluster at the address of a member counts as not answering, and so does one of a cluster that a recovery has replaced.
  */
 export async function fetchClusterReport(
   connection: ConnectionSettings,
   timeoutMs: number,
   nodeIdsByAddress: ReadonlyMap<string, string> = new Map(),
 ): Promise<ClusterReport> {
-  const responses = await fetchAllStatuses(connection, timeoutMs);
+  const responses = withoutReplaced(await fetchAllStatuses(connection, timeoutMs), []);
+  return reportOfOneCluster(connection, responses, nodeIdsByAddress);
+}
+
+/** Turns the responses of replaced clusters into failures. Their successors have answered too, or are `known`. */
+export function withoutReplaced(
+  responses: readonly StatusResult[],
+  known: readonly Lineage[],
+): readonly StatusResult[] {
+  const lineages = [...known, ...responses.flatMap(({ status }) => status ?? [])];
+  return responses.map((response) => {
+    const clusterId = response.status?.clusterId ?? null;
+    const successor = successorAmong(lineages, clusterId);
+    if (clusterId === null || successor === undefined) return response;
+    const error = `a recovery has replaced its cluster by ${successor.clusterId}`;
+    return { client: response.client, status: null, error, otherClusterId: clusterId };
+  });
+}
+
+/** See `fetchClusterReport`. */
+export function reportOfOneCluster(
+  connection: ConnectionSettings,
+  responses: readonly StatusResult[],
+  nodeIdsByAddress: ReadonlyMap<string, string>,
+): ClusterReport {
   const endpoints = listEndpoints(connection);
   const given = responses.filter(({ client }) => endpoints.includes(client));
   const [own, ...others] = new Set(given.flatMap(({ status }) => status?.clusterId ?? []));
@@ -89,16 +117,17 @@ export async function fetchReportOfAllNodes(
   return buildReport(await fetchAllStatuses(connection, timeoutMs), new Map());
 }
 
-function listEndpoints({ endpoints }: ConnectionSettings): readonly string[] {
+export function listEndpoints({ endpoints }: ConnectionSettings): readonly string[] {
   return parseEndpoints(endpoints).map(formatEndpoint);
 }
 
-async function fetchAllStatuses(
+export async function fetchAllStatuses(
   connection: ConnectionSettings,
   timeoutMs: number,
+  more: readonly string[] = [],
 ): Promise<readonly StatusResult[]> {
   const asked = new Map<string, StatusResult>();
-  let next = listEndpoints(connection);
+  let next = [...listEndpoints(connection), ...more];
   while (next.length > 0) {
     const responses = await Promise.all(
       [...new Set(next)].map((client) => fetchNodeStatus(connection, client, timeoutMs)),

@@ -1,10 +1,6 @@
 /** Asks a node, or whichever endpoint answers first, on an HTTP route that answers with JSON. */
-import {
-  errorFromTlsFailure,
-  formatEndpoint,
-  parseEndpoints,
-  QuorateError,
-} from '../../server/cli-exports.ts';
+import { errorFromTlsFailure, QuorateError } from '../../server/cli-exports.ts';
+import { followedEndpoints } from './follow-cluster.ts';
 import { type ConnectionSettings, fetchResponseBody } from './http-request.ts';
 
 export interface RequestContext {
@@ -25,18 +21,19 @@ export interface JsonRequest {
 const RESPONSE_MARGIN_MS = 500;
 const MAX_NODE_TIMEOUT_MS = 60_000;
 
-/** Sends a GET to all endpoints, and resolves with the first answer. */
+/** Sends a GET to all endpoints but those of a replaced cluster, and resolves with the first answer. */
 export async function getFromAnyNode(
   context: RequestContext,
   path: string,
 ): Promise<{ readonly endpoint: string; readonly json: unknown }> {
+  const endpoints = await followedEndpoints(context.connection, context.timeoutMs);
   const answered = new AbortController();
   const ask = async (endpoint: string) => ({
     endpoint,
     json: await requestJson(context, endpoint, { path, signal: answered.signal }),
   });
   try {
-    return await Promise.any(parseEndpoints(context.connection.endpoints).map(formatEndpoint).map(ask));
+    return await Promise.any(endpoints.map(ask));
   } catch (error) {
     if (!(error instanceof AggregateError)) throw error;
     const errors: readonly unknown[] = error.errors;

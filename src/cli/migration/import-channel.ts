@@ -4,6 +4,7 @@ import { encodeOperation, type ImportOperation, NOT_RUNNING, PATIENCE_MS } from 
 import type { AccessState } from '../../server/access-exports.ts';
 import { formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
 import { fetchAccess } from '../access/access-client.ts';
+import { followedEndpoints } from '../cluster/follow-cluster.ts';
 import { type ConnectionSettings, keptAlive } from '../cluster/http-request.ts';
 import { requestJson } from '../cluster/json-request.ts';
 import { withHint } from '../terminal/format-error.ts';
@@ -20,6 +21,7 @@ export class ImportChannel {
   readonly #context: MigrationContext;
   readonly #connection: ConnectionSettings;
   readonly #endpoints: readonly string[];
+  #followed: Promise<readonly string[]> | null = null;
   #failures = 0;
 
   constructor(context: MigrationContext) {
@@ -57,7 +59,9 @@ export class ImportChannel {
   }
 
   async #post(body: Uint8Array): Promise<unknown> {
-    const endpoint = this.#endpoints[this.#failures % this.#endpoints.length] ?? '';
+    this.#followed ??= followedEndpoints(this.#connection, this.#context.timeoutMs);
+    const endpoints = await this.#followed;
+    const endpoint = endpoints[this.#failures % endpoints.length] ?? '';
     const request = { path: '/v1/import', body, signal: this.#context.signal };
     return await requestJson({ connection: this.#connection, timeoutMs: ATTEMPT_MS }, endpoint, request);
   }

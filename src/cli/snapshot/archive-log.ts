@@ -30,6 +30,7 @@ export function createLogArchiver(
     saveSnapshot: () => job.saveSnapshot().catch(throwJobError),
     findNodes: async (timeoutMs) =>
       options.interrupt.aborted ? [] : await findSources({ ...options, timeoutMs }).catch(throwJobError),
+    isReplaced: (clusterId) => options.follower?.isReplaced(clusterId) === true,
     fetchPage: (node, after, timeoutMs) => {
       const path = `/v1/log?after=${after}&timeoutMs=${Math.min(timeoutMs, MAX_NODE_TIMEOUT_MS)}`;
       return buffer(download(node, path, { connection, timeoutMs, interrupt })).catch(throwJobError);

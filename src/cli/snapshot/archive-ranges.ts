@@ -40,6 +40,8 @@ export interface ArchiveLocation {
   readonly path: string;
   /** A snapshot file is restored with the log files beside it. */
   readonly kind: 'folder' | 'snapshot file';
+  /** The id of the cluster to restore. */
+  readonly history: string | undefined;
 }
 
 export function archiveSource(
@@ -53,7 +55,14 @@ export function archiveSource(
   const snapshot = isFolder ? undefined : path.basename(location.path);
   const warn = (message: string): void => void stderr.write(`warning: ${message}\n`);
   return async (state) => {
-    const point = await loadRestorePoint(folder, { target, state, snapshot, interrupt, warn });
+    const point = await loadRestorePoint(folder, {
+      target,
+      history: location.history,
+      state,
+      snapshot,
+      interrupt,
+      warn,
+    });
     const { machine, clusterId, receivedAtMs } = point;
     const when = receivedAtMs === null ? '' : `, as received at ${formatTime(receivedAtMs)}`;
     stderr.write(

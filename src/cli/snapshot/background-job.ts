@@ -1,4 +1,4 @@
-/** What the two loops of `snapshot save --every` share: pauses, and reports on standard error. */
+/** What the loops of `snapshot save --every` share: pauses, and reports on standard error. */
 import type { Writable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { QuorateError } from '../../server/cli-exports.ts';

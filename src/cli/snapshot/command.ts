@@ -208,6 +208,18 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
       ),
     )
     .addOption(
+      flagWithoutEnv(
+        '--history <CLUSTER_ID>',
+        'from a folder with several clusters: the one to restore, as verify lists it',
+      ),
+    )
+    .addOption(
+      flagWithoutEnv(
+        '--keep-times',
+        'give expiring keys and delayed jobs the time that they had left, however old the backup is',
+      ),
+    )
+    .addOption(
       flagWithoutEnv('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
     )
     .addOption(
@@ -249,6 +261,9 @@ snapshots of the same cluster, and leaves other files alone. It retries while no
 on SIGTERM:
   quorate snapshot save /var/backups/quorate --every 6h --keep 28
 
+The job follows a recovery, and never returns to the replaced cluster. If its newest files are deleted or changed, it
+saves a new snapshot. quorate doctor warns while the job cannot write its folder.
+
 With --log it also copies every write to that folder, usually within half a second. Log files are deleted with the
 snapshot before them. If the job was away until the nodes had deleted that part of their log, or the cluster was
 replaced, it saves a snapshot at once and reports the gap. Only one such job can use a folder.
@@ -265,13 +280,15 @@ exit code 7.`;
 const RESTORE_HELP = `
 From a folder, the newest state is restored unless --revision or --time is given. quorate snapshot verify lists what
 the folder has; a target in a gap is refused. With one of these flags, a snapshot file is restored with the log files
-beside it.
+beside it. A folder with several clusters, as after a recovery, needs --history, or a revision that only one has.
 
 A restore preserves every key with its value, revisions and version. These change:
   revisions   begin at the number of microseconds since 2026, so above all that the old cluster or an earlier
               restore has issued. The clock of this machine must be right
   tokens      from before the restore are refused with FENCED
   history     begins at the restore; reads and watches of older revisions fail with COMPACTED
+  times       the age of the backup counts for expiring keys and delayed jobs, unless --keep-times is given. Keys
+              whose time has ended are deleted
   leases      live for their full time to live once more, and cannot be renewed. Then their keys are deleted and
               their locks are free. To keep such a key, put it again with a new lease or none
   sessions    are closed; clients of the old cluster must connect again

@@ -1,6 +1,7 @@
 /** Downloads the body of a response from a node, such as that of `GET /v1/snapshot`. */
 import type { IncomingMessage } from 'node:http';
 import { QuorateError } from '../../server/cli-exports.ts';
+import type { ClusterFollower } from '../cluster/follow-cluster.ts';
 import { sendHttpRequest, readErrorResponse } from '../cluster/http-request.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 
@@ -21,14 +22,15 @@ export interface DownloadOptions {
   readonly isLocal?: boolean;
   /** The interval of a backup job. The cluster raises an alert when the job misses a few runs. */
   readonly everyMs?: number;
+  /** What a backup job remembers of its cluster. */
+  readonly follower?: ClusterFollower;
 }
 
 /** Yields a snapshot of the node at `client` in pieces. Timeouts below `MIN_IDLE_TIMEOUT_MS` are raised to it. */
 export function downloadSnapshot(client: string, options: DownloadOptions): AsyncGenerator<Uint8Array> {
   const timeoutMs = Math.max(options.timeoutMs, MIN_IDLE_TIMEOUT_MS);
   const query = options.isLocal === true ? 'local' : `timeoutMs=${options.timeoutMs}`;
-  const schedule = options.everyMs === undefined ? '' : `&everyMs=${Math.ceil(options.everyMs)}`;
-  return download(client, `/v1/snapshot?${query}${schedule}`, { ...options, timeoutMs });
+  return download(client, `/v1/snapshot?${query}&confirms`, { ...options, timeoutMs });
 }
 
 /** Yields a response's body in pieces. Rejects with the node's error, or with UNAVAILABLE if the connection breaks. */

@@ -3,14 +3,19 @@ import path from 'node:path';
 import type { Writable } from 'node:stream';
 import { archiveFileName, filesOfKind, timeOfFile } from '../../server/archive/archive-folder.ts';
 import { LocalArchiveFolder } from '../../server/archive/local-folder.ts';
+import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/archive/catalog.ts';
+import { RestorableCheck } from '../../server/archive/restorable-check.ts';
 import { deleteOldFiles } from '../../server/archive/retention.ts';
 import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
+import { ClusterFollower } from '../cluster/follow-cluster.ts';
+import { keptAlive } from '../cluster/http-request.ts';
 import type { Output } from '../terminal/output.ts';
 import { archiveLog, createLogArchiver } from './archive-log.ts';
 import type { DownloadOptions } from './download.ts';
-import { FailureReporter, sleepUnlessAborted } from './background-job.ts';
+import { FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
 import { saveSnapshot } from './save.ts';
+import { CHECK_EVERY_MS, watchCluster } from './watch-cluster.ts';
 
 export interface BackupSchedule {
   readonly everyMs: number;
@@ -33,25 +38,31 @@ export async function savePeriodically(
   out: Output,
   stderr: Writable,
   folderPath: string,
-  options: DownloadOptions,
+  given: DownloadOptions,
   schedule: BackupSchedule,
 ): Promise<void> {
   const folder = new LocalArchiveFolder(folderPath);
   const names = await folder.list().catch(throwUnusableFolder(folderPath));
   if (schedule.archivesLog) await folder.createLockFile().catch(throwUnusableFolder(folderPath));
   await using _ = await folder.lock();
-  const ageMs = Date.now() - timeOfFile(filesOfKind(names, 'snapshot').at(-1) ?? '');
-  const failures = new FailureReporter(stderr, out.format);
-  const snapshots = new ScheduledSnapshots({ out, failures, folder, options, schedule }, ageMs);
-  if (!schedule.archivesLog) return await snapshots.run();
-  const archiver = createLogArchiver(new FailureReporter(stderr, out.format), options, {
-    folder,
-    maxSnapshotPauseMs: schedule.everyMs,
-    saveSnapshot: () => snapshots.saveNow(),
-  });
+  const catalog = await readCatalog(folder, { check: 'summaries', names: filesOfKind(names, 'snapshot') });
+  const follower = new ClusterFollower(keptAlive(given.connection), lineagesOf(catalog));
+  const options = { ...given, follower };
+  const newReporter = (): FailureReporter => new FailureReporter(stderr, out.format);
+  const newest = catalog.snapshots.findLast(({ last }) => !follower.isReplaced(last.clusterId));
+  const snapshots = new ScheduledSnapshots(
+    { out, failures: newReporter(), folder, options, schedule },
+    newest,
+  );
+  const job = { folder, maxSnapshotPauseMs: schedule.everyMs, saveSnapshot: () => snapshots.saveNow() };
+  const archiver = schedule.archivesLog ? createLogArchiver(newReporter(), options, job) : null;
   // If this fails, as on a full disk, the first step repeats it and reports the failure.
-  await archiver.open().catch(() => {});
-  await Promise.all([archiveLog(archiver, options.interrupt), snapshots.run()]);
+  await archiver?.open().catch(() => {});
+  await Promise.all([
+    ...(archiver === null ? [] : [archiveLog(archiver, options.interrupt)]),
+    snapshots.run(() => archiver?.requestNewFile()),
+    watchCluster(options, newReporter(), () => [...snapshots.failures, archiver?.failure ?? null]),
+  ]);
 }
 
 function throwUnusableFolder(folder: string): (cause: Error) => never {
@@ -75,21 +86,43 @@ class ScheduledSnapshots {
   /** When the next snapshot is due, by `performance.now()`. */
   #dueAt: number;
   #saving: Promise<SnapshotManifest> | null = null;
+  #newest: { readonly clusterId: string; readonly check: RestorableCheck } | null = null;
+  #saveFailure: QuorateError | null = null;
+  /** Why the newest state cannot be restored; null if it can. */
+  #loss: QuorateError | null = null;
+  /** The pause between a loss and the snapshot that mends it. It doubles until a snapshot lasts for a whole interval. */
+  #mendAfterMs = 0;
 
-  /** `ageMs` is that of the newest snapshot; NaN if there is none. If it is negative, a clock was wrong. */
-  constructor(parts: ScheduledSnapshotsParts, ageMs: number) {
+  constructor(parts: ScheduledSnapshotsParts, newest: SnapshotInfo | undefined) {
     const { everyMs } = parts.schedule;
     this.#parts = parts;
+    // The age is NaN without a snapshot, and negative if a clock was wrong.
+    const ageMs = Date.now() - timeOfFile(newest?.name ?? '');
     this.#dueAt = performance.now() + (ageMs >= 0 && ageMs < everyMs ? everyMs - ageMs : 0);
+    if (newest !== undefined)
+      this.#newest = {
+        clusterId: newest.last.clusterId,
+        check: new RestorableCheck(parts.folder, newest.name),
+      };
   }
 
-  async run(): Promise<void> {
+  get failures(): readonly (QuorateError | null)[] {
+    return [this.#saveFailure, this.#loss];
+  }
+
+  /** Calls `onLoss` before it saves a snapshot in place of lost files. */
+  async run(onLoss: () => void): Promise<void> {
     const { failures, options, schedule } = this.#parts;
     let retryMs = RETRY_MS;
-    for (let dueAt = this.#dueAt; await sleepUnlessAborted(dueAt - performance.now(), options.interrupt); ) {
+    while (
+      await sleepUnlessAborted(Math.min(CHECK_EVERY_MS, this.#dueAt - performance.now()), options.interrupt)
+    ) {
+      await this.#checkNewest();
+      if (performance.now() < this.#dueAt) continue;
+      if (this.#loss === null) this.#mendAfterMs = 0;
+      else onLoss();
       try {
-        // A snapshot that was saved for the log in the meantime has moved the schedule.
-        if (dueAt === this.#dueAt) await this.saveNow();
+        await this.saveNow();
         retryMs = RETRY_MS;
       } catch (error) {
         if (options.interrupt.aborted) return;
@@ -99,8 +132,29 @@ class ScheduledSnapshots {
         const hint = `no snapshot is saved until this is fixed; the next attempt is in ${waitMs / 1_000} s`;
         failures.report(error, hint);
       }
-      dueAt = this.#dueAt;
     }
+  }
+
+  /** Brings the next snapshot forward if the newest one cannot be restored, or is of a replaced cluster. */
+  async #checkNewest(): Promise<void> {
+    const { failures, options, schedule } = this.#parts;
+    const newest = this.#newest;
+    if (newest === null) return;
+    const loss = await newest.check.run(options.interrupt).then(() => null, toJobError);
+    // A save in the meantime may have deleted the files.
+    if (newest !== this.#newest || options.interrupt.aborted) return;
+    // With a log, the archiver asks for the first snapshot of a successor.
+    const isReplaced = !schedule.archivesLog && options.follower?.isReplaced(newest.clusterId) === true;
+    if (loss === null && !isReplaced) return;
+    this.#newest = null;
+    this.#loss =
+      loss ?? new QuorateError('WRONG_CLUSTER', `a recovery has replaced cluster ${newest.clusterId}`);
+    this.#dueAt = Math.min(this.#dueAt, performance.now() + this.#mendAfterMs);
+    this.#mendAfterMs = Math.max(CHECK_EVERY_MS, 2 * this.#mendAfterMs);
+    failures.report(
+      this.#loss,
+      'the job saves a new snapshot; quorate snapshot verify lists what else can be restored',
+    );
   }
 
   /** Saves a snapshot and deletes the older ones, or waits for the save that is in progress. */
@@ -116,7 +170,15 @@ class ScheduledSnapshots {
     const { everyMs, keep } = schedule;
     const [begunAt, timeOfDayMs] = [performance.now(), Date.now()];
     const newest = archiveFileName('snapshot', timeOfDayMs);
-    const manifest = await saveSnapshot(out, path.join(folder.path, newest), { ...options, everyMs });
+    const manifest = await saveSnapshot(out, path.join(folder.path, newest), { ...options, everyMs }).catch(
+      (error: unknown) => {
+        this.#saveFailure = toJobError(error);
+        throw error;
+      },
+    );
+    this.#newest = { clusterId: manifest.clusterId, check: new RestorableCheck(folder, newest) };
+    this.#saveFailure = null;
+    this.#loss = null;
     this.#dueAt = begunAt + everyMs;
     try {
       await deleteOldFiles(folder, { newest, keep, unfinishedBeforeMs: timeOfDayMs - everyMs });

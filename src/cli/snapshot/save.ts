@@ -1,7 +1,8 @@
 /** `snapshot save`: downloads a snapshot from one of the nodes. */
 import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { type ErrorCode, QuorateError } from '../../server/cli-exports.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
+import { requestJson } from '../cluster/json-request.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { type DownloadOptions, downloadSnapshot } from './download.ts';
@@ -13,22 +14,43 @@ export async function saveSnapshot(
   file: string,
   options: DownloadOptions,
 ): Promise<SnapshotManifest> {
-  return await saveAtomically(out, file, async (tempPath) => {
+  let source = '';
+  const manifest = await saveAtomically(out, file, async (tempPath) => {
     const save = async (pieces: AsyncIterable<Uint8Array>): Promise<void> => {
       await using target = await createSnapshotFile(tempPath);
       await writeAllAndSync(target, pieces);
     };
-    await downloadFromAnyNode(options, save, () => true);
+    source = await downloadFromAnyNode(options, save, () => true);
   });
+  await confirmBackup(source, options);
+  return manifest;
+}
+
+/** Makes the backup count for `doctor` and the alerts. A local snapshot may be of any age, and does not count. */
+async function confirmBackup(client: string, options: DownloadOptions): Promise<void> {
+  if (options.isLocal !== true) await reportOutcome(client, 'saved', options);
+}
+
+/** Sends `POST /v1/backup`. Returns false if that fails, which does not affect the backup itself. */
+export async function reportOutcome(
+  client: string,
+  outcome: 'saved' | 'usable' | ErrorCode,
+  options: DownloadOptions,
+): Promise<boolean> {
+  const schedule = options.everyMs === undefined ? '' : `&everyMs=${Math.ceil(options.everyMs)}`;
+  const request = { path: '/v1/backup', params: `&outcome=${outcome}${schedule}`, body: '' };
+  const [sent] = await Promise.allSettled([requestJson(options, client, request)]);
+  return sent.status === 'fulfilled';
 }
 
 /** Another node is tried only while nothing was written, because a pipe cannot be rewound. */
 export async function saveToStandardOutput(output: SnapshotOutput, options: DownloadOptions): Promise<void> {
-  await downloadFromAnyNode(
+  const source = await downloadFromAnyNode(
     options,
     (pieces) => output.write(pieces),
     () => output.isEmpty,
   );
+  await confirmBackup(source, options);
 }
 
 /**
@@ -39,8 +61,9 @@ export async function findSources({
   connection,
   timeoutMs,
   isLocal,
+  follower,
 }: DownloadOptions): Promise<readonly string[]> {
-  const { nodes } = await fetchClusterReport(connection, timeoutMs);
+  const { nodes } = await (follower?.report(timeoutMs) ?? fetchClusterReport(connection, timeoutMs));
   const up = nodes.filter(({ status }) => status !== null);
   if (isLocal === true) {
     const newestFirst = up.toSorted((a, b) => (b.status?.appliedIndex ?? 0) - (a.status?.appliedIndex ?? 0));
@@ -50,17 +73,18 @@ export async function findSources({
   return [...new Set([...followers, ...up])].map(({ client }) => client);
 }
 
-/** Passes the download from one node after another to `save`, until it succeeds. */
+/** Passes the download from one node after another to `save`, until it succeeds. Returns that node's address. */
 async function downloadFromAnyNode(
   options: DownloadOptions,
   save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
   mayRepeat: () => boolean,
-): Promise<void> {
+): Promise<string> {
   options.interrupt.throwIfAborted();
   let rejection: unknown = null;
   for (const client of await findSources(options)) {
     try {
-      return await save(downloadSnapshot(client, options));
+      await save(downloadSnapshot(client, options));
+      return client;
     } catch (error) {
       const isLocal = QuorateError.is(error) && error.code === 'IO_FAILED';
       if (options.interrupt.aborted || isLocal || !mayRepeat()) throw error;

@@ -1,5 +1,6 @@
 /** `snapshot verify` and `snapshot restore`, which use only files and need no cluster. */
 import { stat } from 'node:fs/promises';
+import { formatDuration } from '../../health/format.ts';
 import type { RestoreTarget } from '../../server/archive/restore-point.ts';
 import type { Output, OutputFormat } from '../terminal/output.ts';
 import type { Io } from '../terminal/io.ts';
@@ -30,14 +31,18 @@ async function restoreSourceOf(
   interrupt: AbortSignal,
 ): Promise<BackupSource> {
   const target = targetOf(flags);
+  const { history } = flags;
   if (await isFolder(file))
-    return archiveSource(io.stderr, { path: file, kind: 'folder' }, target, interrupt);
-  if (target.type === 'end') return sourceOf(io, file, interrupt);
+    return archiveSource(io.stderr, { path: file, kind: 'folder', history }, target, interrupt);
+  if (target.type === 'end' && history === undefined) return sourceOf(io, file, interrupt);
   if (file === '-')
-    throw new QuorateError('INVALID_ARGUMENT', '--revision and --time need the folder of a log archive');
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      '--revision, --time and --history need the folder of a log archive',
+    );
   // Reports a file that is missing or is no snapshot.
   await using _ = await openBackup(file);
-  return archiveSource(io.stderr, { path: file, kind: 'snapshot file' }, target, interrupt);
+  return archiveSource(io.stderr, { path: file, kind: 'snapshot file', history }, target, interrupt);
 }
 
 function targetOf({ revision, time }: RestoreFlags): RestoreTarget {
@@ -76,12 +81,20 @@ export async function restoreSnapshot(
   flags: RestoreFlags,
   interrupt: AbortSignal,
 ): Promise<void> {
-  const { peers: members, dir: output, cluster, bumpRevision } = flags;
+  const { peers: members, dir: output, cluster, bumpRevision, keepTimes: keepsTimes } = flags;
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
   const ids = parsedMembers.map(({ id }) => id);
   const backup = await restoreSourceOf(io, file, flags, interrupt);
-  const options = { backup, output, clusterName, members: parsedMembers, bumpRevision, interrupt };
+  const options = {
+    backup,
+    output,
+    clusterName,
+    members: parsedMembers,
+    bumpRevision,
+    keepsTimes,
+    interrupt,
+  };
   const made = await restoreNewCluster(options).catch(rethrowWithOutputHint);
   const { genesis, start, directories, restored } = made;
   await out.printMany(
@@ -100,10 +113,22 @@ export async function restoreSnapshot(
   io.stderr.write(
     `The new cluster has the state of revision ${restored.revision} (keys: ${restored.keyCount}), and no later write.\n`,
   );
+  io.stderr.write(describeAge(made, flags));
   io.stderr.write(describeRestoredAccess(made));
   io.stderr.write(
     `Copy each directory to its machine, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
       `--cluster ${clusterName} --peers ${members} …\n`,
+  );
+}
+
+function describeAge({ ageMs, due }: NewCluster, { keepTimes }: RestoreFlags): string {
+  const age =
+    ageMs === undefined ? 'The age of that state is unknown' : `That state is ${formatDuration(ageMs)} old`;
+  if (ageMs === undefined || keepTimes === true)
+    return `${age}. Expiring keys and delayed jobs keep the time that they had left.\n`;
+  return (
+    `${age}, which counts for expiring keys and delayed jobs (keys due and deleted: ${due.keys}, jobs due: ${due.jobs}).` +
+    `${due.keys + due.jobs === 0 ? '' : ' To keep their remaining times, restore again with --keep-times.'}\n`
   );
 }
 
@@ -133,6 +158,8 @@ export interface RestoreFlags {
   readonly cluster: string;
   readonly bumpRevision?: number;
   readonly revision?: number;
+  readonly history?: string;
+  readonly keepTimes?: boolean;
   /** Milliseconds since 1970. */
   readonly time?: number;
   readonly output?: OutputFormat;

@@ -9,7 +9,7 @@ import {
   statusesOf,
   currentVoters,
 } from '../../health/report.ts';
-import { fetchClusterReport } from '../cluster/fetch-status.ts';
+import type { ClusterFollower } from '../cluster/follow-cluster.ts';
 import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
 import { type NodeCounters, parseCounters, type RequestRates, ratesBetween } from './counters.ts';
 
@@ -23,14 +23,16 @@ export interface ClusterSample {
  * a node that does not answer.
  */
 export async function pollCluster(
-  connection: ConnectionSettings,
+  follower: ClusterFollower,
   timeoutMs: number,
   nodeIdsByAddress: ReadonlyMap<string, string>,
 ): Promise<ClusterSample> {
-  const report = await fetchClusterReport(connection, timeoutMs, nodeIdsByAddress);
+  const report = await follower.report(timeoutMs, nodeIdsByAddress);
   const up = report.nodes.filter(({ status }) => status !== null);
   const counters = await Promise.all(
-    up.map(async ({ id, client }) => [id, await fetchCounters(connection, client, timeoutMs)] as const),
+    up.map(
+      async ({ id, client }) => [id, await fetchCounters(follower.connection, client, timeoutMs)] as const,
+    ),
   );
   return {
     report,

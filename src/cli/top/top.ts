@@ -1,5 +1,6 @@
 /** `runTop`: reads the state of a cluster again and again until the user quits. */
 import { setTimeout } from 'node:timers/promises';
+import { ClusterFollower } from '../cluster/follow-cluster.ts';
 import { toPrintableJson } from '../terminal/bytes-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
@@ -82,11 +83,12 @@ async function pollRepeatedly(
   { showsFirstPoll, show }: StatsPrinter,
   stopped: AbortSignal,
 ): Promise<void> {
+  const follower = new ClusterFollower(connection);
   let before: ClusterSample | null = null;
   for (let shown = 0; shown < maxPolls; ) {
-    const now: ClusterSample = await pollCluster(connection, timeoutMs, nodeIdsByAddressOf(before)).catch(
+    const now: ClusterSample = await pollCluster(follower, timeoutMs, nodeIdsByAddressOf(before)).catch(
       async (error: unknown) => {
-        if (before === null) return await pollCluster(connection, firstPollTimeoutMs, new Map());
+        if (before === null) return await pollCluster(follower, firstPollTimeoutMs, new Map());
         return markAllDown(before, toQuorateError(error).message);
       },
     );

@@ -146,14 +146,14 @@ export class Election<In = Value, Out = Decoded<In>> {
    */
   async #isFencedOut(
     error: unknown,
-    { token }: LockHandle,
+    { token, lost }: LockHandle,
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
     if (!QuorateError.is(error) || error.code !== 'FENCED') return false;
     const { store, calls } = this.#context;
     const key = sequentialKeyText(this.#waitQueue, token);
     const deadline = new WaitDeadline(calls, this.#waitQueue, { signal });
-    return (await deadline.repeat((limits) => store.get(key, limits))) === undefined;
+    return (await deadline.repeat((limits) => store.get(key, limits))) === undefined || lost.aborted;
   }
 
   /** Returns the current leader; undefined if there is none. */

@@ -107,7 +107,8 @@ export class QueueWorker<Out> {
       claims = await this.#claimer.claim({ ttlMs, who, signal }, capacity, (error) => this.#report(error));
     } catch (error) {
       if (signal.aborted) return;
-      if (!QuorateError.is(error) || !error.retryable) throw error;
+      // A scan fails with COMPACTED if a recovery comes between two of its pages.
+      if (!QuorateError.is(error) || !(error.retryable || error.code === 'COMPACTED')) throw error;
       this.#report(error);
       return await calls.pause(PAUSE_MS, { timeoutMs: PAUSE_MS, signal });
     }

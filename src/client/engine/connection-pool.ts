@@ -11,6 +11,7 @@
 import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
+import { relationTo } from '../../wire/names/lineage.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
 import { ClusterView, hasTwoLeaders, reportedLeader, memberIdsByAddress } from './cluster-view.ts';
 import { EndpointState, isPermanentRejection } from './state/endpoint.ts';
@@ -196,14 +197,13 @@ export class ConnectionPool {
     if (endpoint.phase.kind === 'open') {
       return this.drop(connection, protocolViolation(endpoint.phase.link, 'sent a second welcome'), now);
     }
-    const ours = this.view.clusterId;
-    if (this.view.predecessors.includes(welcome.clusterId))
-      return this.drop(connection, replacedError(), now);
-    if (ours !== null && welcome.predecessors.includes(ours)) {
+    const relation = relationTo(this.view, welcome);
+    if (relation === 'replaced') return this.drop(connection, replacedError(), now);
+    if (relation === 'successor') {
       for (const link of this.#links) this.drop(link.connection, replacedError(), now);
       this.view.reset();
-    } else if (ours !== null && welcome.clusterId !== ours) {
-      const message = `the node belongs to cluster ${welcome.clusterId}, not to ${ours}`;
+    } else if (relation === 'unrelated') {
+      const message = `the node belongs to cluster ${welcome.clusterId}, not to ${this.view.clusterId}`;
       return this.drop(connection, new QuorateError('WRONG_CLUSTER', message), now);
     }
     if (this.#isConnectedTo(welcome.nodeId))

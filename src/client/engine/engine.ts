@@ -102,6 +102,11 @@ export class Engine {
     return this.#connections.view.limits;
   }
 
+  /** Changes only at the first handshake, and when the client follows a recovery. */
+  get clusterId(): string | null {
+    return this.#connections.view.clusterId;
+  }
+
   /** Number of requests that have neither succeeded nor failed yet. */
   get openRequests(): number {
     return this.#requests.openCount;

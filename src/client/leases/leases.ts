@@ -65,7 +65,7 @@ export class Leases {
   /** Internal: programs use `db.leases` instead. */
   constructor(calls: RequestSender) {
     this.#calls = calls;
-    calls.driver.onFailure = (failure) => {
+    calls.driver.onLeasesLost = (failure) => {
       for (const lease of this.#renewing) lease.abandon(failure);
     };
   }

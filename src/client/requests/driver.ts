@@ -1,4 +1,5 @@
 /** Runs the request engine, which does no I/O itself, by connecting it to promises, sockets and one timer. */
+import { replacedError } from '../engine/state/request-errors.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
@@ -55,8 +56,9 @@ export class EngineDriver {
   readonly #streams = new Map<WatchId, (news: WatchUpdate) => void>();
   readonly #aborts = new AbortListeners();
   readonly #serviceListeners: ServiceListeners;
-  /** Called, perhaps several times, after the client has closed itself because of `failure`. */
-  onFailure: (failure: QuorateError) => void = () => {};
+  /** Called, perhaps several times, after the client has closed itself or has switched to a successor cluster. */
+  onLeasesLost: (reason: QuorateError) => void = () => {};
+  #clusterId: string | null = null;
   #flushPlanned = false;
   /** One rejected promise, shared by all calls that are refused for overload in the same event-loop turn. */
   #rejection: Promise<never> | null = null;
@@ -260,7 +262,13 @@ export class EngineDriver {
     for (const request of dials) this.#dial(request);
     this.#setWakeTimer(wakeAt);
     if (warning !== null) this.#platform.warn?.(warning);
-    if (this.#engine.failure !== null) this.onFailure(this.#engine.failure);
+    const { failure, clusterId } = this.#engine;
+    if (failure !== null) this.onLeasesLost(failure);
+    // A successor renews no old lease and accepts no old token. Holders learn that before any of its responses.
+    if (clusterId !== this.#clusterId) {
+      this.#clusterId = clusterId;
+      this.onLeasesLost(replacedError('LEASE_NOT_FOUND'));
+    }
     this.#serviceListeners.update(this.#engine);
     // Settle the callers' promises only after the I/O above, because callers may react by starting new requests.
     this.#deliverResults(output);

@@ -2,6 +2,7 @@
 import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import { isLinked, type ParsedStatus } from '../../health/status.ts';
+import { type Lineage, relationTo } from '../../wire/names/lineage.ts';
 
 /**
  * Why the page has no status from a node. `silent`: the connection fails. `late`: the node does not respond in time.
@@ -68,8 +69,8 @@ export class ClusterTracker {
   readonly #commits: { readonly at: number; readonly index: number }[] = [];
   /** The id of the home node, which served the page; null until that node has answered a status request. */
   #home: string | null = null;
-  /** The cluster id of the home node; null while it has none. */
-  #clusterId: string | null = null;
+  /** The cluster that the page shows: that of the home node, or a successor of it. */
+  #followed: Lineage = { clusterId: null, predecessors: [] };
   #failure: PollFailure | null = null;
 
   get homeNodeId(): string | null {
@@ -89,17 +90,26 @@ export class ClusterTracker {
   /** Records a status from the node that served the page, and thereby learns that node's id. */
   recordHomeStatus(report: ParsedStatus, now: number, requestTime?: NodeReport['requestTime']): void {
     this.#home = report.id;
-    this.#clusterId = report.clusterId;
+    if (this.#followed.clusterId === null || relationTo(this.#followed, report) === 'unrelated')
+      this.#followed = report;
     this.#failure = null;
     this.recordStatus(report.id, report, now, requestTime);
   }
 
-  /** Whether the status comes from another cluster than that of the home node. */
-  isOtherCluster({ clusterId }: ParsedStatus): boolean {
-    return clusterId !== null && this.#clusterId !== null && clusterId !== this.#clusterId;
+  /** Whether the status comes from another cluster than the one that the page shows. */
+  isOtherCluster(report: ParsedStatus): boolean {
+    return relationTo(this.#followed, report) !== 'same';
+  }
+
+  /** Switches to a successor, and forgets what the nodes of the replaced cluster have reported. */
+  #follow(successor: Lineage): void {
+    this.#followed = successor;
+    this.#commits.length = 0;
+    for (const contact of this.#polls.values()) contact.report = null;
   }
 
   recordStatus(id: string, report: ParsedStatus, now: number, requestTime?: NodeReport['requestTime']): void {
+    if (relationTo(this.#followed, report) === 'successor') this.#follow(report);
     if (this.isOtherCluster(report))
       return this.recordFailure(id, 'rejecting', now, report.clusterId ?? undefined);
     for (const member of report.members) this.#trackMemberAddress(member.id, member.client, now);

@@ -8,6 +8,7 @@
  *   ids         of leases and sessions get an offset that is derived from the new cluster id.
  *   leases      get their full time to live once more, and cannot be renewed. So an old lock key keeps the next holder
  *               waiting until its owner must have noticed the loss, and then disappears.
+ *   time        advances by the age of the backup. Keys whose time has ended are deleted, so no client reads them again.
  *   history     is compacted, because the changes made after the backup are missing.
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  *   an import   that is still running is discarded, because its data is incomplete.
@@ -35,11 +36,25 @@ export interface NewClusterIdentity {
   readonly revision: Revision;
   /** The id of the new cluster, in hexadecimal. */
   readonly clusterId: string;
+  /** The whole milliseconds that have passed for expiring keys and delayed jobs. Without it, they keep their times. */
+  readonly ageMs?: number | undefined;
 }
 
-export function resetStateForNewCluster(state: KvState, { revision, clusterId }: NewClusterIdentity): void {
+/** What has become due by the age of a backup. */
+export interface DueCounts {
+  readonly keys: number;
+  readonly jobs: number;
+}
+
+/** The key of a delayed job has the cluster time of its start (client/coordination/queue-store.ts). */
+const DELAYED_JOB = /^~queue\/[^#]+#scheduled\/(\d{16})\/\d{16}$/u;
+
+export function resetStateForNewCluster(
+  state: KvState,
+  { revision, clusterId, ageMs }: NewClusterIdentity,
+): DueCounts {
   const { leases, sessions, history } = state.tables;
-  const { clusterTimeMs } = state;
+  const clusterTimeMs = state.clusterTimeMs + (ageMs ?? 0);
   invariant(
     revision > state.revision && revision <= MAX_FIRST_REVISION,
     'the first revision of a new cluster must be above that of the backup, and at most 8e15',
@@ -50,6 +65,7 @@ export function resetStateForNewCluster(state: KvState, { revision, clusterId }:
   runToCompletion(abortImport(state));
   for (const id of sessions.expiredIds(Number.POSITIVE_INFINITY, sessions.size)) sessions.close(id);
   for (const id of leases.idsAfter(null, leases.size)) leases.markRestoredFromBackup(id, clusterTimeMs);
+  const due = ageMs === undefined ? { keys: 0, jobs: 0 } : expireUntil(state, clusterTimeMs, revision);
   state.restore({
     type: 'scalars',
     appliedIndex,
@@ -60,4 +76,15 @@ export function resetStateForNewCluster(state: KvState, { revision, clusterId }:
   });
   history.compact(revision);
   history.freeCompactedEvents(Number.POSITIVE_INFINITY);
+  return due;
+}
+
+/** Deletes the keys that are due, and counts the jobs that are. Workers start those. */
+function expireUntil({ tables: { records } }: KvState, clusterTimeMs: number, revision: Revision): DueCounts {
+  const keys = records.expiring.dueKeys(clusterTimeMs, records.expiring.size);
+  for (const key of keys) records.remove(key, records.rowOf(key), revision);
+  let jobs = 0;
+  for (const key of records.eachKey({ start: '~queue/', end: '~queue0' }))
+    if (Number(DELAYED_JOB.exec(key)?.[1]) <= clusterTimeMs) jobs += 1;
+  return { keys: keys.length, jobs };
 }

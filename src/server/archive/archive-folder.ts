@@ -14,6 +14,11 @@ const NAME = /^quorate-(\d{4}-\d\d-\d\dT)(\d\d)-(\d\d)-(\d\d)-(\d{3}Z)\.(.+)$/;
 export type ArchiveFileKind = 'snapshot' | 'log' | 'log.open';
 export type ArchivedSnapshot = Pick<BackupFile, 'manifest' | 'check' | typeof Symbol.asyncDispose>;
 
+export interface FileStamp {
+  readonly bytes: number;
+  readonly modifiedAtMs: number;
+}
+
 /** Every method that changes the folder resolves when the change is durable. */
 export interface ArchiveFolder {
   /** The folder's path, for use in messages. */
@@ -21,6 +26,8 @@ export interface ArchiveFolder {
   list(): Promise<readonly string[]>;
   /** Returns a file, or only its last `maxBytes` bytes; null if there is no such file. */
   read(name: string, maxBytes?: number): Promise<Uint8Array | null>;
+  /** Returns null if there is no such file. */
+  stamp(name: string): Promise<FileStamp | null>;
   /** Creates the file if it does not exist. */
   append(name: string, bytes: Uint8Array): Promise<void>;
   rename(name: string, newName: string): Promise<void>;

@@ -8,6 +8,7 @@
  */
 import type { Revision } from '../../kv/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import type { Lineage } from '../../wire/names/lineage.ts';
 import { type ArchiveFolder, filesOfKind } from './archive-folder.ts';
 import {
   type ArchiveMark,
@@ -23,6 +24,7 @@ export interface SnapshotInfo {
   readonly name: string;
   readonly last: ArchivePosition;
   readonly revision: Revision;
+  readonly predecessors: readonly string[];
 }
 
 export interface LogFileInfo extends LogSummary {
@@ -59,12 +61,14 @@ export interface CatalogOptions {
   readonly check: 'summaries' | 'every byte';
   /** The name of the only snapshot to use. By default, all with the name of a scheduled one. */
   readonly snapshot?: string | undefined;
+  /** The only files to read. By default, all in the folder. */
+  readonly names?: readonly string[];
   readonly interrupt?: AbortSignal | undefined;
 }
 
 export async function readCatalog(folder: ArchiveFolder, options: CatalogOptions): Promise<Catalog> {
   const { check, snapshot, interrupt } = options;
-  const names = await folder.list();
+  const names = options.names ?? (await folder.list());
   const snapshots: SnapshotInfo[] = [];
   const logs: LogFileInfo[] = [];
   const damage: ArchiveDamage[] = [];
@@ -77,7 +81,8 @@ export async function readCatalog(folder: ArchiveFolder, options: CatalogOptions
     try {
       await using backup = await folder.openSnapshot(name);
       if (check === 'every byte') await backup.check(() => interrupt?.throwIfAborted());
-      snapshots.push({ name, last: endOfSnapshot(backup.manifest), revision: backup.manifest.revision });
+      const { revision, predecessors = [] } = backup.manifest;
+      snapshots.push({ name, last: endOfSnapshot(backup.manifest), revision, predecessors });
     } catch (error) {
       await noteFailure(name, error);
     }
@@ -101,6 +106,12 @@ export async function readCatalog(folder: ArchiveFolder, options: CatalogOptions
   const left = new Set(await folder.list());
   const found = { snapshots: snapshots.filter(({ name }) => left.has(name)), logs, damage };
   return { ...found, damage: [...damage, ...findMissingFiles(found)] };
+}
+
+/** Returns each cluster that has a snapshot, oldest first. */
+export function lineagesOf({ snapshots }: Catalog): readonly Lineage[] {
+  const byId = new Map(snapshots.map(({ last, predecessors }) => [last.clusterId, predecessors]));
+  return [...byId].map(([clusterId, predecessors]) => ({ clusterId, predecessors }));
 }
 
 export function corruptFile(name: string, what: string): ArchiveDamage {

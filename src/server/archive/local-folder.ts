@@ -1,5 +1,5 @@
 /** An archive folder on this machine's disk. */
-import { open, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { errorCodeOf } from '../../storage/directory/folder-inspection.ts';
 import { syncFolder } from '../../storage/disk/file-engine.ts';
@@ -8,7 +8,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { fileSource } from '../backups/byte-source.ts';
 import { openBackup } from '../backups/read-backup.ts';
-import type { ArchivedSnapshot, ArchiveFolder } from './archive-folder.ts';
+import type { ArchivedSnapshot, ArchiveFolder, FileStamp } from './archive-folder.ts';
 
 /** Methods reject with IO_FAILED if the disk fails. */
 export class LocalArchiveFolder implements ArchiveFolder {
@@ -44,6 +44,15 @@ export class LocalArchiveFolder implements ArchiveFolder {
       if (size <= maxBytes) return await fileSource(file).read(size);
       const { buffer, bytesRead } = await file.read(Buffer.alloc(maxBytes), 0, maxBytes, size - maxBytes);
       return buffer.subarray(0, bytesRead);
+    } catch (error) {
+      return errorCodeOf(error) === 'ENOENT' ? null : throwIoError(error);
+    }
+  }
+
+  async stamp(name: string): Promise<FileStamp | null> {
+    try {
+      const { size, mtimeMs } = await stat(this.#pathOf(name));
+      return { bytes: size, modifiedAtMs: mtimeMs };
     } catch (error) {
       return errorCodeOf(error) === 'ENOENT' ? null : throwIoError(error);
     }

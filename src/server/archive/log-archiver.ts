@@ -6,6 +6,8 @@
  *   otherwise, one of them: the entries are compacted, or      saves a snapshot, continues behind it, and reports
  *   it has another cluster id or another history               the gap
  *   otherwise                                                  tries again
+ *
+ * It leaves a cluster that a recovery has replaced, even if that one still answers.
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
@@ -60,6 +62,8 @@ export interface LogArchiverOptions {
   readonly maxSnapshotPauseMs: Millis;
   /** Returns the addresses of the nodes, in the order in which they should be asked. */
   findNodes(timeoutMs: Millis): Promise<readonly string[]>;
+  /** Whether a successor of this cluster is known. `findNodes` and `saveSnapshot` then use only the successor. */
+  isReplaced?(clusterId: string): boolean;
   /** Returns the body of `GET /v1/log`. */
   fetchPage(node: string, after: LogIndex, timeoutMs: Millis): Promise<Uint8Array>;
   /** Saves a snapshot in the folder. */
@@ -79,6 +83,8 @@ export class LogArchiver {
   /** The node that has answered last is the first. */
   #nodes: readonly string[] = [];
   #failedRounds = 0;
+  #needsNewFile = false;
+  #failure: QuorateError | null = null;
   #appendedAt = Number.NEGATIVE_INFINITY;
   #isReportedCurrent = false;
   #snapshotPauseMs = RETRY_MS;
@@ -86,6 +92,16 @@ export class LogArchiver {
 
   constructor(options: LogArchiverOptions) {
     this.#options = options;
+  }
+
+  /** The last failure; null if a page was stored since. */
+  get failure(): QuorateError | null {
+    return this.#failure;
+  }
+
+  /** Makes the next step close the open file. A restore distrusts a last file that follows a lost one. */
+  requestNewFile(): void {
+    this.#needsNewFile = true;
   }
 
   /** Repairs what an earlier job has left, and finds the end of the archive. */
@@ -104,7 +120,9 @@ export class LogArchiver {
     const begunAt = this.#options.now();
     try {
       const writer = this.#writer ?? (await this.open());
-      await writer.closeFileIfDue(begunAt);
+      const needsNewFile = this.#needsNewFile;
+      this.#needsNewFile = false;
+      await (needsNewFile ? writer.closeFile() : writer.closeFileIfDue(begunAt));
       const page = this.#last === null ? null : await this.#fetchFromAnyNode(this.#last);
       if (page === null) await this.#beginBehindSnapshot(writer, null);
       else if (QuorateError.is(page)) await this.#onFailedRound(writer, page);
@@ -127,6 +145,10 @@ export class LogArchiver {
 
   /** Returns the next page. If no node has it, returns the error of one, preferably one that proves a gap. */
   async #fetchFromAnyNode(last: ArchivePosition): Promise<LogPage | QuorateError> {
+    if (this.#options.isReplaced?.(last.clusterId) === true) {
+      this.#failedRounds += 1;
+      return new QuorateError('WRONG_CLUSTER', `a recovery has replaced cluster ${last.clusterId}`);
+    }
     const { maxTimeoutMs } = this.#options;
     const timeoutMs = Math.min(FIRST_TIMEOUT_MS * 2 ** this.#failedRounds, maxTimeoutMs);
     const errors: QuorateError[] = [];
@@ -176,6 +198,7 @@ export class LogArchiver {
     if (page.entries.length > 0 || now - this.#appendedAt >= IDLE_PAGE_MS) {
       await writer.append(page, now);
       this.#appendedAt = now;
+      this.#failure = null;
       this.#last = endOfPage(page);
     }
     if (page.currentRevision === null) return;
@@ -211,6 +234,7 @@ export class LogArchiver {
   #reportFailure(error: unknown): void {
     if (!QuorateError.is(error)) throw error;
     this.#isReportedCurrent = false;
+    this.#failure = error;
     this.#options.report({ type: 'failed', error });
   }
 }

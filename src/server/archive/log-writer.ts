@@ -1,5 +1,6 @@
 /** Appends pages to the log files of an archive. After any error the writer must be replaced by a new one. */
 import { type ArchiveFolder, archiveFileName, filesOfKind, timeOfFile } from './archive-folder.ts';
+import { corruptFile } from './catalog.ts';
 import { closedName, encodeFooter, type LogSummary, readLogFile, summaryWithPage } from './log-file.ts';
 import { encodeLogPage, type LogPage } from './log-page.ts';
 
@@ -52,6 +53,7 @@ export class LogWriter {
     const before = this.#file;
     if (before === null) this.#newestNameMs = Math.max(this.#newestNameMs + 1, page.receivedAtMs);
     const name = archiveFileName('log.open', this.#newestNameMs);
+    if (before !== null) await this.#assertUnchanged(before);
     const encoded = encodeLogPage(page);
     await this.#folder.append(name, encoded);
     const summary = summaryWithPage(before?.summary ?? null, page);
@@ -72,9 +74,16 @@ export class LogWriter {
   async closeFile(): Promise<void> {
     if (this.#file === null) return;
     const { name, summary } = this.#file;
+    await this.#assertUnchanged(this.#file);
     await this.#folder.append(name, encodeFooter(summary));
     await this.#folder.rename(name, closedName(name));
     this.#file = null;
+  }
+
+  /** An append would create a deleted file again, without its earlier pages. */
+  async #assertUnchanged({ name, bytes }: OpenFile): Promise<void> {
+    if ((await this.#folder.stamp(name))?.bytes !== bytes)
+      throw corruptFile(name, 'was deleted or changed by another program').error;
   }
 }
 

@@ -4,11 +4,13 @@ import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { assertFeatureLevel } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
 import { decodeBackup, type LoadedBackup } from '../backups/new-cluster.ts';
 import { applyEntry } from '../snapshots/restore.ts';
 import type { StateOptions } from '../snapshots/chunks.ts';
 import type { ArchiveFolder } from './archive-folder.ts';
+import { chooseHistory, mayFollow } from './histories.ts';
 import {
   type ArchiveRange,
   type Catalog,
@@ -32,6 +34,8 @@ export type RestoreTarget =
 
 export interface RestorePointOptions extends Omit<CatalogOptions, 'check'> {
   readonly target: RestoreTarget;
+  /** The id of the cluster to restore, if the folder has several. */
+  readonly history?: string | undefined;
   readonly state: StateOptions;
   /** The feature levels whose entries may be replayed. @default those of this version */
   readonly levels?: VersionRange;
@@ -80,9 +84,12 @@ export async function loadRestorePoint(
 
 async function loadFromCatalog(
   folder: ArchiveFolder,
-  catalog: Catalog,
+  whole: Catalog,
   options: RestorePointOptions,
 ): Promise<RestorePoint> {
+  // A revision is itself a choice, unless several histories have it.
+  const isChosen = options.history === undefined && options.target.type === 'revision';
+  const catalog = isChosen ? whole : chooseHistory(folder.path, whole, options.history);
   const ranges = findRanges(catalog);
   const plan = await planRestore(folder, catalog, ranges, options.target);
   if (plan === null) throw unreachableTargetError(folder, catalog, ranges, options.target);
@@ -93,8 +100,10 @@ async function loadFromCatalog(
   await using backup = await folder.openSnapshot(base.name);
   const { machine, manifest } = await decodeBackup(backup, options.state, options.interrupt);
   let { last, membership } = manifest;
+  let lastPage: LogPage | undefined;
   try {
-    await replay(folder, plan, machine, (entry) => {
+    await replay(folder, plan, machine, (entry, page) => {
+      lastPage = page;
       options.interrupt?.throwIfAborted();
       last = { index: entry.index, term: entry.term };
       if (entry.kind !== 'membership') return;
@@ -105,21 +114,33 @@ async function loadFromCatalog(
     machine.close();
     throw error;
   }
+  const changedAtMs =
+    lastPage === undefined ? manifest.stateAtMs : timeInPage(lastPage, machine.clusterTimeMs);
+  const stateAtMs = receivedAtMs === null ? changedAtMs : Math.max(receivedAtMs, changedAtMs ?? 0);
   return {
     machine,
-    manifest: { last, membership },
-    issuedRevision: Math.max(...ranges.map((each) => each.lastRevision)),
+    manifest: { last, membership, stateAtMs },
+    issuedRevision: Math.max(...findRanges(whole).map((each) => each.lastRevision)),
     clusterId: manifest.clusterId,
     snapshot: base.name,
     receivedAtMs,
   };
 }
 
+/** Returns the latest time of day at which the cluster can have had this cluster time. A page can span hours. */
+function timeInPage({ entries, receivedAtMs }: LogPage, clusterTimeMs: number): number {
+  const last = entries.findLast((entry) => entry.kind === 'command');
+  return (
+    receivedAtMs -
+    (last === undefined ? 0 : Math.max(0, decodeEnvelope(last.data).clusterTimeMs - clusterTimeMs))
+  );
+}
+
 async function replay(
   folder: ArchiveFolder,
   { range, lastIndex, lastRevision, minRevision }: RestorePlan,
   machine: StateMachine,
-  onEntry: (entry: Entry) => void,
+  onEntry: (entry: Entry, page: LogPage) => void,
 ): Promise<void> {
   const isDone = (): boolean => machine.appliedIndex >= lastIndex || machine.revision >= lastRevision;
   machine.stopAtRevision(lastRevision);
@@ -127,9 +148,9 @@ async function replay(
     if (isDone()) break;
     if (file.last.index <= machine.appliedIndex) continue;
     const { pages, damage } = await readPages(folder, file);
-    for (const entry of pages.flatMap(({ entries }) => entries)) {
+    for (const [entry, page] of pages.flatMap((each) => each.entries.map((one) => [one, each] as const))) {
       if (isDone() || entry.index !== machine.appliedIndex + 1) continue;
-      onEntry(entry);
+      onEntry(entry, page);
       applyEntry(machine, entry);
     }
     if (!isDone() && machine.appliedIndex < file.last.index) throw damage;
@@ -211,15 +232,6 @@ function onlyHistory(ranges: readonly ArchiveRange[]): ArchiveRange | undefined 
   throw new QuorateError('INVALID_ARGUMENT', 'several clusters or histories have this target', {
     details: { hint },
   });
-}
-
-/** Two ranges of one history share a revision if nothing was written in the gap between them. */
-function mayFollow({ first }: ArchiveRange, before: ArchiveRange | undefined): boolean {
-  if (before === undefined) return true;
-  const { clusterId, index } = before.last;
-  return (
-    clusterId === first.last.clusterId && index <= first.last.index && before.lastRevision <= first.revision
-  );
 }
 
 /** Returns the last mark before the first one that is later than `timeMs`. So a clock that was set back adds no write. */

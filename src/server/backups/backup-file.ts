@@ -22,7 +22,23 @@ export const HASH_BYTES = 32;
 
 const BLOCK_BYTES = 512;
 
-export function backupLength(manifest: SnapshotManifest): number {
+/** A snapshot's manifest with what only a backup needs. Files of early builds lack these fields. */
+export interface BackupManifest extends SnapshotManifest {
+  /** When the cluster had this state, in milliseconds since 1970. In doubt it is later, so that no key ends early. */
+  readonly stateAtMs?: number | undefined;
+  /** The clusters that this one has replaced. A backup job that restarts does not return to them. */
+  readonly predecessors?: readonly string[];
+}
+
+export function hasValidBackupFields({ stateAtMs = 0, predecessors = [] }: BackupManifest): boolean {
+  return (
+    Number.isSafeInteger(stateAtMs) &&
+    Array.isArray(predecessors) &&
+    predecessors.every((id) => typeof id === 'string')
+  );
+}
+
+export function backupLength(manifest: BackupManifest): number {
   const length = HEADER_BYTES + encodeManifest(manifest).length + manifest.bytes;
   return length + paddingAfter(length) + HASH_BYTES;
 }
@@ -34,7 +50,7 @@ export function paddingAfter(length: number): number {
 
 /** Yields the backup file in pieces, with at most one snapshot chunk in memory. Rejects if `read` rejects. */
 export async function* encodeBackup(
-  manifest: SnapshotManifest,
+  manifest: BackupManifest,
   read: (chunk: number) => Promise<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash(HASH);

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { StateMachine } from '../../kv/index.ts';
-import { SNAPSHOT_CHUNK_BYTES, type SnapshotMetadata } from '../../storage/index.ts';
+import { SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
 import { encodeChunks } from '../snapshots/chunks.ts';
-import { encodeBackup } from './backup-file.ts';
+import { type BackupManifest, encodeBackup } from './backup-file.ts';
 
 /**
  * Yields the backup file in pieces. A piece is valid only until the next one is requested. The state is encoded twice:
@@ -12,7 +12,7 @@ import { encodeBackup } from './backup-file.ts';
  */
 export async function* encodeStateAsBackup(
   machine: StateMachine,
-  origin: Pick<SnapshotMetadata, 'clusterId' | 'last' | 'term' | 'membership'>,
+  origin: Pick<BackupManifest, 'stateAtMs' | 'clusterId' | 'last' | 'term' | 'membership'>,
 ): AsyncGenerator<Uint8Array> {
   const chunks: number[] = [];
   let bytes = 0;

@@ -14,6 +14,7 @@ import { type PeerEndpoint, systemClock } from '../../transport/index.ts';
 import { SnapshotDecoder } from '../snapshots/chunks.ts';
 import { type RestoreOptions, type RestoredCluster, restoreIntoDirectories } from './restored-directories.ts';
 import { withScratchFile } from '../inspection/offline-state.ts';
+import type { BackupManifest } from './backup-file.ts';
 import { StagingFolder } from './staging-folder.ts';
 import { type BackupFile, openBackup } from './read-backup.ts';
 import type { StateOptions } from '../snapshots/chunks.ts';
@@ -24,13 +25,13 @@ export type { SnapshotManifest };
 export type LoadedBackup = Pick<RestoreOptions, 'machine' | 'manifest' | 'issuedRevision'>;
 
 export interface LoadedSnapshot extends LoadedBackup {
-  readonly manifest: SnapshotManifest;
+  readonly manifest: BackupManifest;
 }
 
 /** Loads a backup from something else than a single file. */
 export type BackupSource<T = LoadedBackup> = (options: StateOptions) => Promise<T>;
 
-export interface NewClusterOptions {
+export interface NewClusterOptions extends Pick<RestoreOptions, 'keepsTimes'> {
   /** The path of a backup file, or another source. */
   readonly backup: string | BackupSource;
   /** The directory of member `n1` will be `<output>/n1`. */

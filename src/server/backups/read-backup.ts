@@ -8,12 +8,19 @@ import {
   isValidChunk,
   SNAPSHOT_CHUNK_BYTES,
 } from '../../storage/index.ts';
-import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { ETCD_HEAD_BYTES, rejectEtcdSnapshot } from '../../wire/snapshots/etcd-file.ts';
 import { FEATURE_LEVELS } from '../../wire/versions.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import { HASH, HASH_BYTES, HEADER_BYTES, MAGIC, paddingAfter } from './backup-file.ts';
+import {
+  type BackupManifest,
+  hasValidBackupFields,
+  HASH,
+  HASH_BYTES,
+  HEADER_BYTES,
+  MAGIC,
+  paddingAfter,
+} from './backup-file.ts';
 import { type ByteSource, fileSource } from './byte-source.ts';
 
 /** The size limit for a backup's manifest. With 12 bytes per chunk, it allows a state of about 1.4 TB. */
@@ -56,7 +63,7 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
     const record = await file.read(Math.min(length, MAX_MANIFEST_BYTES));
     const manifest = record.length === length ? decodeManifest(record, SNAPSHOT_CHUNK_BYTES) : null;
-    if (manifest === null)
+    if (manifest === null || !hasValidBackupFields(manifest))
       throw corruptBackupError(path, `is damaged: invalid manifest at byte ${HEADER_BYTES}`);
     assertFeatureLevel(manifest.membership, FEATURE_LEVELS, path);
     return new BackupFile(path, file, manifest, Buffer.concat([head, record]));
@@ -69,11 +76,11 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
 /** An open backup. Its content can be read once, by `findDamage` or `check`. */
 export class BackupFile implements AsyncDisposable {
   readonly path: string;
-  readonly manifest: SnapshotManifest;
+  readonly manifest: BackupManifest;
   readonly #file: ByteSource;
   readonly #head: Buffer;
 
-  constructor(path: string, file: ByteSource, manifest: SnapshotManifest, head: Buffer) {
+  constructor(path: string, file: ByteSource, manifest: BackupManifest, head: Buffer) {
     this.path = path;
     this.manifest = manifest;
     this.#file = file;

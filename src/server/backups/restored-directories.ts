@@ -2,7 +2,13 @@
  * Turns the state of a backup into the first state of a new cluster, and writes it to that cluster's data directories.
  * The caller supplies the directories, random bytes and the time of day, so the simulator runs the same code.
  */
-import { MAX_FIRST_REVISION, type Revision, revisionOfTime, type StateMachine } from '../../kv/index.ts';
+import {
+  type DueCounts,
+  MAX_FIRST_REVISION,
+  type Revision,
+  revisionOfTime,
+  type StateMachine,
+} from '../../kv/index.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import { type DataDirectory, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
 import type { SnapshotManifest, SnapshotStore, SnapshotWriter } from '../../storage/index.ts';
@@ -13,12 +19,15 @@ import { memberId } from '../../wire/names/member-id.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { genesisMembership } from '../cluster/genesis-members.ts';
 import { encodeChunks } from '../snapshots/chunks.ts';
+import type { BackupManifest } from './backup-file.ts';
 
 export interface RestoreOptions {
   /** The state of the backup. The restore changes it; the caller closes it afterwards. */
   readonly machine: StateMachine;
   /** The manifest of the backup. */
-  readonly manifest: Pick<SnapshotManifest, 'last' | 'membership'>;
+  readonly manifest: Pick<BackupManifest, 'last' | 'membership' | 'stateAtMs'>;
+  /** Expiring keys and delayed jobs keep the time that they had left, however old the backup is. */
+  readonly keepsTimes?: boolean | undefined;
   /** The highest revision that the old cluster is known to have issued, if that is above the state's. */
   readonly issuedRevision?: Revision;
   readonly clusterName: string;
@@ -36,6 +45,9 @@ export interface RestoredCluster {
   readonly genesis: Genesis;
   /** The manifest of the new cluster's first snapshot. */
   readonly start: SnapshotManifest;
+  /** The age of the backup; undefined if it is unknown. */
+  readonly ageMs: number | undefined;
+  readonly due: DueCounts;
 }
 
 /**
@@ -58,11 +70,24 @@ export async function restoreIntoDirectories(
     // Quorate, which may not understand the restored data.
     ...(level === undefined ? {} : { level }),
   };
-  machine.beginNewCluster({
+  const ageMs = ageOfBackup(restore);
+  const due = machine.beginNewCluster({
+    ageMs: restore.keepsTimes === true ? undefined : ageMs,
     revision: firstRevision(Math.max(machine.revision, restore.issuedRevision ?? 0), restore),
     clusterId,
   });
-  return { genesis, start: await writeDirectories(directories, genesis, membership, restore) };
+  return { genesis, ageMs, due, start: await writeDirectories(directories, genesis, membership, restore) };
+}
+
+function ageOfBackup({ manifest: { stateAtMs }, timeOfDayMs }: RestoreOptions): number | undefined {
+  // A time before 2026, or too late for a revision, comes from a wrong clock. It would end every key.
+  if (
+    stateAtMs === undefined ||
+    revisionOfTime(stateAtMs) < 0 ||
+    revisionOfTime(timeOfDayMs) > MAX_FIRST_REVISION
+  )
+    return undefined;
+  return Math.max(0, Math.floor(timeOfDayMs - stateAtMs));
 }
 
 /** Returns the first revision of a cluster that begins from a state at revision `old`. Throws INVALID_ARGUMENT. */

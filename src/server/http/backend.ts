@@ -6,6 +6,7 @@ import type { Principal, Sender } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Logbook, LogbookRecord } from '../../kv/logbook/logbook-table.ts';
+import { BackupJobs } from '../events/backup-jobs.ts';
 import { scheduleAfter } from '../events/backup-schedule.ts';
 import { writeToLogbook } from '../events/logbook.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
@@ -87,6 +88,7 @@ export class HttpBackend
       | 'clientUsage'
       | 'ageOf'
       | 'recordArchivedIndex'
+      | 'recordBackupFailure'
       | 'changeMembers'
     >
 {
@@ -94,6 +96,7 @@ export class HttpBackend
   readonly ownClient: KvClient = this.#clientFor({ principal: 'node', protocol: 'http' });
   readonly limits: NodeLimits;
   readonly drills: Drills;
+  readonly backupJobs = new BackupJobs();
   readonly bodies: HttpBodies;
   readonly #owner: HttpBackendDeps;
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
@@ -101,7 +104,6 @@ export class HttpBackend
   #stoppedBy: QuorateError | null = null;
   /** Resolves with whether the read has succeeded. Probes need no login, so all of them share one read. */
   #probeRead: Promise<boolean> | null = null;
-  #archivedIndex: number | null = null;
 
   constructor(owner: HttpBackendDeps, limits: NodeLimits, bodies: HttpBodies) {
     this.bodies = bodies;
@@ -147,9 +149,8 @@ export class HttpBackend
         this.#require(caller, { right: 'snapshot' }, 'log');
         return await this.#requireCore().readLog(after, maxBytes);
       },
-      recordArchivedIndex: (index) => {
-        this.#archivedIndex = index;
-      },
+      recordArchivedIndex: (index) => this.backupJobs.recordArchived(index, this.status().uptimeMs),
+      recordBackupFailure: (code) => this.backupJobs.recordFailure(code, this.status().uptimeMs),
       recordBackupTime: (everyMs) => this.recordBackupTime(everyMs),
     };
   }
@@ -219,7 +220,7 @@ export class HttpBackend
         grpc: etcd.traffic,
         lastDrillAt: this.drills.lastAt,
         lastBackupAt: this.lastBackup?.atMs ?? 0,
-        archivedIndex: this.#archivedIndex,
+        archivedIndex: this.backupJobs.archivedIndex,
         problems: this.#owner.events.problems,
         auditDropped: this.#owner.audit?.dropped ?? 0,
       }),

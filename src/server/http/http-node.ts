@@ -98,6 +98,8 @@ export interface HttpNode {
   takeSnapshot(timeoutMs: number | 'local'): Promise<PinnedSnapshot>;
   /** Records that an archive has asked for the entries after this index, and so has stored those up to it. */
   recordArchivedIndex(index: LogIndex): void;
+  /** Records the error code with which a backup job cannot use its folder; null if it can again. */
+  recordBackupFailure(code: string | null): void;
   /** Records that a client has received a complete snapshot. `everyMs` is the interval that the client has named. */
   recordBackupTime(everyMs: number | null): Promise<void>;
 }

@@ -76,6 +76,12 @@ const ADMINISTER: readonly Row[] = [
   ['POST /v1/compact', 'all', PARAM_NAMES.compact, 'removes the history before ?revision=N'],
   ['GET /v1/snapshot', 'snapshot', PARAM_NAMES.snapshot, 'a backup of all data, as a file'],
   [
+    'POST /v1/backup',
+    'snapshot',
+    PARAM_NAMES.backup,
+    'reports whether backups are stored; only for quorate snapshot save',
+  ],
+  [
     'GET /v1/log',
     'snapshot',
     PARAM_NAMES.log,

@@ -16,7 +16,7 @@ import { readBody } from './bodies.ts';
 import { runAudited } from './run-audited.ts';
 import { placementAuditTarget, servePlacement } from './serve-placement.ts';
 import { sendAccess, sendRights, serveAccessChange } from './serve-access.ts';
-import { serveBackup } from './serve-backup.ts';
+import { serveBackup, serveBackupOutcome } from './serve-backup.ts';
 import { serveImport } from './serve-import.ts';
 import { serveLog } from './serve-log.ts';
 import { sendLogbook, serveDrillMeasurements } from './serve-logbook.ts';
@@ -190,6 +190,16 @@ const ADMIN_ROUTES: ReadonlyMap<string, AdminRoute> = new Map<string, AdminRoute
       requiredRight: { right: 'snapshot' },
       target: () => 'all keys',
       serve: serveBackup,
+    },
+  ],
+  [
+    '/v1/backup',
+    {
+      operation: 'snapshot',
+      method: 'POST',
+      requiredRight: { right: 'snapshot' },
+      target: () => null,
+      serve: serveBackupOutcome,
     },
   ],
   [

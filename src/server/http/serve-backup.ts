@@ -6,10 +6,11 @@
 import type { ServerResponse } from 'node:http';
 import { Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { QuorateError } from '../../wire/errors.ts';
-import { booleanParam, checkParamNames, integerParam, timeoutOf } from './params.ts';
+import { ERROR_CODES, QuorateError } from '../../wire/errors.ts';
+import { booleanParam, checkParamNames, integerParam, invalidArgumentError, timeoutOf } from './params.ts';
 import type { HttpTarget } from './request-target.ts';
 import { backupLength, encodeBackup } from '../backups/backup-file.ts';
+import { sendJson } from './responses.ts';
 import type { HttpNode } from './http-node.ts';
 
 /**
@@ -29,8 +30,9 @@ export async function serveBackup(response: ServerResponse, url: HttpTarget, nod
   checkParamNames('snapshot', url);
   const timeoutMs = booleanParam(url, 'local') ? 'local' : timeoutOf(url);
   const everyMs = integerParam(url, 'everyMs', 1);
+  const confirms = booleanParam(url, 'confirms');
   const keepAlive = setInterval(() => response.writeProcessing(), KEEP_ALIVE_MS);
-  const save = saveBackup(node, { timeoutMs, everyMs }, async ({ id, bytes, pieces }) => {
+  const save = saveBackup(node, { timeoutMs, everyMs, confirms }, async ({ id, bytes, pieces }) => {
     clearInterval(keepAlive);
     response.writeHead(200, {
       'content-type': 'application/octet-stream',
@@ -42,6 +44,28 @@ export async function serveBackup(response: ServerResponse, url: HttpTarget, nod
     await pipeline(Readable.from(pieces), enforceMinDownloadRate(), response);
   });
   await save.finally(() => clearInterval(keepAlive));
+}
+
+/** `POST /v1/backup`: only the client knows whether a backup has reached its disk, and whether it is still there. */
+export async function serveBackupOutcome(
+  response: ServerResponse,
+  url: HttpTarget,
+  node: HttpNode,
+): Promise<void> {
+  checkParamNames('backup', url);
+  const outcome = url.searchParams.get('outcome') ?? '';
+  if (outcome === 'saved') await node.recordBackupTime(integerParam(url, 'everyMs', 1));
+  else if (outcome === 'usable') node.recordBackupFailure(null);
+  else if (Object.hasOwn(ERROR_CODES, outcome)) node.recordBackupFailure(outcome);
+  else throw invalidArgumentError('"outcome" must be saved, usable or an error code');
+  sendJson(response, 200, {});
+}
+
+interface BackupRequest {
+  readonly timeoutMs: number | 'local';
+  readonly everyMs: number | null;
+  /** The client will report when it has stored the backup, so the download alone does not count. */
+  readonly confirms?: boolean;
 }
 
 export interface BackupStream {
@@ -56,13 +80,16 @@ export interface BackupStream {
  * of the backup.
  */
 export async function saveBackup(
-  node: Pick<HttpNode, 'takeSnapshot' | 'recordBackupTime' | 'require'>,
-  { timeoutMs, everyMs }: { readonly timeoutMs: number | 'local'; readonly everyMs: number | null },
+  node: Pick<HttpNode, 'takeSnapshot' | 'recordBackupTime' | 'require' | 'status'>,
+  { timeoutMs, everyMs, confirms = false }: BackupRequest,
   save: (backup: BackupStream) => Promise<void>,
 ): Promise<void> {
   const snapshot = await node.takeSnapshot(timeoutMs);
-  const { manifest } = snapshot;
   try {
+    const { wallClock, predecessors, leaderlessMs } = node.status();
+    // A node without a leader has had the same state since it lost the last one.
+    const stateAtMs = wallClock === null ? undefined : Math.ceil(wallClock.nowMs - leaderlessMs);
+    const manifest = { ...snapshot.manifest, predecessors, stateAtMs };
     const pieces = encodeBackup(manifest, async (chunk) => {
       node.require({ right: 'snapshot' }, 'snapshot');
       return await snapshot.read(chunk);
@@ -72,7 +99,7 @@ export async function saveBackup(
     snapshot.release();
   }
   // A local snapshot may be of any age, so it must not silence the alert for overdue backups.
-  if (timeoutMs !== 'local') await node.recordBackupTime(everyMs);
+  if (timeoutMs !== 'local' && !confirms) await node.recordBackupTime(everyMs);
 }
 
 export function enforceMinDownloadRate(): Transform {

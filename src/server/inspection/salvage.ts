@@ -4,6 +4,8 @@
  * log that the node rejected at startup and moved aside. Left alone, that node would wait forever for its peers to send
  * it new data.
  */
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { StateMachine } from '../../kv/index.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { OfflineDirectory } from '../../storage/offline/offline-directory.ts';
@@ -34,7 +36,10 @@ export interface SalvagedState {
   readonly machine: StateMachine;
   /** The index from which the node's history differs from its cluster's; null unless it has stopped for that reason. */
   readonly forkedAt: LogIndex | null;
-  readonly origin: Pick<SnapshotMetadata, 'clusterId' | 'last' | 'term' | 'membership'>;
+  readonly origin: Pick<SnapshotMetadata, 'clusterId' | 'last' | 'term' | 'membership'> & {
+    /** When the node last wrote its log, by the time of a file; undefined if that file is lost. */
+    readonly stateAtMs: number | undefined;
+  };
   /**
    * The commit index that the node last stored on disk; the true one may be higher. The leader may have committed later
    * entries and acknowledged them to clients. So `machine` has the whole log applied, even beyond this index.
@@ -108,7 +113,9 @@ async function rebuildState(
   const broken = await applyLog(engine, machine, last.index, interrupt);
   if (broken !== null) throw new QuorateError('CORRUPT', broken);
   const membership = memberships.at(-1)?.membership ?? founders;
-  const origin = { clusterId, last, term: hardState.term, membership };
+  const written = await stat(join(directory.path, WATERMARK_FILE)).catch(() => null);
+  const stateAtMs = written === null ? undefined : Math.ceil(written.mtimeMs);
+  const origin = { clusterId, last, term: hardState.term, membership, stateAtMs };
   return {
     nodeId,
     machine,

@@ -16,6 +16,7 @@ import { stallTimeoutMs } from '../config/core-tuning.ts';
 import type { NodeHost } from '../host/node-host.ts';
 import { PACKAGE_VERSION } from '../host/package-files.ts';
 import type { LogbookRecord } from '../../kv/logbook/logbook-table.ts';
+import type { BackupJobs } from '../events/backup-jobs.ts';
 import { scheduleOf } from '../events/backup-schedule.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
 import { NEVER_SCRUBBED } from '../integrity/scrubber.ts';
@@ -61,6 +62,7 @@ export interface StatusSources {
   readonly unauthenticated: NodeStatus['unauthenticated'];
   /** The logbook's record of the last backup, if there was one. */
   readonly lastBackup: LogbookRecord | undefined;
+  readonly backupJobs: BackupJobs;
   readonly started: StartTime;
 }
 
@@ -99,6 +101,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     awaitsInit: sources.peers?.founding.awaitsInit ?? false,
     cluster: settings.clusterName,
     clusterId: identity?.genesis?.clusterId ?? null,
+    predecessors: identity?.genesis?.succession?.predecessors ?? [],
     incarnation: identity?.incarnation ?? '',
     ...consensusStatus(core, now),
     integrity: {
@@ -138,6 +141,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     uptimeMs: now - started.at,
     backupMsAgo: wall === null || lastBackup === undefined ? null : Math.max(0, wall.nowMs - lastBackup.atMs),
     backupEveryMs: scheduleOf(lastBackup).everyMs,
+    ...sources.backupJobs.status(now - started.at),
     wallClock: wall,
   };
 }
@@ -183,6 +187,7 @@ type ConsensusStatus = Pick<
   | 'leader'
   | 'ledForMs'
   | 'leaderContactMsAgo'
+  | 'leaderlessMs'
   | 'commitWaitMs'
   | 'stateAgeMs'
   | 'timeoutMultiplier'
@@ -215,6 +220,7 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
     isVoter: raft !== undefined && countsForMajority(raft),
     ledForMs: core?.loop.view.ledForMs(now) ?? -1,
     leaderContactMsAgo: raft === undefined || raft.leader === null ? -1 : msSinceLeaderContact(raft, now),
+    leaderlessMs: core?.loop.view.leaderlessMs(now) ?? 0,
     commitWaitMs: core?.raft.commitWaitMs(now) ?? null,
     stateAgeMs: core?.loop.stateAgeMs(now) ?? null,
     timeoutMultiplier: core?.raft.timeoutMultiplier(now) ?? 1,

@@ -448,6 +448,7 @@ export class RunningNode {
       certificateValidMs: this.#host.certificateValidMs?.() ?? null,
       unauthenticated: Object.fromEntries(this.#protocols.authenticator.failures.counts),
       lastBackup: this.#http.lastBackup,
+      backupJobs: this.#http.backupJobs,
       started: this.#started,
     });
   }

@@ -273,7 +273,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_last_backup_timestamp_seconds',
     type: 'gauge',
-    help: 'When a client last fetched a backup from any node, as Unix time; 0 for never.',
+    help: 'When a client last saved a backup from any node, as Unix time; 0 for never.',
     value: ({ lastBackupAt }) => lastBackupAt / 1_000,
   },
   {
@@ -281,6 +281,12 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     type: 'gauge',
     help: 'The interval of the job that makes backups; 0 if none is known.',
     value: ({ status }) => (status.backupEveryMs ?? 0) / 1_000,
+  },
+  {
+    name: 'quorate_backup_failing',
+    type: 'gauge',
+    help: '1 while a backup job reports that it cannot write its folder, or that files in it are lost.',
+    value: ({ status }) => Number(status.backupFailure !== null),
   },
   {
     name: 'quorate_log_archived_index',

@@ -41,6 +41,8 @@ export interface NodeStatus {
   readonly awaitsInit: boolean;
   readonly cluster: string;
   readonly clusterId: string | null;
+  /** The ids of the clusters that this one has replaced by recoveries, the newest first. */
+  readonly predecessors: readonly string[];
   readonly incarnation: string;
   readonly role: Role;
   readonly term: number;
@@ -49,6 +51,8 @@ export interface NodeStatus {
   readonly ledForMs: number;
   /** The time since this node last heard from the leader; 0 on the leader, -1 if there is no leader. */
   readonly leaderContactMsAgo: number;
+  /** How long this node has known no leader, at most since its start; 0 while it knows one. */
+  readonly leaderlessMs: number;
   /** How long the leader has waited for a majority to store an entry or to answer a heartbeat; null on other nodes. */
   readonly commitWaitMs: number | null;
   /**
@@ -180,10 +184,14 @@ export interface NodeStatus {
    */
   readonly unauthenticated: Readonly<Record<string, number>>;
   readonly uptimeMs: number;
-  /** The time since a client last fetched a backup from any node; null if none ever has. */
+  /** The time since a client last saved a backup from any node; null if none ever has. */
   readonly backupMsAgo: number | null;
   /** The interval of the job that makes backups; null if none is known. */
   readonly backupEveryMs: number | null;
+  /** The error code with which a backup job says that its folder is not usable; null if none does. */
+  readonly backupFailure: string | null;
+  /** The time since a log archive last asked this node for entries; null if none has. */
+  readonly archiveMsAgo: number | null;
   /**
    * The time of day on the node's machine (`nowMs`), and how far that clock has been adjusted since the node started
    * (`adjustedByMs`); null if the time of day is unknown.

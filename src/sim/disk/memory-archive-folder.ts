@@ -1,5 +1,5 @@
 /** An archive folder in memory, whose writes can be torn. */
-import type { ArchivedSnapshot, ArchiveFolder } from '../../server/archive/archive-folder.ts';
+import type { ArchivedSnapshot, ArchiveFolder, FileStamp } from '../../server/archive/archive-folder.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 
@@ -29,6 +29,11 @@ export class MemoryArchiveFolder implements ArchiveFolder {
 
   async read(name: string, maxBytes = Number.POSITIVE_INFINITY): Promise<Uint8Array | null> {
     return this.files.get(name)?.subarray(-maxBytes) ?? null;
+  }
+
+  async stamp(name: string): Promise<FileStamp | null> {
+    const bytes = this.files.get(name)?.length ?? this.snapshots.get(name)?.manifest.bytes;
+    return bytes === undefined ? null : { bytes, modifiedAtMs: Number(this.damagedSnapshots.has(name)) };
   }
 
   async append(name: string, bytes: Uint8Array): Promise<void> {

@@ -365,6 +365,13 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['backup-stopped'],
       all({ backupMsAgo: 13 * DAY_MS, backupEveryMs: 7 * DAY_MS }),
     ],
+    ['a backup job with a full disk', { n2: { backupFailure: 'IO_FAILED' } }, ['backup-failing'], {}],
+    [
+      'a log archive that has stopped since the last backup',
+      all({ archiveMsAgo: 90_000, backupMsAgo: 100_000 }),
+      ['backup-failing'],
+      all({ archiveMsAgo: 90_000, backupMsAgo: 1_000 }),
+    ],
     [
       'no backup',
       all({ backupMsAgo: null, uptimeMs: 8 * DAY_MS }),

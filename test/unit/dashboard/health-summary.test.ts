@@ -261,3 +261,17 @@ test('the page has the findings of the commands, for the same statuses', () => {
   expect(findings).toEqual(diagnose(clusterReportOf(nodes)).findings);
   expect(findings.map(({ cause }) => cause)).toEqual(['clock-off', 'versions-differ']);
 });
+
+test('the page switches to a successor, and does not return to the replaced cluster of its own node', () => {
+  const old = reportOf('n1');
+  const members = old.members.slice(2);
+  const successor = reportOf('n3', {
+    clusterId: 'new',
+    predecessors: [old.clusterId ?? ''],
+    leader: 'n3',
+    members,
+  });
+  const cluster = clusterOf(old, reportOf('n2'), successor);
+  cluster.recordHomeStatus(old, 2_000);
+  expect(cluster.report.nodes.map(({ status }) => status)).toEqual([successor]);
+});

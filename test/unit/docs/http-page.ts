@@ -128,6 +128,9 @@ const PARAMS: Readonly<Record<RouteDescription['params'][number], string>> = {
   step: '`=NAME`: the step of the recovery',
   request: '`=JSON`: the arguments of that step',
   to: '`=ID`: the next leader. Without it, the leader chooses',
+  confirms: 'the download counts as a backup only when the client reports that it is saved',
+  outcome:
+    '`=saved`: a backup is stored. `=CODE`: the folder of a job fails with this error. `=usable`: it works again',
   everyMs:
     'The interval of the backup job that asks. The cluster raises an alert when the job has missed three runs.',
   local: "takes this node's own state, which needs no majority and may be old",

@@ -35,7 +35,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   CertificateEnds: ['certificate-ends'],
   CertificateEndsSoon: ['certificate-ends', 'certificate-ended'],
   BackupOverdue: ['backup-stopped', 'backup-overdue'],
-  ArchiveStalled: [],
+  ArchiveStalled: ['backup-failing'],
   DrillOverdue: [],
   VersionsDiffer: ['versions-differ'],
 };

@@ -39,6 +39,10 @@ function copyOf(machine: StateMachine): Store {
   return new Store(copy);
 }
 
+function jobAt(startMs: number): string {
+  return `~queue/q#scheduled/${String(startMs).padStart(16, '0')}/${'1'.repeat(16)}`;
+}
+
 describe('a key with a time to live', () => {
   test('is deleted at its deadline, not a millisecond before, and stays readable until then', () => {
     const store = new Store();
@@ -131,7 +135,26 @@ describe('a key with a time to live', () => {
     expect(copy.keys(ALL)).toEqual(['b']);
   });
 
-  test('has the time that it had left in a cluster that is restored from a backup', () => {
+  test('loses the age of the backup in a restore, unlike a lease', () => {
+    const store = new Store();
+    store.runAt(1_000, expiring('a', 5_000), expiring('b', 5_001), {
+      type: 'leaseGrant',
+      id: 7n,
+      ttlMs: 1_000,
+    });
+    store.runAt(1_000, expiring(jobAt(6_000), 1e9), expiring(jobAt(6_001), 1e9));
+    expect(store.machine.beginNewCluster({ revision: 100, clusterId: 'ab', ageMs: 5_000 })).toEqual({
+      keys: 1,
+      jobs: 1,
+    });
+    const restored = copyOf(store.machine);
+    expect(restored.machine.digest()).toBe(store.machine.digest());
+    expect(restored.keys(ALL)).toEqual(['b', jobAt(6_000), jobAt(6_001)]);
+    expect(restored.get('b')?.remainingMs).toBe(1);
+    expect([6_999, 7_000].map((ms) => restored.machine.leasesDue(ms, 1))).toEqual([[], [7n]]);
+  });
+
+  test('has the time that it had left in a new cluster that counts no age', () => {
     const store = new Store();
     store.runAt(1_000, expiring('a', 5_000));
     store.runAt(4_000);

@@ -44,6 +44,7 @@ const node: HttpNode = {
   isConsole: () => false,
   readLogbook: nobody,
   recordBackupTime: nobody,
+  recordBackupFailure: nobody,
   takeSnapshot: nobody,
   readLog: nobody,
 };

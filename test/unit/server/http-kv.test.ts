@@ -68,6 +68,7 @@ const node: HttpNode = {
   isConsole: () => false,
   readLogbook: unasked,
   recordBackupTime: () => Promise.resolve(),
+  recordBackupFailure: () => {},
 };
 
 let server: Server;

@@ -187,6 +187,7 @@ const node: HttpNode = {
   isConsole: () => false,
   readLogbook: unavailable,
   recordBackupTime: () => Promise.resolve(),
+  recordBackupFailure: () => {},
 };
 
 const addresses = await freeAddresses(4);

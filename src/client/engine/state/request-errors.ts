@@ -191,8 +191,8 @@ export function protocolViolation(link: NodeConnection, what: string): QuorateEr
   return new QuorateError('FRAME_INVALID', `${link.nodeId} ${what}`);
 }
 
-export function replacedError(): QuorateError {
-  return new QuorateError('UNAVAILABLE', 'a recovery has replaced its cluster');
+export function replacedError(code: 'UNAVAILABLE' | 'LEASE_NOT_FOUND' = 'UNAVAILABLE'): QuorateError {
+  return new QuorateError(code, 'a recovery has replaced its cluster');
 }
 
 export function pingTimeoutError(link: NodeConnection, now: Millis): QuorateError {

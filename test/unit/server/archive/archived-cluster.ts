@@ -121,12 +121,12 @@ export class ArchivedCluster {
   }
 
   /** Returns the restored keys, separated by spaces. A number is a revision. */
-  async restore(wanted: RestoreTarget | number, snapshot?: string): Promise<string> {
+  async restore(wanted: RestoreTarget | number, snapshot?: string, history?: string): Promise<string> {
     const target: RestoreTarget =
       typeof wanted === 'number' ? { type: 'revision', revision: wanted } : wanted;
     const state = { stateLimits: undefined, newMemory: () => ALL_IN_MEMORY };
     const warn = (message: string): void => void this.warnings.push(message);
-    const { machine } = await loadRestorePoint(this.folder, { target, state, snapshot, warn });
+    const { machine } = await loadRestorePoint(this.folder, { target, state, snapshot, history, warn });
     return new Store(machine).keys(ALL).join(' ');
   }
 

@@ -114,3 +114,15 @@ test('log files are deleted only with the snapshot before them, and those of oth
   expect(await cluster.verify()).toEqual({ ranges: ['1-2', '3-5'], damage: [] });
   expect(cluster.logFiles).toHaveLength(4);
 });
+
+test('a folder that is emptied is reported, and gets a new snapshot', async () => {
+  const cluster = await ArchivedCluster.start();
+  cluster.folder.files.clear();
+  cluster.folder.snapshots.clear();
+  await cluster.archiveInFile('a', 'b', 'c');
+  expect(cluster.events).toContainEqual({
+    type: 'failed',
+    error: expect.objectContaining({ code: 'CORRUPT' }),
+  });
+  expect(await cluster.restore({ type: 'end' })).toBe('a b c');
+});

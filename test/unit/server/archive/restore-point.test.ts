@@ -125,5 +125,26 @@ test('a revision that two clusters have is refused, unless a snapshot says which
   await expect(cluster.restore(2)).rejects.toThrow('several clusters or histories have this target');
   const snapshots = [...cluster.folder.snapshots.keys()];
   expect(await Promise.all(snapshots.map((name) => cluster.restore(2, name)))).toEqual(['old', 'new']);
-  expect(await cluster.restore(END)).toBe('new');
+});
+
+test('a folder with two clusters is restored only by a choice', async () => {
+  const cluster = await ArchivedCluster.start();
+  await cluster.archiveInFile('old');
+  cluster.log = new LogOfCluster('b'.repeat(32));
+  await cluster.run(2);
+  await cluster.archiveInFile('new');
+  for (const target of [END, at(cluster.nowMs)])
+    await expect(cluster.restore(target)).rejects.toThrow('the histories of 2 clusters');
+  const restore = (digit: string): Promise<string> => cluster.restore(END, undefined, digit.repeat(32));
+  expect([await restore('a'), await restore('b')]).toEqual(['old', 'new']);
+  await expect(restore('c')).rejects.toMatchObject(REFUSED);
+});
+
+test('a folder with two histories of one cluster is restored only by a choice', async () => {
+  const cluster = await ArchivedCluster.start();
+  await cluster.archiveInFile('old');
+  cluster.log = new LogOfCluster(undefined, 2);
+  await cluster.run(2);
+  await cluster.archiveInFile('new');
+  await expect(cluster.restore(END)).rejects.toThrow('2 histories of one cluster');
 });

@@ -144,3 +144,13 @@ function flipped(at: number): Buffer {
   spoilt[spoilt.length + at] = (spoilt.at(at) ?? 0) ^ 1;
   return spoilt;
 }
+
+test.each([
+  ['a clock that is ahead', Date.now() + 86_400_000, 0],
+  ['a clock that was never set', 5_000, undefined],
+])('a backup from a node with %s takes no time from any key', async (_what, stateAtMs, ageMs) => {
+  const store = new Store();
+  store.runAt(1_000, put('a', '1'));
+  await writeFile(backup, await backupOf(store.machine, stateAtMs));
+  expect(await restore(path.join(folder, 'new'))).toMatchObject({ ageMs, start: { clusterTimeMs: 1_000 } });
+});

@@ -1,0 +1,38 @@
+/** The loop of a backup job that looks for a successor cluster, and tells the nodes whether its folder is usable. */
+import type { ErrorCode, QuorateError } from '../../server/cli-exports.ts';
+import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
+import type { DownloadOptions } from './download.ts';
+import { findSources, reportOutcome } from './save.ts';
+
+/** The pause between two checks of the cluster, and between two of the folder. */
+export const CHECK_EVERY_MS = 2_000;
+
+/** The failures of the folder. `doctor` sees those of the cluster without the job. */
+const FOLDER_CODES: ReadonlySet<ErrorCode> = new Set(['IO_FAILED', 'CORRUPT', 'INVALID_ARGUMENT']);
+
+/** Runs until it is interrupted. Each search for nodes updates the follower in `options`. */
+export async function watchCluster(
+  options: DownloadOptions,
+  reporter: FailureReporter,
+  failures: () => readonly (QuorateError | null)[],
+): Promise<void> {
+  // A healthy job says so only once, or it would hide the failure of another job.
+  let isReportedUsable = false;
+  while (await sleepUnlessAborted(CHECK_EVERY_MS, options.interrupt)) {
+    const brief = { ...options, timeoutMs: Math.min(options.timeoutMs, CHECK_EVERY_MS) };
+    const nodes = await findSources(brief).catch((error: unknown) => {
+      if (toJobError(error).code === 'WRONG_CLUSTER')
+        reporter.report(
+          error,
+          'no snapshot is saved until the nodes of one cluster are stopped, or left out of --endpoints',
+        );
+      return [];
+    });
+    if (nodes.length === 0) continue;
+    reporter.forget();
+    const outcome = failures().find((each) => each !== null && FOLDER_CODES.has(each.code))?.code ?? 'usable';
+    if (outcome === 'usable' && isReportedUsable) continue;
+    const sent = await Promise.all(nodes.map((node) => reportOutcome(node, outcome, brief)));
+    isReportedUsable = outcome === 'usable' && sent.includes(true);
+  }
+}

@@ -1,0 +1,31 @@
+/** What this node has heard from backup jobs. It is kept in memory, because a job repeats it. Times are uptimes. */
+
+/** A job repeats its failure every few seconds. That of a job that has ended is forgotten after this time. */
+const FAILURE_KEPT_MS = 60_000;
+
+export class BackupJobs {
+  #archived: { readonly index: number; readonly atMs: number } | null = null;
+  #failure: { readonly code: string; readonly atMs: number } | null = null;
+
+  /** The last entry that a log archive had when it last asked this node. */
+  get archivedIndex(): number | null {
+    return this.#archived?.index ?? null;
+  }
+
+  recordArchived(index: number, atMs: number): void {
+    this.#archived = { index, atMs };
+  }
+
+  /** `code` is null if the job's folder is usable again. */
+  recordFailure(code: string | null, atMs: number): void {
+    this.#failure = code === null ? null : { code, atMs };
+  }
+
+  status(nowMs: number): { readonly backupFailure: string | null; readonly archiveMsAgo: number | null } {
+    const failure = this.#failure;
+    return {
+      backupFailure: failure !== null && nowMs - failure.atMs < FAILURE_KEPT_MS ? failure.code : null,
+      archiveMsAgo: this.#archived === null ? null : nowMs - this.#archived.atMs,
+    };
+  }
+}
