@@ -6,8 +6,9 @@
  *    becomes a voter, unless it was added as a replica. If it were promoted earlier, commits might have to wait for it
  *    (thesis §4.2.1).
  * 3. With a placement, each zone is filled in the order of `STANDINGS`. A voter that loses its place becomes a replica.
+ * 4. While that is impossible, ready replicas take the votes of absent voters of their own zones.
  */
-import type { Membership, Placement } from '../../raft/contract/membership.ts';
+import type { Membership } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { zoneOf } from '../../wire/names/zones.ts';
@@ -37,7 +38,7 @@ export interface Candidate<Id> {
 
 export type VoterChoice<Id> =
   | { readonly type: 'chosen'; readonly voters: readonly Id[] }
-  | { readonly type: 'unfilled'; readonly zone: string }
+  | { readonly type: 'unfilled'; readonly zone: string | null }
   | { readonly type: 'no majority'; readonly voters: readonly Id[] };
 
 export interface MembershipStep {
@@ -83,11 +84,25 @@ export function nextMembership(
     },
   );
   const choice = chooseVoters(placement, candidates);
-  if (choice.type !== 'chosen' || choice.voters.join() === voters.join()) return null;
+  const chosen = choice.type === 'chosen' ? choice.voters : replaceAbsentVoters(candidates);
+  if (chosen === null || chosen.join() === voters.join()) return null;
   return {
-    membership: withVoters(membership, choice.voters),
-    reason: `the placement gives the votes to ${choice.voters.map(nodeNameOf).join(', ')}`,
+    membership: withVoters(membership, chosen),
+    reason: `the placement gives the votes to ${chosen.map(nodeNameOf).join(', ')}`,
   };
+}
+
+/** Chooses voters so that each zone keeps its present number. Returns null if they would have no connected majority. */
+function replaceAbsentVoters(candidates: readonly Candidate<MemberId>[]): readonly MemberId[] | null {
+  const zones = candidates.filter(({ standing }) => standing !== 'ready replica').map(({ zone }) => zone);
+  const voters = [...new Set(zones)].map((zone) => ({
+    zone,
+    count: zones.filter((each) => each === zone).length,
+  }));
+  // Members without a zone need not be in the same place, so none is a spare for another.
+  const eligible = candidates.filter(({ zone, standing }) => zone !== null || standing !== 'ready replica');
+  const choice = chooseVoters({ voters }, eligible);
+  return choice.type === 'chosen' ? choice.voters : null;
 }
 
 function standingOf(
@@ -101,7 +116,7 @@ function standingOf(
 
 /** Fills every zone of the placement, or none. The voters are sorted. Among equal candidates the earlier one wins. */
 export function chooseVoters<Id extends string>(
-  placement: Placement,
+  placement: { readonly voters: readonly { readonly zone: string | null; readonly count: number }[] },
   candidates: readonly Candidate<Id>[],
 ): VoterChoice<Id> {
   const ranked = candidates.toSorted((a, b) => STANDINGS.indexOf(a.standing) - STANDINGS.indexOf(b.standing));
