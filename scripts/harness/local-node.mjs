@@ -82,8 +82,9 @@ export class LocalNode extends SupervisedProcess {
    */
   async ready() {
     const ready = this.untilReady(() => this.#isReady);
+    const tls = this.#clientKeys === undefined ? undefined : path.join(this.#clientKeys, '..', 'root');
     await (this.#plan.founding?.isNew === true
-      ? initWhile({ client: this.addresses.client, tls: this.#clientKeys }, ready)
+      ? initWhile({ client: this.addresses.client, tls }, ready)
       : ready);
   }
 

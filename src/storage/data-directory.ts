@@ -52,6 +52,7 @@ import {
   type LostVerdict,
   readLostFolders,
 } from './directory/lost-folders.ts';
+import { ACCESS_FILE, type AccessRecord, encodeAccessRecord } from './directory/access-file.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
 import { openLog } from './log/log-opening.ts';
 import type { DurableLog } from './log/log-store.ts';
@@ -427,6 +428,10 @@ export class DataDirectory {
 
   async saveLastClients(lastClients: readonly NamedAddress[]): Promise<void> {
     await this.#updateIdentityFile({ lastClients });
+  }
+
+  async saveAccess(record: AccessRecord): Promise<void> {
+    await this.#enqueue(() => this.#parts.handle.files.replace(ACCESS_FILE, encodeAccessRecord(record)));
   }
 
   async savePeerWriteCounts(peerWriteCounts: PeerWriteCounts): Promise<void> {

@@ -14,7 +14,8 @@ export type {
   OpenEngineOptions,
   DirectoryHandle,
 } from './contract/interfaces.ts';
-export { LOCAL_DISK } from './disk/local-disk.ts';
+export { ACCESS_FILE, type AccessRecord, decodeAccessRecord, logIdOf } from './directory/access-file.ts';
+export { LOCAL_DISK, readAccessFile } from './disk/local-disk.ts';
 export { type OpenLogOptions, openLog } from './log/log-opening.ts';
 export {
   type IncomingSnapshot,

@@ -44,7 +44,7 @@ test('two commands create all certificates for a cluster and its clients, and wi
   const args = ['start', '--id', 'n1', '--data', data, '--cluster', 'one', '--peers', there.peers];
   const secured = ['--client', there.client, '--tls', path.join(certs, 'n1')];
   await using node = new Running([...args, ...secured]);
-  await initWhile({ client: there.client, tls: path.join(certs, 'client') }, node.prints(/"event":"ready"/));
+  await initWhile({ client: there.client, tls: path.join(certs, 'root') }, node.prints(/"event":"ready"/));
   const endpoints = ['--endpoints', there.client];
   const tls = ['--tls', path.join(certs, 'client')];
   expect(await quorate(['put', 'a', 'b', ...endpoints, ...tls])).toMatchObject({ code: 0 });

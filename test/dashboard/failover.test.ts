@@ -115,6 +115,7 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   const hosts = nodes.flatMap(({ client, peer }) => [client, peer]).map((each) => each.replace(/:.*/u, ''));
   const authority = new TestAuthority(hosts);
   // The harness needs this certificate for `init`.
+  await writeKeys(path.join(backend.folder, 'certs', 'root'), authority.keys('root', 'client'));
   await writeKeys(path.join(backend.folder, 'certs', 'client'), authority.keys('client', 'client'));
   await Promise.all(
     nodes.map(async (node) => {

@@ -69,7 +69,15 @@ test('the trail names the principals that logged in, wrote, read, were refused o
     { principal: 'user:client', address },
   ];
   expect(records).toMatchObject([
-    { node: 'n1', audit: 'admin', ...byOps, operation: 'init', target: 'test', outcome: 'applied' },
+    {
+      node: 'n1',
+      audit: 'admin',
+      principal: 'user:root',
+      address,
+      operation: 'init',
+      target: 'test',
+      outcome: 'applied',
+    },
     {
       audit: 'admin',
       ...byOps,

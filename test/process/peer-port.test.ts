@@ -45,7 +45,7 @@ test('a report of another history stops a node only if it comes from a member', 
   const authority = new TestAuthority(hosts);
   const folderOf = (name: string): string => path.join(backend.folder, 'certs', name);
   for (const { id } of nodes) await writeKeys(folderOf(id), authority.keys(id));
-  await writeKeys(folderOf('client'), authority.keys('client', 'client'));
+  for (const name of ['client', 'root']) await writeKeys(folderOf(name), authority.keys(name, 'client'));
   await Promise.all(nodes.map((node) => node.startWith(['--tls', folderOf(node.id)])));
   const { client, peer } = cluster.node('n1');
   const status = async () => await readStatus({ client, tls: folderOf('client') }, 5_000);

@@ -30,6 +30,7 @@ async function secured(): Promise<Secured> {
   const authority = new TestAuthority(hostsOf(nodes));
   const folderOf = ({ id }: { readonly id: string }): string => path.join(backend.folder, 'certs', id);
   for (const node of nodes) await writeKeys(folderOf(node), authority.keys(node.id));
+  await writeKeys(folderOf({ id: 'root' }), authority.keys('root', 'client'));
   const tls = await writeKeys(folderOf({ id: 'client' }), authority.keys('client', 'client'));
   const url = cluster.endpoints.replace('quorate:', 'quorates:');
   return { cluster, authority, tls, url, argsOf: (node) => [...node.args, '--tls', folderOf(node)] };

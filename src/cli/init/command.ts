@@ -44,7 +44,7 @@ Do not run it for a node that has lost its data, which rejoins by itself, or aft
 a service, a job or a hook: if nodes lose their data while the other members are unreachable, it founds a second cluster.
 
 It waits until every node has run for ${INIT_MIN_UPTIME_MS / 1_000} s, so that the members of an existing cluster can reach them first. With TLS it
-needs a client certificate; an access token is not enough.
+needs the client certificate root, or the certificate of a node.
 
 Exit codes: 0 founded now or before, 4 an empty node knows of an existing cluster, or the cluster was not founded with
 the rules of --access (INIT_REJECTED), 5 a node is missing or has other settings (NOT_FOUNDED, UNAVAILABLE), 6 interrupted: repeat it.

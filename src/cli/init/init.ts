@@ -36,6 +36,7 @@ export async function runInit({
     ? `founded cluster ${clusterId}`
     : `cluster ${clusterId} exists already; nothing was changed`;
   await out.printOne({ json: { clusterId, isNew }, raw: line, cells: [line] });
+  if (statuses === null) return;
   const notes = statuses.flatMap(({ id, phase, waitingFor }) =>
     phase === 'serving' ? [] : `${id} is ${phase}: ${waitingFor}`,
   );
@@ -62,14 +63,19 @@ async function readRules(file: string, io: Io): Promise<string> {
   return `${text}\n`;
 }
 
-/** Returns the statuses of the endpoints once one of them has a leader, or all if the cluster is new. */
+/**
+ * Returns the statuses of the endpoints once one of them has a leader, or all if the cluster is new. Returns null if all
+ * refuse the login, as the members of a cluster do with a node's certificate.
+ */
 async function waitForLeader(
   connection: ConnectionSettings,
   isNew: boolean,
-): Promise<readonly ParsedStatus[]> {
+): Promise<readonly ParsedStatus[] | null> {
   const untilMs = performance.now() + LEADER_WAIT_MS;
   for (;;) {
-    const statuses = (await fetchEndpointStatuses(connection)).flatMap(({ status }) => status ?? []);
+    const responses = await fetchEndpointStatuses(connection);
+    if (responses.every(({ rejection = null }) => rejection !== null)) return null;
+    const statuses = responses.flatMap(({ status }) => status ?? []);
     const isLed = statuses.some(hasLeader) && (!isNew || statuses.every(hasLeader));
     if (isLed || performance.now() >= untilMs) return statuses;
     await sleep(POLL_INTERVAL_MS);

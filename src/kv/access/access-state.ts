@@ -34,6 +34,11 @@ export class AccessState {
     this.#needsLogin = needsLogin(rules);
   }
 
+  /** Whether nothing has ever changed the rules. */
+  get isInitial(): boolean {
+    return this.revision === FIRST_ACCESS_REVISION && !this.rules.usesTls;
+  }
+
   /** Returns the rights of a request's sender, or null if the sender may do everything. */
   rightsOf({ principal, credential = '' }: Sender): Rights | null {
     if (!this.#needsLogin || principal === 'node') return null;

@@ -5,7 +5,7 @@ import type { TableRows } from '../contract/state-row.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashAccess } from '../digest/state-hash.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
-import { AccessState, FIRST_ACCESS_REVISION } from './access-state.ts';
+import { AccessState } from './access-state.ts';
 import { decodeChanges, encodeChanges } from './change-codec.ts';
 import type { AccessChange, ChangeRejection } from './changes.ts';
 import { applyChanges } from './rules-draft.ts';
@@ -65,8 +65,8 @@ export class AccessTable {
 
   /** Returns the rows of the present rules, one on each page. Each is encoded when it is read. */
   pages(): Iterable<readonly TableRows['access'][]> {
-    const { revision, rules } = this.#current;
-    if (revision === FIRST_ACCESS_REVISION && !rules.usesTls) return [];
+    const { revision, rules, isInitial } = this.#current;
+    if (isInitial) return [];
     return {
       *[Symbol.iterator]() {
         for (const page of pagesOfRules(rules))

@@ -67,12 +67,13 @@ export class Authenticator implements Authentication {
   }
 
   /** Returns the client's identity, or why it has none although a login is needed. */
-  identify({ certificate, token, address }: Presented): Identity | string {
+  identify(presented: Presented): Identity | string {
+    const { token, address } = presented;
     const byToken = token === null ? null : this.#identifyToken(token, address);
     if (byToken !== null) return byToken;
     const { needsLogin, state } = this.access;
     if (token !== null && needsLogin && state !== null) return 'the token is unknown, revoked or expired';
-    const byCertificate = this.#identifyCertificate(certificate, address);
+    const byCertificate = this.#identifyCertificate(presented);
     return typeof byCertificate === 'string' && !needsLogin ? anonymous(address) : byCertificate;
   }
 
@@ -92,13 +93,16 @@ export class Authenticator implements Authentication {
     return { principal: `user:${found.user}`, credential: tokenCredential(found.hash), address, endsAtMs };
   }
 
-  #identifyCertificate(certificate: CertificateCheckResult, address: string): Identity | string {
+  #identifyCertificate({ certificate, address, isFounding = false }: Presented): Identity | string {
     if (certificate.kind !== 'valid') return describeCertificateProblem(certificate);
     const { name, node, serials, isFromPeerCa, endsAt } = certificate;
     if (name === null) return 'the certificate has neither a common name nor a URI name, so it names no user';
-    if (node !== null && (certificate.isMarkedAsNode === true || this.#parts.isNodeName?.(node) === true))
+    const isNode =
+      node !== null && (certificate.isMarkedAsNode === true || this.#parts.isNodeName?.(node) === true);
+    if (isNode && !isFounding)
       return `the certificate of node ${name} is only for connections between nodes: make one for clients with quorate certs --clients NAME`;
-    const credential = certificateCredential(name === ROOT && isFromPeerCa ? 'root' : 'certificate', serials);
+    const isRoot = (name === ROOT || isNode) && isFromPeerCa;
+    const credential = certificateCredential(isRoot ? 'root' : 'certificate', serials);
     const identity = { principal: userPrincipal(name), credential, address, endsAtMs: endsAt };
     if (endsAt <= this.#nowMs)
       return describeCertificateProblem({ kind: 'rejected', fault: 'CERT_HAS_EXPIRED' });

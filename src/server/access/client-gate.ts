@@ -23,6 +23,7 @@ import { DASHBOARD_PATHS } from '../http/dashboard-files.ts';
 import { PROBES } from '../http/probes.ts';
 import { HttpTarget } from '../http/request-target.ts';
 import { anonymous } from './authenticator.ts';
+import { DAMAGED_RULES } from './node-access.ts';
 import { TrustedProxies } from './proxies.ts';
 import { extractToken, parsePasswordToken } from './tokens.ts';
 
@@ -36,6 +37,11 @@ export const OPEN_PATHS: ReadonlySet<string> = new Set([
   ...ANONYMOUS_GRPC_PATHS,
   ...DASHBOARD_PATHS,
 ]);
+
+const DATA_PATH = /^\/v1\/(?:kv\/|(?:snapshot|log)(?:\?|$))/u;
+
+/** The paths that `quorate init` asks. */
+const FOUNDING_PATH = /^\/v1\/(?:init|status)(?:\?|$)/u;
 
 /** `/v1/access`, and the methods of etcd's Auth service except those that only read. */
 const ACCESS_CHANGE_PATH =
@@ -100,6 +106,20 @@ export class ClientGate {
 
   /** Returns why a new request is refused, or null. */
   readonly admit = (request: AnyRequest, wants: Wants): HttpRejection | null => {
+    const { source } = this.#authenticator.access;
+    if (source === 'core' || source === 'none' || isOpen(request, wants))
+      return this.#checkLogin(request, wants);
+    const rejection = source === 'file' ? this.#checkLogin(request, wants) : unauthenticated(DAMAGED_RULES);
+    if (rejection === null || !asksForData(request, wants)) return rejection;
+    // The credential may be newer than the file. The client must try another node instead of giving up.
+    return {
+      status: 503,
+      code: 'UNAVAILABLE',
+      message: `this node does not serve yet; ${rejection.message}`,
+    };
+  };
+
+  #checkLogin(request: AnyRequest, wants: Wants): HttpRejection | null {
     const refused = this.#refused.get(request);
     const { access, failures } = this.#authenticator;
     if (refused !== undefined && access.needsLogin && access.state !== null)
@@ -121,7 +141,7 @@ export class ClientGate {
     // etcd has no words for a faulty certificate, because it refuses one in the handshake.
     if (!isForEtcd(request) || (hasCertificate && !hasToken)) return unauthenticated(message);
     return hasToken ? INVALID_ETCD_TOKEN : NO_ETCD_USER;
-  };
+  }
 
   #describeMissingLogin(problem: string): string {
     if (this.#certificates === null) return 'this cluster needs a user and password';
@@ -129,7 +149,7 @@ export class ClientGate {
   }
 
   /** Remembers the request's user, if it has one. Returns why it has none although a login is needed, or null. */
-  #identify(request: IncomingRequest): string | null {
+  #identify(request: IncomingRequest & Pick<AnyRequest, 'url'>): string | null {
     const token = extractToken(request.headers);
     if (token === null && this.#certificates === null && !this.#authenticator.access.needsLogin) return null;
     const identity =
@@ -137,6 +157,10 @@ export class ClientGate {
       this.#authenticator.identify({
         certificate: this.#certificateOf(request),
         token,
+        isFounding:
+          this.#authenticator.access.source === 'none' &&
+          request.headers.upgrade === undefined &&
+          FOUNDING_PATH.test(request.url ?? ''),
         address: this.#proxies.addressOf(request),
       });
     if (typeof identity === 'string') return identity;
@@ -195,6 +219,10 @@ function isOpen({ method, url = '/' }: AnyRequest, wants: Wants): boolean {
 /** Such a request may end its own credential, and must still get its answer. It is judged at its place in the log. */
 function changesAccess({ method, url = '/' }: AnyRequest, wants: Wants): boolean {
   return wants === 'response' && method === 'POST' && ACCESS_CHANGE_PATH.test(new HttpTarget(url).path);
+}
+
+function asksForData(request: AnyRequest, wants: Wants): boolean {
+  return wants === 'webSocket' || isForEtcd(request) || DATA_PATH.test(request.url ?? '');
 }
 
 function unauthenticated(message: string): HttpRejection {

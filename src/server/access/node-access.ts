@@ -1,6 +1,6 @@
 /**
- * The access rules as this node last applied them. They outlast its Raft core, so that a node which installs a snapshot
- * or takes part in a recovery still knows its users.
+ * The access rules as this node last applied them. They outlast its Raft core and its process (stored-access.ts), so that
+ * a node which replays its log, installs a snapshot or takes part in a recovery still knows its users.
  */
 import type { AccessState } from '../../kv/access/access-state.ts';
 import { isRootCertificate } from '../../kv/access/credentials.ts';
@@ -10,8 +10,19 @@ import type { Sender } from '../../kv/contract/principal.ts';
 import type { Cancel } from '../../transport/index.ts';
 import { describeDenial, type RequestRejection } from '../authorization/rejections.ts';
 
-/** What a node without the cluster's state does for every client that gets in. These reveal and change no data. */
-const STATELESS_OPERATIONS: ReadonlySet<string> = new Set(['init', 'survey']);
+export const DAMAGED_RULES: string =
+  'the file quorate.access of this node is damaged, so it admits no client until it has the access rules from its log ' +
+  'or its cluster. If it cannot get them, keep untrusted clients away, delete that file and restart the node';
+
+const INIT_NEEDS_ROOT: RequestRejection = {
+  code: 'PERMISSION_DENIED',
+  message: "init needs the certificate root or a node's certificate",
+  details: { hint: 'use --tls with the folder root that quorate certs makes' },
+};
+
+type KnownRules =
+  | { readonly source: 'none' | 'damaged file'; readonly state: null }
+  | { readonly source: 'file' | 'core'; readonly state: AccessState };
 
 const NO_STATE: RequestRejection = {
   code: 'PERMISSION_DENIED',
@@ -25,24 +36,34 @@ const NO_STATE: RequestRejection = {
 export class NodeAccess {
   readonly hasTls: boolean;
   readonly #listeners = new Set<() => void>();
-  #state: AccessState | null = null;
+  #known: KnownRules = { source: 'none', state: null };
 
   constructor({ hasTls }: { readonly hasTls: boolean }) {
     this.hasTls = hasTls;
   }
 
-  /** null until the node has had the cluster's state in this process (`NodeLoop.access`). */
+  /** null if the node has neither stored rules, nor had the cluster's state in this process (`NodeLoop.access`). */
   get state(): AccessState | null {
-    return this.#state;
+    return this.#known.state;
+  }
+
+  get source(): KnownRules['source'] {
+    return this.#known.source;
   }
 
   get needsLogin(): boolean {
-    return this.#state === null ? this.hasTls : needsLogin(this.#state.rules, this.hasTls);
+    const { source, state } = this.#known;
+    return state === null ? this.hasTls || source === 'damaged file' : needsLogin(state.rules, this.hasTls);
+  }
+
+  /** Takes the rules of the data directory, before the ports open. */
+  restore(state: AccessState | 'damaged'): void {
+    this.#known = state === 'damaged' ? { source: 'damaged file', state: null } : { source: 'file', state };
   }
 
   update(state: AccessState): void {
-    if (state === this.#state) return;
-    this.#state = state;
+    if (state === this.state) return;
+    this.#known = { source: 'core', state };
     for (const listener of this.#listeners) listener();
   }
 
@@ -54,10 +75,12 @@ export class NodeAccess {
 
   /** Judges a request that does not pass through the event loop. Returns null if it is allowed. */
   check(sender: Sender, right: AccessRight, operation: string): RequestRejection | null {
-    if (this.#state !== null)
-      return describeDenial(sender, this.#state.rightsOf(sender)?.check([right]) ?? null);
-    const isHarmless = right.right === 'observe' || STATELESS_OPERATIONS.has(operation);
+    const { source, state } = this.#known;
     // Without TLS there is no certificate root, and anyone who reaches the node can also act as its peer.
-    return isHarmless || !this.hasTls || isRootCertificate(sender.credential ?? '') ? null : NO_STATE;
+    const isTrusted = !this.hasTls || isRootCertificate(sender.credential ?? '');
+    // A node that has run a core belongs to a cluster, so `init` founds nothing there.
+    if (operation === 'init' && source !== 'core' && !isTrusted) return INIT_NEEDS_ROOT;
+    if (state !== null) return describeDenial(sender, state.rightsOf(sender)?.check([right]) ?? null);
+    return isTrusted || right.right === 'observe' || operation === 'survey' ? null : NO_STATE;
   }
 }

@@ -9,8 +9,10 @@ import {
   revisionOfTime,
   type StateMachine,
 } from '../../kv/index.ts';
+import { encodeChanges } from '../../kv/access/change-codec.ts';
+import { pagesOfRules } from '../../kv/access/difference.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
-import { type DataDirectory, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
+import { type DataDirectory, logIdOf, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
 import type { SnapshotManifest, SnapshotStore, SnapshotWriter } from '../../storage/index.ts';
 import type { PeerEndpoint } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -137,7 +139,10 @@ async function writeDirectories(
   const { term } = restore.manifest.last;
   const start = await writeFirstSnapshot(stores, { clusterId: genesis.clusterId, term, membership }, restore);
   const { last } = start;
+  const { rules, revision, isInitial } = restore.machine.access;
+  const pages = Array.from(pagesOfRules(rules), encodeChanges);
   for (const directory of directories) {
+    if (!isInitial) await directory.saveAccess({ logId: logIdOf(directory.identity), term, revision, pages });
     const { baseIndex } = await directory.openLog(membership);
     if (baseIndex !== last.index)
       throw new Error(`the restored log has base index ${baseIndex}; expected ${last.index}`);

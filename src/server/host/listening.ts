@@ -33,6 +33,8 @@ export interface Identity extends Caller {
 export interface Presented {
   readonly certificate: CertificateCheckResult;
   readonly token: string | null;
+  /** True for a request of `quorate init` to a node without rules. A node's certificate then counts as root. */
+  readonly isFounding?: boolean;
   readonly address: string;
 }
 
@@ -51,6 +53,7 @@ export type CredentialKind = 'none' | 'certificate' | 'token' | 'password';
 export interface Authentication {
   readonly access: {
     readonly state: AccessState | null;
+    readonly source: 'none' | 'damaged file' | 'file' | 'core';
     readonly needsLogin: boolean;
     subscribe(listener: () => void): Cancel;
   };

@@ -34,6 +34,8 @@ export interface NodeHost {
   /** Returns random bytes. On a real machine they are cryptographically secure. */
   randomBytes(count: number): Uint8Array;
   openDirectory(settings: NodeSettings): Promise<NodeDirectory>;
+  /** Reads the stored access rules without opening or changing the data directory; null if there are none. */
+  readAccessFile(dataDir: string): Promise<Uint8Array | null>;
   /** Reports the free space for the data directory, or null if it is unknown. */
   freeBytes(dataDir: string, done: (bytes: number | null) => void): void;
   /**
@@ -86,6 +88,7 @@ export type NodeDirectory = Pick<
   | 'saveGenesis'
   | 'saveMembership'
   | 'saveLastClients'
+  | 'saveAccess'
   | 'completeJoin'
   | 'hasOtherVoters'
   | 'replaceWithEmpty'

@@ -60,6 +60,10 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
     readonly state: AccessState | null;
     check(sender: Sender, right: AccessRight, operation: string): RequestRejection | null;
   };
+  /** Resolves when the rules that the node has applied would also hold after a crash. */
+  accessSaved(): Promise<void>;
+  /** Whether the running core has replayed its log and the entry that made the node a member. */
+  hasState(): boolean;
   readonly audit?: AuditSink | undefined;
   /** Returns the parts that count connections and their traffic. A part is null until the node has started it. */
   ports(): {
@@ -79,6 +83,7 @@ export class HttpBackend
       | 'require'
       | 'rights'
       | 'readAccess'
+      | 'accessSaved'
       | 'audit'
       | 'init'
       | 'recover'
@@ -129,6 +134,7 @@ export class HttpBackend
       require: (right, operation) => this.#require(caller, right, operation),
       rights: () => this.#rightsOf(caller),
       readAccess: (timeoutMs) => this.#readAccess(timeoutMs, principal),
+      accessSaved: () => this.#owner.accessSaved(),
       readLogbook: (timeoutMs) => this.readLogbook(timeoutMs),
       audit: (action) => this.#owner.audit?.record({ audit: 'admin', principal, address, ...action }),
       status: () => this.status(),
@@ -285,7 +291,7 @@ export class HttpBackend
     }
     if (timeoutMs === 'local') this.#requireServingCore();
     else await this.catchUp(timeoutMs);
-    if (this.#owner.access.state === null)
+    if (!this.#owner.hasState())
       throw new QuorateError(
         'UNAVAILABLE',
         `${id} is replaying its log or fetching its data; use another node`,

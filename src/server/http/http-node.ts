@@ -50,6 +50,8 @@ export interface HttpNode {
   rights(): readonly AccessRight[];
   /** Resolves with rules that include every change that was answered before the call. It checks no right. */
   readAccess(timeoutMs: number): Promise<AccessState>;
+  /** Resolves when the rules that the node has applied would also hold after a crash. */
+  accessSaved(): Promise<void>;
   /** Like `readAccess`, for the logbook. */
   readLogbook(timeoutMs: number): Promise<Logbook>;
   /** Adds an administrative action of the principal to the audit trail. */

@@ -345,7 +345,7 @@ async function serveInit(response: ServerResponse, url: HttpTarget, node: HttpNo
     if (node.credential.startsWith('token:'))
       throw new QuorateError(
         'PERMISSION_DENIED',
-        'init needs a client certificate of the CA; an access token is not enough',
+        'init needs the certificate root; an access token is not enough',
       );
     const body = await readBody(response.req, node, MAX_ACCESS_BYTES);
     const access = body.length === 0 ? undefined : body.toString();

@@ -41,6 +41,7 @@ export async function serveAccessChange(
     ifRevision,
     timeoutMs: timeoutOf(url),
   });
+  await node.accessSaved();
   sendJson(response, 200, { revision });
 }
 

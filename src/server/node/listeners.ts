@@ -45,6 +45,7 @@ export async function bindPorts(
   // Check again that no port is exposed without protection. A program that embeds the node may have changed the
   // settings since they were validated.
   if (certificates === null) rejectExposedPorts(settings);
+  certificates?.setRevokedSerials(authentication.access.state?.rules.revokedSerials ?? new Set());
   const gate = new ClientGate(authentication, certificates, settings.trustedProxies ?? []);
   // The handshake knows nothing of revocations, and is not repeated when a CA is removed.
   const demandCertificate = (request: AnyRequest): HttpRejection | null => {

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { clearImmediate, setImmediate } from 'node:timers';
 import { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from '../../kv/rows/memory-options.ts';
-import { openDataDirectory, ScratchFile } from '../../storage/index.ts';
+import { openDataDirectory, readAccessFile, ScratchFile } from '../../storage/index.ts';
 import { dialWebSocket, systemClock } from '../../transport/index.ts';
 import type { NodeCertificates } from '../access/node-certificates.ts';
 import type { HostClock, NodeHost } from '../host/node-host.ts';
@@ -65,6 +65,7 @@ export const machineHost: NodeHost = {
       randomBytes,
       schedule: systemClock.schedule,
     }),
+  readAccessFile,
   freeBytes: (dataDir, done) => freeDiskBytes(path.resolve(dataDir), done),
   maxOpenFiles,
   openHeap: () => new V8HeapMeter(),

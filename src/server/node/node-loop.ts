@@ -234,11 +234,17 @@ export class NodeLoop {
    */
   get access(): AccessState | null {
     if (this.#hasState) return this.#machine.access;
-    const { appliedIndex, isUnfinished, access } = this.#machine;
+    const { appliedIndex, access } = this.#machine;
     this.#hasState =
-      appliedIndex - (isUnfinished ? 1 : 0) >= this.#committedAtStart &&
+      !this.isReplaying &&
       membersOf(this.#raft.membershipAt(appliedIndex).membership).includes(this.#view.self);
     return this.#hasState ? access : null;
+  }
+
+  /** True until the node has applied what it knew to be committed at its start. */
+  get isReplaying(): boolean {
+    const { appliedIndex, isUnfinished } = this.#machine;
+    return appliedIndex - (isUnfinished ? 1 : 0) < this.#committedAtStart;
   }
 
   /** Returns the access rules if this node leads and has applied all that is committed; otherwise null. */

@@ -12,7 +12,9 @@ import type { OpenConnection } from '../../api/connection.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { NodeAccess } from '../access/node-access.ts';
+import { logIdOf } from '../../storage/index.ts';
+import { DAMAGED_RULES, NodeAccess } from '../access/node-access.ts';
+import { StoredAccess } from '../access/stored-access.ts';
 import { encodeFirstRules } from '../authorization/first-rules.ts';
 import { ReconnectDelays } from '../clients/reconnect-delays.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
@@ -32,6 +34,7 @@ import { HttpBodies } from '../http/bodies.ts';
 import { HttpBackend } from '../http/backend.ts';
 import { FailoverRecorder } from '../leader/failover-recorder.ts';
 import { describeRetirement, Survivor } from '../recovery/survivor.ts';
+import type { RecoveryRequest, SurvivorReport } from '../recovery/steps.ts';
 import { DescriptorMonitor } from '../space/descriptor-monitor.ts';
 import { DiskMonitor } from '../space/disk-monitor.ts';
 import { HeapMonitor } from '../space/heap-monitor.ts';
@@ -43,7 +46,8 @@ import { describeNode, isCoreReady, type StartTime, captureStartTime } from './d
 import { conditionOf } from './node-condition.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
 
-const WITHOUT_STATE = 'it is replaying its log, has just joined and is fetching its data, or was removed';
+const WITHOUT_STATE =
+  'it is replaying its log or needs a leader to finish that, has just joined and is fetching its data, or was removed';
 
 export class RunningNode {
   readonly id: string;
@@ -59,6 +63,7 @@ export class RunningNode {
   readonly #clients: ClientServices;
   readonly #reconnects = new ReconnectDelays();
   readonly #access: NodeAccess;
+  readonly #storedAccess: StoredAccess;
   readonly #http: HttpBackend;
   readonly #protocols: ClientProtocols;
   readonly #inits: InitRequests;
@@ -99,6 +104,12 @@ export class RunningNode {
       restart: (work) => this.#restartForRecovery(work),
     });
     this.#access = new NodeAccess({ hasTls: (settings.tls ?? null) !== null });
+    this.#storedAccess = new StoredAccess({
+      access: this.#access,
+      clock: host.clock,
+      save: async (record) => await this.#directory?.saveAccess(record),
+      failed: (error) => this.#fail(error),
+    });
     this.#http = new HttpBackend(
       {
         core: () => this.core,
@@ -108,10 +119,12 @@ export class RunningNode {
         events: this.#recentEvents,
         faults: host.faults,
         access: this.#access,
+        accessSaved: () => this.#storedAccess.saved,
+        hasState: () => (this.core?.loop.access ?? null) !== null,
         audit: host.audit,
         ports: () => ({ descriptors: this.#descriptors, peers: this.#peers, etcd: this.#protocols.etcd }),
         init: (options) => this.init(options),
-        recover: (request) => this.survivor.handle(request),
+        recover: (request) => this.#recover(request),
         changeMembers: (...request) => this.changeMembers(...request),
       },
       settings.limits,
@@ -186,6 +199,7 @@ export class RunningNode {
 
   /**
    * Starts the node. The ports are opened before the data directory, so that a port in use leaves the disk unchanged.
+   * Only the stored access rules are read earlier, because they must hold from the first connection.
    */
   async open(): Promise<void> {
     const handlers: NodeHandlers = {
@@ -193,6 +207,8 @@ export class RunningNode {
       onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
       isOriginAllowed: (origin) => this.#recentEvents.dashboardOrigins.isAllowed(origin),
     };
+    this.#storedAccess.load(await this.#host.readAccessFile(this.#settings.dataDir));
+    if (this.#access.source === 'damaged file') this.#log.warn({ code: 'CORRUPT' }, DAMAGED_RULES);
     this.#listeners = await this.#host.bind(this.#settings, handlers, this.#protocols.authenticator);
     this.#settings = withBoundPorts(this.#settings, this);
     this.#watchDescriptors(this.#listeners.client);
@@ -244,12 +260,23 @@ export class RunningNode {
 
   /** Passes the access rules of the running core to the ports. Returns false if this node must serve no data. */
   #followAccess(): boolean {
-    const state = this.core?.loop.access ?? null;
-    if (state === null) return false;
-    this.#access.update(state);
+    const { core } = this;
+    const state = core?.loop.access ?? null;
+    if (core === null || state === null || this.#directory === null) return false;
+    if (state !== this.#access.state) {
+      const applied = { state, logId: logIdOf(this.#directory.identity), term: core.loop.applied.term };
+      if (this.#closing !== null || !this.#storedAccess.adopt(applied)) return false;
+    }
     if (!state.rules.usesTls || this.#access.hasTls || this.#settings.insecure) return true;
     if (!this.#hasFailed) this.#fail(missingTlsError());
     return false;
+  }
+
+  async #recover(request: RecoveryRequest): Promise<SurvivorReport> {
+    // After a crash, the log can have a revocation that the stored rules lack.
+    if (request.step !== 'survey' && this.core?.loop.isReplaying === true)
+      throw new QuorateError('UNAVAILABLE', `${this.id} is replaying its log; repeat the command`);
+    return await this.survivor.handle(request);
   }
 
   #disconnectAll(reason: QuorateError): void {
@@ -331,6 +358,7 @@ export class RunningNode {
       await before;
       await former.close();
       await lifecycle?.close();
+      await this.#storedAccess.saved;
       await work();
       this.#joinCluster(directory);
     })();
@@ -486,6 +514,7 @@ export class RunningNode {
     if (this.#phase === 'stopping' && !this.#hasFailed) await this.#lifecycle?.storeCommitIndex();
     await this.#lifecycle?.close();
     await this.#host.audit?.stop();
+    await this.#storedAccess.saved;
     await this.#directory?.close();
   }
 

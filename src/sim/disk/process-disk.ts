@@ -17,6 +17,7 @@ import {
   UNFINISHED_LOST_FOLDER,
 } from '../../storage/directory/folder-inspection.ts';
 import { IDENTITY_FILE } from '../../storage/directory/identity.ts';
+import { ACCESS_FILE } from '../../storage/directory/access-file.ts';
 import { corruptError, lockedError } from '../../storage/contract/errors.ts';
 import { snapshotIdOfFile } from '../../storage/snapshots/manifest.ts';
 import type { Kernel } from '../kernel/kernel.ts';
@@ -61,6 +62,10 @@ export class ProcessDisk implements Disk {
   /** Whether no write is in progress. */
   get isIdle(): boolean {
     return this.#inFlight.size === 0;
+  }
+
+  get accessFile(): Uint8Array | null {
+    return this.#device.image.files.get(ACCESS_FILE) ?? null;
   }
 
   at(path: string): DirectoryHandle {
@@ -229,7 +234,9 @@ class SimulatedDirectory implements DirectoryHandle {
     const device = this.#device;
     const names = await this.#process.after(device.drawReadLatencyMs(), () => {
       if (device.lockedBy !== null) throw lockedError(this.path);
-      return [...device.image.files.keys()].filter((name) => !name.startsWith(LOST_FOLDER));
+      return [...device.image.files.keys()].filter(
+        (name) => !name.startsWith(LOST_FOLDER) && name !== ACCESS_FILE,
+      );
     });
     const identity = device.image.files.get(IDENTITY_FILE);
     // The simulated disk cannot rename, so the file that stands for the unfinished folder holds its final name.

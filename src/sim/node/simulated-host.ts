@@ -72,6 +72,7 @@ export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): Nod
       env.onListening(handlers, authentication);
       return Promise.resolve(bindPorts(self, network, settings, { handlers, authentication }));
     },
+    readAccessFile: () => Promise.resolve(env.disk.accessFile),
     openDirectory: async (settings) => {
       const directory = await openDataDirectory({
         path: settings.dataDir,
@@ -156,6 +157,10 @@ function observedDirectory(
     },
     get snapshots() {
       return directory.snapshots;
+    },
+    saveAccess: (record) => {
+      kernel.expectMicrotasks();
+      return directory.saveAccess(record);
     },
     saveGenesis: (genesis) => directory.saveGenesis(genesis),
     saveMembership: (membership) => {

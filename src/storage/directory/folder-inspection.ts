@@ -2,6 +2,7 @@
  * Examines a data directory without changing it. A folder that is neither empty nor a data directory is refused.
  *
  *   quorate.identity    the node's name and the directory's random id. Created last, before any vote or acknowledgement
+ *   quorate.access      the newest access rules that the node has applied; stays when the data is replaced
  *   quorate.watermark   how many writes to the log were durable; reveals writes that LevelDB has lost
  *   quorate.remembered  how many durable writes each peer has reported; reveals a peer whose disk was rolled back
  *   log/                the LevelDB database; its lock protects the whole directory
@@ -11,6 +12,7 @@
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
+import { ACCESS_FILE } from './access-file.ts';
 import { IDENTITY_FILE } from './identity.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
@@ -44,6 +46,8 @@ function numberOf(lostFolder: string): number {
 
 /** The files that may be left behind if a crash interrupts the creation of a data directory. */
 const PARTIAL_CREATION_FILES: ReadonlySet<string> = new Set([
+  ACCESS_FILE,
+  temporaryName(ACCESS_FILE),
   LOG_FOLDER,
   WATERMARK_FILE,
   temporaryName(WATERMARK_FILE),

@@ -2,6 +2,7 @@
 import { constants } from 'node:fs';
 import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { ACCESS_FILE } from '../directory/access-file.ts';
 import { takeLock } from './lock.ts';
 import { NodeFileEngine, syncFolder } from './file-engine.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
@@ -42,6 +43,14 @@ const CHMOD_REFUSED_CODES: ReadonlySet<string | undefined> = new Set([
 ]);
 
 export const LOCAL_DISK: Disk = { at: (folder) => new LocalDirectory(path.resolve(folder)) };
+
+/** Returns null if the folder or the file is missing. Rejects with DATA_DIR_UNUSABLE or IO_FAILED. */
+export async function readAccessFile(folder: string): Promise<Uint8Array | null> {
+  const directory = LOCAL_DISK.at(folder);
+  return await directory.files.read(ACCESS_FILE).catch((error: unknown) => {
+    throw toUnusableFolderError(directory.path, error);
+  });
+}
 
 class LocalDirectory implements DirectoryHandle {
   readonly path: string;
@@ -135,7 +144,7 @@ class LocalDirectory implements DirectoryHandle {
   async quarantineData(): Promise<void> {
     await this.#assertUnlocked();
     this.files.close();
-    const names = ((await listFolder(this.path)) ?? []).filter(isQuorateFile);
+    const names = ((await listFolder(this.path)) ?? []).filter(movesWithData);
     const before = (await listFolder(this.#lostFolder)) ?? [];
     // An operator may have copied files back after an interrupted move. A rename would overwrite the originals.
     if (names.some((name) => before.includes(name))) await this.#finishLostFolder();
@@ -175,8 +184,9 @@ class LocalDirectory implements DirectoryHandle {
   }
 }
 
-/** Whether Quorate created this file or folder. Files that an operator has added are left alone. */
-function isQuorateFile(name: string): boolean {
+/** Whether this file or folder moves to `lost/`. The access rules stay, and so do files that an operator has added. */
+function movesWithData(name: string): boolean {
+  if (name === ACCESS_FILE) return false;
   return name.startsWith('quorate.') || name === LOG_FOLDER || name === SNAPSHOT_FOLDER;
 }
 

@@ -81,7 +81,8 @@ async function certify(folder: string, nodes: readonly NodeAddress[], network: P
   const addresses = nodes.flatMap(({ id, client }) => [client, network.addressFor(CLIENTS, id)]);
   const authority = new TestAuthority(addresses.map((address) => address.replace(/:.*/u, '')));
   for (const { id } of nodes) await writeKeys(path.join(folder, id), authority.keys(id));
-  await writeKeys(path.join(folder, CLIENT), authority.keys(CLIENT, 'client'));
+  for (const name of [CLIENT, 'root'])
+    await writeKeys(path.join(folder, name), authority.keys(name, 'client'));
 }
 
 /** Maps the peer address of each other node to the proxy through which `own` reaches it. */

@@ -38,6 +38,7 @@ const node: HttpNode = {
   principal: 'user:ci',
   credential: '',
   readAccess: nobody,
+  accessSaved: nobody,
   clientUsage: () => [],
   ageOf: () => null,
   rights: () => [],

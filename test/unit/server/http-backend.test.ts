@@ -46,6 +46,8 @@ function requests(
       }),
       faults: undefined,
       access,
+      accessSaved: () => Promise.resolve(),
+      hasState: () => true,
       ports: () => expect.unreachable(),
       init: () => expect.unreachable(),
       recover: () => expect.unreachable(),

@@ -62,6 +62,7 @@ const node: HttpNode = {
   principal: 'user:ci',
   credential: '',
   readAccess: unasked,
+  accessSaved: unasked,
   clientUsage: () => [],
   ageOf: () => null,
   rights: () => [],

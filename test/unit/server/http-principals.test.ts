@@ -181,6 +181,7 @@ const node: HttpNode = {
   principal: 'user:app',
   credential: 'certificate:1F',
   readAccess: unavailable,
+  accessSaved: unavailable,
   clientUsage: () => [],
   ageOf: () => null,
   rights: () => [],

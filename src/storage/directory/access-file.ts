@@ -1,0 +1,52 @@
+/**
+ * A copy of the newest access rules that the node has applied (server/access/stored-access.ts). The file stays in place
+ * when the data moves to `lost/`. Its body is a line of JSON with the version, and then one line for each page.
+ */
+import {
+  CHECKSUM_HEADER_BYTES,
+  verifyChecksumHeader,
+  writeChecksumHeader,
+} from '../contract/checksum-header.ts';
+import { encodeChecksummedJson, parseChecksummedJson } from '../contract/checksummed-json.ts';
+import type { IdentityRecord } from './identity.ts';
+
+export const ACCESS_FILE = 'quorate.access';
+const ACCESS_FILE_VERSION = 1;
+const NEWLINE = 0x0a;
+
+export interface AccessRecord {
+  /** The result of `logIdOf` for the log from which the rules were applied. */
+  readonly logId: string;
+  /** The term of the last entry that was applied then. */
+  readonly term: number;
+  readonly revision: number;
+  /** The encoded changes that build the rules. They contain no newline. */
+  readonly pages: readonly Uint8Array[];
+}
+
+/** Names the log of a directory. The name changes when the data is replaced, and when the node founds a successor. */
+export function logIdOf({ genesis, incarnation }: IdentityRecord): string {
+  return `${genesis?.clusterId ?? ''}/${incarnation}`;
+}
+
+export function encodeAccessRecord({ pages, ...version }: AccessRecord): Uint8Array {
+  const lines = [encodeChecksummedJson(version, ACCESS_FILE_VERSION), ...pages];
+  const file = Buffer.concat(lines.flatMap((line) => [line, Uint8Array.of(NEWLINE)]));
+  writeChecksumHeader(file, ACCESS_FILE_VERSION);
+  return file;
+}
+
+/** Returns null if the file is damaged or has another format version. */
+export function decodeAccessRecord(file: Uint8Array): AccessRecord | null {
+  if (verifyChecksumHeader(file, ACCESS_FILE_VERSION).kind !== 'valid' || file.at(-1) !== NEWLINE)
+    return null;
+  let end = file.indexOf(NEWLINE, CHECKSUM_HEADER_BYTES);
+  const { logId, term, revision } = parseChecksummedJson(file.subarray(0, end)) ?? {};
+  if (typeof logId !== 'string' || typeof term !== 'number' || typeof revision !== 'number') return null;
+  const pages: Uint8Array[] = [];
+  for (let start = end + 1; start < file.length; start = end + 1) {
+    end = file.indexOf(NEWLINE, start);
+    pages.push(file.subarray(start, end));
+  }
+  return { logId, term, revision, pages };
+}
