@@ -83,7 +83,7 @@ test('two survivors of five: refusals, what clients see, the lost writes, and th
   expect(await n4.status()).toMatchObject({ phase: 'serving' });
 
   const recovered = await run(survivors, 'recover', '--accept-loss', '-o', 'json');
-  const { clusterId, members, inspectFrom } = JSON.parse(recovered.out);
+  const { clusterId, members } = JSON.parse(recovered.out);
   expect(members).toEqual(['n4', 'n5']);
   await cache.waitFor((await db.put('cached/new', '1', { timeoutMs: 30_000 })).revision);
   expect([...cache].map(({ key }) => key)).toEqual(['cached/kept', 'cached/new']);
@@ -95,22 +95,20 @@ test('two survivors of five: refusals, what clients see, the lost writes, and th
   });
   expect((await run(survivors, 'report')).out).toMatch(/majority-lost\s+-\s+n[45]\s+unknown\s+unknown/);
 
-  // The old majority returns, meets the successor, and keeps its data until it is added again.
+  // The old majority returns, meets the successor, and keeps its data.
   for (const node of old) node.launch();
   for (const node of old) await reachesPhase(node, 'retired');
   const lost = path.join(n1.dataDir, 'lost');
   await waitFor('the old data is moved', async () =>
     (await n1.status()).clusterId === null ? true : undefined,
   );
-  expect((await quorate(['inspect', 'log', lost, '--from', String(inspectFrom), '--keys'])).out).toContain(
-    '"cached/lost"',
-  );
   for (const { id } of old)
     expect(await run(survivors, 'member', 'add', id, '--timeout', '30s')).toMatchObject({ code: 0 });
   const statuses = await caughtUp(cluster);
   expect(new Set(statuses.map((status) => `${status.clusterId} ${stateOf(status)}`)).size).toBe(1);
   expect(statuses[0]?.clusterId).toBe(clusterId);
-  await waitFor('lost/ is deleted', () => (existsSync(lost) ? undefined : true));
+  expect((await run(survivors, 'export', '--lost', lost)).out).toContain('"cached/lost"');
+  expect(survivors.filter(({ dataDir }) => existsSync(path.join(dataDir, 'lost')))).toEqual([]);
   expect(await run(survivors, 'recover')).toMatchObject(refused('leads it'));
 });
 

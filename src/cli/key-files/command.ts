@@ -1,7 +1,13 @@
 /** Defines `export keys` and `import keys`. The word `keys` may be left out. */
 import type { Command } from 'commander';
 import type { RunWithClient } from '../command/context.ts';
-import { flagWithoutEnv, integerParser, parseFilePath, utf8Parser } from '../command/flags.ts';
+import {
+  flagWithoutEnv,
+  integerParser,
+  parseFilePath,
+  parseFolderPath,
+  utf8Parser,
+} from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { ExportFlags } from './export-keys.ts';
 import type { ImportFlags } from './import-keys.ts';
@@ -19,8 +25,21 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
     .argument('[FILE]', 'the file to write, or - for standard output', parseFilePath, '-')
     .addOption(flagWithoutEnv('--prefix <PREFIX>', 'only keys that begin with it', utf8Parser('prefix')))
     .addOption(flagWithoutEnv('--revision <N>', 'the keys as they were at this revision', integerParser(1)))
+    .addOption(
+      flagWithoutEnv(
+        '--lost <DIR>',
+        'the writes that the cluster lacks, from the folder lost of a node',
+        parseFolderPath,
+      ).conflicts('revision'),
+    )
+    .addHelpText('after', LOST_HELP)
     .addHelpText('after', EXPORT_EXAMPLES)
     .action(async (file: string, flags: ExportFlags, command: Command) => {
+      const { lost } = flags;
+      if (lost !== undefined) {
+        const { exportLostKeys } = await import('./export-lost.ts');
+        return await run(command, (session) => exportLostKeys(session, file, { ...flags, lost }));
+      }
       const { exportKeys } = await import('./export-keys.ts');
       await run(command, (session) => exportKeys(session, file, flags));
     });
@@ -46,9 +65,14 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
     });
 }
 
+const LOST_HELP = `
+With --lost, the node may be running. Keys that the cluster has changed or deleted too go to FILE.conflicts instead of
+FILE. Lost deletions are only listed, because an import deletes nothing.`;
+
 const EXPORT_EXAMPLES = `
 Examples:
   quorate export config.jsonl --prefix config/
+  quorate export lost.jsonl --lost /var/lib/quorate/lost
   quorate --context staging export --prefix config/ | quorate --context prod import -`;
 
 const IMPORT_EXAMPLES = `

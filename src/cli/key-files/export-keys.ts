@@ -8,6 +8,7 @@ import { formatFirstLine, formatKeyLine, LAST_LINE } from './key-lines.ts';
 export interface ExportFlags {
   readonly prefix?: string;
   readonly revision?: number;
+  readonly lost?: string;
 }
 
 /** Lines are written in pieces of about this many characters, which saves a system call for each key. */

@@ -100,7 +100,7 @@ export async function printResult(
     ...(outlook === null
       ? ['quorate report shows whether writes may be lost.']
       : describeLoss(outlook, nowMs).slice(0, 1)),
-    'An old node that returns with further writes keeps them in lost/. Once it is a member again, quorate doctor shows how to import them.',
+    'An old node that returns with further writes keeps them in lost/, and quorate doctor shows how to import them.',
     `${members.length < 3 ? 'It tolerates no failure yet. ' : ''}quorate member add ID adds an old or a new node.`,
   ]);
 }

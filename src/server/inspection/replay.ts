@@ -30,10 +30,12 @@ export interface ReplayResult {
 /**
  * Loads the newest snapshot and applies the log up to the known commit index, or to its end if `includeUncommitted` is
  * true. Rejects with RECOVERING if there is no usable snapshot and the log does not begin at the first entry.
+ * Snapshots and entries after the index `through` are ignored.
  */
 export async function replay(
   directory: OfflineDirectory,
   includeUncommitted: boolean,
+  through: number = LOG_END,
 ): Promise<ReplayResult> {
   const damage: string[] = [];
   const warn = (message: string): void => void damage.push(message);
@@ -49,6 +51,7 @@ export async function replay(
     warn,
   });
   await snapshots.load(true);
+  for (const each of snapshots.manifests) if (each.last.index > through) snapshots.markDamaged(each);
   // The keys can be rebuilt without the identity file; only the rules of `init --access` are then missing.
   const identity = await readIdentity(directory).catch(() => null);
   const { machine, last } = await restoreState(
@@ -62,7 +65,11 @@ export async function replay(
   if (await conflictsWithLog(last, engine))
     return { machine, snapshotIndex: last.index, committedIndex: last.index, lastIndex: last.index, damage };
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);
-  const broken = await applyLog(engine, machine, includeUncommitted ? LOG_END : committedIndex);
+  const broken = await applyLog(
+    engine,
+    machine,
+    Math.min(through, includeUncommitted ? LOG_END : committedIndex),
+  );
   if (broken !== null) warn(broken);
   const lastIndex = Math.max(last.index, state?.end.index ?? 0);
   return { machine, snapshotIndex: last.index, committedIndex, lastIndex, damage };

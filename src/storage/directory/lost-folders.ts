@@ -12,7 +12,7 @@
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { Genesis, LogTail, TakenOver } from '../../wire/messages/peer-protocol.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
-import { lostFoldersAmong } from './folder-inspection.ts';
+import { LOST_FOLDER, lostFoldersAmong } from './folder-inspection.ts';
 import { decodeIdentity, IDENTITY_FILE, type IdentityRecord } from './identity.ts';
 
 export interface LostFolder {
@@ -79,17 +79,23 @@ export function lastSharedIndex(one: LogTail, other: LogTail): LogIndex | null {
 
 /** Reads the lost folders among the `names` of a data directory, the oldest first. */
 export async function readLostFolders(
-  { files, path }: DirectoryHandle,
+  handle: DirectoryHandle,
   names: readonly string[] | null,
 ): Promise<readonly LostFolder[]> {
   const folders: LostFolder[] = [];
   for (const name of lostFoldersAmong(names ?? [])) {
-    const former = await files
-      .read(`${name}/${IDENTITY_FILE}`)
-      .then((record) => (record === null ? null : decodeIdentity(record, path)))
-      // Old data that cannot be read must not stop the node. The folder is then kept and reported.
-      .catch(() => null);
-    folders.push({ name, former });
+    // Old data that cannot be read must not stop the node. The folder is then kept and reported.
+    folders.push({ name, former: await readFormerIdentity(handle, name).catch(() => null) });
   }
   return folders;
+}
+
+async function readFormerIdentity(
+  { files, path }: DirectoryHandle,
+  name: string,
+): Promise<IdentityRecord | null> {
+  // A node that was started in the folder has moved the data one level down, and left the identity of an empty one.
+  if ((await files.read(`${name}/${LOST_FOLDER}/${IDENTITY_FILE}`)) !== null) return null;
+  const record = await files.read(`${name}/${IDENTITY_FILE}`);
+  return record === null ? null : decodeIdentity(record, path);
 }

@@ -1,0 +1,57 @@
+/**
+ * Compares the keys of a lost folder with those of the cluster. It compares states and not logs, so it also works after
+ * the log or the history was compacted.
+ *
+ *   in the folder, since the two parted    in the cluster, since then    result
+ *   put                                    unchanged                     lost
+ *   put                                    put or deleted                conflict
+ *   deleted                                unchanged                     deleted
+ */
+import type { Entry } from '../../client/index.ts';
+import type { Divergence, LostRecord } from '../../server/inspection/lost-state.ts';
+
+export type CurrentKey = Pick<Entry, 'keyBytes' | 'value' | 'modRevision' | 'remainingMs'>;
+
+export type Difference =
+  | { readonly kind: 'lost' | 'conflict'; readonly key: Uint8Array; readonly record: LostRecord }
+  | { readonly kind: 'deleted'; readonly key: Uint8Array };
+
+/** Both sequences must be in key order. `revision` is that of the folder. */
+export async function* compareKeys(
+  records: Iterator<LostRecord, undefined>,
+  cluster: AsyncIterable<CurrentKey> | Iterable<CurrentKey>,
+  point: Divergence & { readonly revision: number },
+): AsyncGenerator<Difference> {
+  let old = records.next().value;
+  for await (const current of cluster) {
+    for (; old !== undefined && Buffer.compare(old.key, current.keyBytes) < 0; old = records.next().value)
+      yield* compareRecord(old, null, point);
+    if (old !== undefined && Buffer.compare(old.key, current.keyBytes) === 0) {
+      yield* compareRecord(old, current, point);
+      old = records.next().value;
+    } else if (current.modRevision <= Math.min(baseOf(point), point.revision)) {
+      yield { kind: 'deleted', key: current.keyBytes };
+    }
+  }
+  for (; old !== undefined; old = records.next().value) yield* compareRecord(old, null, point);
+}
+
+/** Returns the revision after which a change in the cluster is unknown to the folder. */
+function baseOf({ sharedRevision, takenRevision }: Divergence): number {
+  return sharedRevision ?? takenRevision ?? 0;
+}
+
+function compareRecord(
+  record: LostRecord,
+  current: CurrentKey | null,
+  point: Divergence,
+): readonly Difference[] {
+  const { key, modRevision, createRevision } = record;
+  const base = baseOf(point);
+  if (modRevision <= (point.sharedRevision ?? 0)) return [];
+  if (current === null) return [{ kind: createRevision > base ? 'lost' : 'conflict', key, record }];
+  const isNewer = current.modRevision <= base && modRevision > base;
+  const mayChangeExpiry = isNewer && (record.remainingMs ?? current.remainingMs) !== undefined;
+  if (Buffer.compare(record.value, current.value) === 0 && !mayChangeExpiry) return [];
+  return [{ kind: isNewer ? 'lost' : 'conflict', key, record }];
+}
