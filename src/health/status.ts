@@ -71,6 +71,7 @@ const statusSchema = v.looseObject({
     undecided: null,
   }),
   keptFolders: v.optional(v.array(v.looseObject({ path: v.string(), fromIndex: numberOrNull })), []),
+  oldNodesWithLostWrites: v.optional(v.array(v.looseObject({ id: v.string(), address: v.string() })), []),
   freeBytes: numberOrNull,
   reserveBytes: v.optional(v.number(), 0),
   shortOfSpace: strings,

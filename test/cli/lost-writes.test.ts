@@ -83,7 +83,7 @@ test('after a recovery from an older copy, doctor reports the writes of the othe
   await rm(n2.dataDir, { recursive: true });
   await rename(`${n2.dataDir}.copy`, n2.dataDir);
   await launchUntil(n2, 'serving');
-  const recovered = await run(n2, 'recover', '--accept-loss');
+  const recovered = await run(n2, 'recover', '--without', 'n1');
   expect.soft(recovered).toMatchObject({ code: 0, out: expect.stringContaining('older copy') });
 
   // n1 is no member, and doctor gets only the address of n2.

@@ -1,7 +1,8 @@
 /** Deletes the old files of an archive. */
 import { type ArchiveFolder, timeOfFile } from './archive-folder.ts';
-import { readCatalog } from './catalog.ts';
+import { type Catalog, findRanges, readCatalog } from './catalog.ts';
 import { closedName } from './log-file.ts';
+import { type ArchivePosition, isSamePosition } from './log-page.ts';
 
 /** Matches the temporary file that remains when the process is killed during a save. */
 const UNFINISHED = /^quorate-.+\.snapshot\.[0-9a-f]{8}\.new$/;
@@ -17,15 +18,16 @@ export interface ArchiveRetention {
 
 /**
  * Deletes old snapshots until `keep` are left, and then the log files that end before all of those. Only readable files
- * of the same cluster as `newest` are counted or deleted.
+ * of the same cluster as `newest` are counted or deleted, and none of a history that it does not continue.
  */
 export async function deleteOldFiles(
   folder: ArchiveFolder,
   { newest, keep, unfinishedBeforeMs }: ArchiveRetention,
 ): Promise<void> {
-  const { snapshots, logs } = await readCatalog(folder, { check: 'summaries' });
-  const clusterId = snapshots.find(({ name }) => name === newest)?.last.clusterId;
+  const catalog = await readCatalog(folder, { check: 'summaries' });
+  const clusterId = catalog.snapshots.find(({ name }) => name === newest)?.last.clusterId;
   if (clusterId === undefined) return;
+  const { snapshots, logs } = await withoutForkedHistories(folder, catalog, newest);
   const own = snapshots.filter(({ last }) => last.clusterId === clusterId);
   const surplus = own.filter(({ name }) => name <= newest).slice(0, -keep);
   const firstNeeded = Math.min(
@@ -39,4 +41,30 @@ export async function deleteOldFiles(
   );
   await folder.remove([...surplus.map(({ name }) => name), ...unfinished]);
   await folder.remove(unneeded.map(({ name }) => name));
+}
+
+/** After a cluster has got an older copy of its data, the archive may have the only copy of the writes since. */
+async function withoutForkedHistories(
+  folder: ArchiveFolder,
+  catalog: Catalog,
+  newest: string,
+): Promise<Pick<Catalog, 'snapshots' | 'logs'>> {
+  await using backup = await folder.openSnapshot(newest);
+  const { last, terms } = backup.manifest;
+  const isContradicted = (end: ArchivePosition): boolean => {
+    const run = terms.findLast(({ from }) => from <= end.index);
+    return (
+      end.index > last.index ||
+      (run !== undefined && !isSamePosition(end, { ...end, term: run.term, termId: run.id }))
+    );
+  };
+  const forked = new Set(
+    findRanges(catalog)
+      .filter((range) => !range.snapshots.some(({ name }) => name === newest) && isContradicted(range.last))
+      .flatMap(({ snapshots, logs }) => [...snapshots, ...logs].map(({ name }) => name)),
+  );
+  return {
+    snapshots: catalog.snapshots.filter(({ name }) => !forked.has(name)),
+    logs: catalog.logs.filter(({ name }) => !forked.has(name)),
+  };
 }

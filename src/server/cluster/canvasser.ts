@@ -9,7 +9,7 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import type { Cancel, Clock, PeerEndpoint, StandingOutcome } from '../../transport/index.ts';
-import type { Standing } from '../../wire/messages/peer-protocol.ts';
+import type { NamedAddress, Standing } from '../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { MAX_MEMBERS } from '../config/setting-kinds.ts';
@@ -53,6 +53,7 @@ export class Canvasser {
   readonly #rounds = new Set<Cancel>();
   #cancelPause: Cancel | null = null;
   #couldReturn = false;
+  #lastHeard: readonly Standing[] = [];
 
   constructor(options: CanvasserOptions) {
     this.#options = options;
@@ -62,6 +63,13 @@ export class Canvasser {
   get alarms(): readonly Fork[] {
     this.#forgetSilentRivals();
     return [...this.#rivals.values()].flatMap(({ fork }) => fork ?? []);
+  }
+
+  /** The old nodes that have not joined again, and keep writes that may be lost, with their client addresses. */
+  get oldNodesWithLostWrites(): readonly NamedAddress[] {
+    return this.#lastHeard
+      .filter(({ keepsLostWrites, lineage }) => keepsLostWrites && lineage.length === 0)
+      .map(({ member, client }) => ({ id: nodeNameOf(member), address: client }));
   }
 
   start(): void {
@@ -89,6 +97,7 @@ export class Canvasser {
     this.#cancelPause = clock.schedule(PAUSE_MS, () =>
       this.#ask(identity.retired === null ? formerPeers() : others(), (canvass) => {
         if (canvass === null) return;
+        this.#lastHeard = canvass.heard;
         this.#scheduleRound();
         this.#considerReturn(canvass);
       }),

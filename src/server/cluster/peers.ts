@@ -93,7 +93,7 @@ export class Peers {
   readonly #supportedLevels: SupportedLevels;
   readonly #startedAt: Millis;
   readonly #clock: HostClock;
-  readonly #directory: Pick<NodeDirectory, 'identity' | 'saveLastClients'>;
+  readonly #directory: Pick<NodeDirectory, 'identity' | 'keptFolders' | 'saveLastClients'>;
   /** The identity with which this object was made. */
   readonly #identity: IdentityRecord;
   readonly #recentEvents: RecentEvents;
@@ -341,6 +341,7 @@ export class Peers {
       learners,
       membershipIndex: newest?.index ?? 0,
       linked: [...this.linked.keys()],
+      keepsLostWrites: this.#directory.keptFolders.length > 0,
     };
   }
 

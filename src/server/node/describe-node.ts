@@ -109,6 +109,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
       ...(core?.scrubber.status ?? NEVER_SCRUBBED),
     },
     keptFolders: sources.keptFolders,
+    oldNodesWithLostWrites: sources.peers?.canvasser.oldNodesWithLostWrites ?? [],
     freeBytes: sources.freeBytes,
     reserveBytes: settings.diskReserveBytes,
     shortOfSpace: core?.loop.space.membersShortOf('disk').map(nodeNameOf) ?? [],

@@ -3,6 +3,7 @@ import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { Role } from '../../raft/contract/io.ts';
 import type { Placement, Registration } from '../../raft/contract/membership.ts';
 import type { KeptFolder } from '../../storage/index.ts';
+import type { NamedAddress } from '../../wire/messages/peer-protocol.ts';
 import type { RejectedPeer } from '../../transport/index.ts';
 import { type ScrubStatus } from '../integrity/scrubber.ts';
 import type { ComparisonStatus } from '../integrity/state-guard.ts';
@@ -110,6 +111,8 @@ export interface NodeStatus {
   readonly integrity: ComparisonStatus & ScrubStatus;
   /** The folders of old data that may have acknowledged writes that the cluster lacks. Only a person deletes them. */
   readonly keptFolders: readonly KeptFolder[];
+  /** The nodes of a predecessor that keep such folders and have not joined again, with their client addresses. */
+  readonly oldNodesWithLostWrites: readonly NamedAddress[];
   /** The free disk space for the data directory; null if it is unknown or not watched. */
   readonly freeBytes: number | null;
   /** The setting `diskReserveBytes`: below this much free space the node reports a shortage. 0 disables the check. */

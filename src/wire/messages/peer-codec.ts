@@ -408,6 +408,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
       learners: list(memberId),
       membershipIndex: count,
       linked: list(memberId),
+      keepsLostWrites: bool,
     },
   },
   outline: { tag: 35, fields: { outline } },

@@ -209,6 +209,8 @@ export interface Standing {
   readonly membershipIndex: LogIndex;
   /** The members to which the sender is connected. */
   readonly linked: readonly MemberId[];
+  /** True if the sender keeps old data that may have writes that its cluster lacks. */
+  readonly keepsLostWrites: boolean;
 }
 
 /** The name of a node, and one of its addresses as `host:port`. */

@@ -181,6 +181,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     learners: fc.array(nodeId, { maxLength: 3 }),
     membershipIndex: count,
     linked: fc.array(nodeId, { maxLength: 3 }),
+    keepsLostWrites: fc.boolean(),
   }),
   fc.record({
     type: fc.constant('successor' as const),

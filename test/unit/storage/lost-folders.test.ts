@@ -30,7 +30,15 @@ async function oldNode(): Promise<{ folder: string; directory: DataDirectory }> 
 function successorOf(old: Genesis, lastIndex: number, terms = [RUN]): Genesis {
   const earlier: TakenOver[] = old.succession === undefined ? [] : [old.succession];
   const predecessors = [old.clusterId, ...(old.succession?.predecessors ?? [])];
-  const succession = { predecessors, earlier, lastIndex, revision: lastIndex, terms, survivors: ['n2'] };
+  const succession = {
+    predecessors,
+    earlier,
+    lastIndex,
+    revision: lastIndex,
+    terms,
+    survivors: ['n2'],
+    formerPeers: [],
+  };
   return { ...old, clusterId: String(predecessors.length).repeat(32), succession };
 }
 

@@ -408,6 +408,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     learners: [nodeId('n3')],
     membershipIndex: 7,
     linked: [nodeId('n2')],
+    keepsLostWrites: false,
   },
   successor: {
     type: 'successor',

@@ -92,6 +92,17 @@ test.each([
   expect([await cluster.restore(2), await cluster.restore(4)]).toEqual(['a', 'x y z']);
 });
 
+test('the files of a history that the cluster has lost are not deleted', async () => {
+  const cluster = await ArchivedCluster.start();
+  await cluster.archiveInFile('a');
+  cluster.log = new LogOfCluster(undefined, 2);
+  for (const key of ['x', 'y']) cluster.log.put(key);
+  cluster.saveSnapshot();
+  const newest = [...cluster.folder.snapshots.keys()].at(-1) ?? '';
+  await deleteOldFiles(cluster.folder, { newest, keep: 1, unfinishedBeforeMs: 0 });
+  expect((await cluster.verify()).ranges).toEqual(['1-2', '3-3']);
+});
+
 test('a job that cannot keep up saves ever fewer snapshots', async () => {
   const cluster = await ArchivedCluster.start();
   cluster.log.base = Number.POSITIVE_INFINITY;
