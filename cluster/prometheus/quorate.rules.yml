@@ -42,7 +42,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} has two histories: an older copy of a data directory was put back"
+          summary: "{{ $labels.job }} has two histories: an older copy of a data directory was put back, or a recovery has left two clusters"
           runbook: docs/operations.md#the-history-has-forked
 
       - alert: QuorateStatesDiffer

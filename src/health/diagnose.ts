@@ -96,6 +96,7 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
     const nodes = [...new Set(statusesOf(report.nodes).map(({ id }) => id))];
     return [
       { cause: 'two-clusters', nodes, what: `${conflict}. To mend it, ${TWO_CLUSTERS_HINT}`, command: null },
+      ...checkForkedHistories(facts),
     ];
   }
   const waiting = checkInitialized(report);

@@ -25,7 +25,8 @@ const TABLE = {
   'history-forked': {
     level: 'critical',
     check: 'fails',
-    meaning: 'Nodes have different histories, because an older copy of a directory was put back.',
+    meaning:
+      'Nodes have different histories: an older copy of a directory was put back, or a recovery has left two clusters.',
   },
   'peers-differ': {
     level: 'critical',

@@ -107,6 +107,7 @@ test('two successors raise an alarm on both sides, until a person has chosen one
     expect(doctor.code).not.toBe(0);
   }
 
+  expect((await run([...a, ...b], 'doctor')).out).toContain('choose-between-two-clusters');
   const exported = await run(a, 'export');
   expect(exported).toMatchObject({ code: 0, out: expect.stringContaining('written') });
   await sites.kill('a');

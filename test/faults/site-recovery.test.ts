@@ -124,7 +124,8 @@ testOverTrials(
       `writes resumed ${milliseconds(resumedMs)} after the command began, which took ${milliseconds(commandMs)}; ` +
         `complete until ${milliseconds(cutAtMs - completeUntilMs)} before the cut; a stopped ${milliseconds(stoppedMs)} after healing`,
     );
-    bound(() => expect(resumedMs, 'until clients write again').toBeLessThan(10_000));
+    // Before `retire` and before `found`, first the command and then the node waits 2 s for the silent site.
+    bound(() => expect(resumedMs, 'until clients write again').toBeLessThan(10_000 + 4 * 2_000));
     bound(() => expect(stoppedMs, 'until a stops').toBeLessThan(10_000));
   },
 );

@@ -20,7 +20,12 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
       flagWithoutEnv('--dry-run', 'only show the survivors, the newest log, and whether writes can be lost'),
     )
     .addOption(flagWithoutEnv('--accept-loss', 'go on even if acknowledged writes may be lost'))
-    .addOption(flagWithoutEnv('--without <IDS>', 'treat these nodes as lost for good, such as n1,n2'))
+    .addOption(
+      flagWithoutEnv(
+        '--without <IDS>',
+        'confirm that these nodes are off, and go on without them, such as n1,n2',
+      ),
+    )
     .addOption(
       flagWithoutEnv(
         '--bump-revision <N>',
@@ -40,7 +45,8 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
     .description(
       'Make a working cluster of the nodes that are left after the loss of a majority. They must be running. The one ' +
         'with the newest log founds a successor cluster, and the others join it. Clients follow without a restart. ' +
-        'The command is refused while the cluster has a leader or a majority. If it was interrupted, repeat it.',
+        'The command and the survivors first ask all members. If they find a leader or a majority, no flag makes it go on. ' +
+        'If it was interrupted, repeat it.',
     )
     .addHelpText('after', RECOVER_HELP)
     .action(async (flags: RecoverFlags) => {
@@ -62,8 +68,9 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
 const RECOVER_HELP = `
 If the lost nodes can be started again, do that instead: the cluster then goes on by itself and loses nothing.
 
-No write is lost if at least half of the voters survive. With fewer, --accept-loss is needed. Switch the other nodes off
-first: if they still run as a majority, they accept writes until they reach a survivor, and those writes are lost.
+Switch the other nodes off first: if they run as a majority where neither this command nor a survivor reaches them, they
+accept writes that the successor lacks. If half of the voters are missing, confirm with --without that they are off,
+because they could be recovered too. If more are missing, writes may be lost, and --accept-loss confirms both.
 
 All locks, leases, sessions and watches end, and fencing tokens from before are refused. An old node stops when it meets
 the successor, and moves its data to the folder lost in its data directory; quorate member add brings it back.

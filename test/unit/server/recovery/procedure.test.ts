@@ -113,10 +113,12 @@ async function stepsOf(
 
 const HALF = [survivor('a', 'abcd'), survivor('b', 'abcd')];
 
+const CONFIRMED = { without: ['c', 'd'] };
+
 const grown = (node: Answer): Answer => (node.id === 'b' ? survivor('b', 'abcd', '10@1') : node);
 
 test('the log is chosen after the survivors have retired, because it can grow until then', async () => {
-  expect(await stepsOf(HALF, {}, grown)).toEqual([
+  expect(await stepsOf(HALF, CONFIRMED, grown)).toEqual([
     'retire a',
     'retire b',
     'choose b',
@@ -127,7 +129,7 @@ test('the log is chosen after the survivors have retired, because it can grow un
 });
 
 test('if a log has more voters after retiring, the command stops and asks for --accept-loss', async () => {
-  const steps = await stepsOf(HALF, {}, ({ id }) => survivor(id, 'abcd abcde+abcd', '10@1'));
+  const steps = await stepsOf(HALF, CONFIRMED, ({ id }) => survivor(id, 'abcd abcde+abcd', '10@1'));
   expect(steps).toEqual(['retire a', 'retire b', expect.stringContaining('may be lost')]);
 });
 
@@ -141,6 +143,12 @@ test.for([
     {},
     "this machine's clock",
   ],
+  [
+    'a missing half that is not confirmed as off',
+    HALF,
+    { acceptsLoss: true, without: ['c'] },
+    'could be recovered too',
+  ],
   ['an unknown name', HALF, { without: ['x'] }, 'no node knows'],
   [
     'two clusters',
@@ -151,6 +159,37 @@ test.for([
   ['a missing founder', HALF.map((each) => retired(each, 'c')), { acceptsLoss: true }, '--without|chose c'],
 ] as const)('%s changes nothing', async ([, answers, options, message]) => {
   expect(await stepsOf(answers, options)).toEqual([expect.stringMatching(message)]);
+});
+
+const CARELESS = { endpoints: ['c'], acceptsLoss: true };
+
+test.for([[[]], [['a', 'b']]] as const)(
+  'the command finds a majority at its last known addresses, with --without %j',
+  async ([without]) => {
+    const lastClients = ['a', 'b'].map((id) => ({ id, address: id }));
+    const answers = [
+      survivor('a', 'abc'),
+      survivor('b', 'abc'),
+      { ...retired(survivor('c', 'abc')), lastClients },
+    ];
+    expect(await stepsOf(answers, { ...CARELESS, without })).toEqual([
+      expect.stringContaining('a majority of its voters runs'),
+    ]);
+  },
+);
+
+test('a majority that returns after the survivors have retired ends the command', async () => {
+  const peers = { running: ['a', 'b'], obstacle: 'a leads it' };
+  expect(await stepsOf([survivor('c', 'abc')], CARELESS, (node) => ({ ...node, peers }))).toEqual([
+    'retire c',
+    expect.stringContaining('a leads it'),
+  ]);
+});
+
+test('the assessment says why each member takes no part', () => {
+  const answers = [{ ...survivor('a', 'abcde'), peers: { running: ['c'], obstacle: null } }];
+  const { absences } = assess(answers, { leftOut: [survivor('b', 'abcde')], asked: ['b', 'c', 'd'] });
+  expect(absences.map(({ why }) => why)).toEqual(['left-out', 'peers-only', 'no-answer', 'not-asked']);
 });
 
 const SUCCESSION = {
@@ -183,7 +222,7 @@ test('the command names a survivor that is lost while it joins, and does not wai
 test('a missing founder can be given up, which counts as a loss', async () => {
   const answers = HALF.map((each) => retired(each, 'c'));
   expect(await stepsOf(answers, { without: ['c'] })).toEqual([expect.stringContaining('may be lost')]);
-  expect(await stepsOf(answers, { without: ['c'], acceptsLoss: true })).toContain('found a');
+  expect(await stepsOf(answers, { ...CONFIRMED, acceptsLoss: true })).toContain('found a');
 });
 
 test('if a newer log turns up, the earlier founder withdraws before the others forget it', async () => {
@@ -191,7 +230,13 @@ test('if a newer log turns up, the earlier founder withdraws before the others f
     retired(survivor('a', 'abcdef', '10@1')),
     ...['b', 'c'].map((id) => retired(survivor(id, 'abcdef'), 'c')),
   ];
-  expect(await stepsOf(answers)).toEqual(['choose c', 'choose a', 'choose b', 'found a', 'founded']);
+  expect(await stepsOf(answers, { without: ['d', 'e', 'f'] })).toEqual([
+    'choose c',
+    'choose a',
+    'choose b',
+    'found a',
+    'founded',
+  ]);
 });
 
 test.for([
