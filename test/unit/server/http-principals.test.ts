@@ -61,6 +61,7 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/rights': READ,
   '/v1/snapshot': ['GET'],
   '/v1/log': ['GET'],
+  '/v1/backup': ['POST'],
   '/v1/kv/': KEYS,
   '/v1/kv/a': KEYS,
   '/v1/access': ['GET', 'POST'],
@@ -84,6 +85,7 @@ const ASKED = ALL.filter(([where, method]) => ROUTES[where]?.includes(method));
 const ORDERS = [
   'GET /v1/snapshot',
   'GET /v1/log',
+  'POST /v1/backup',
   'GET /v1/access',
   'POST /v1/access',
   'POST /v1/import',
