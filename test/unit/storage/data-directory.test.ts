@@ -48,6 +48,7 @@ describe('a data directory', () => {
       distrusted: null,
       forked: null,
       retired: null,
+      lastClients: [],
       membership: null,
     });
     expect(incarnation).toMatch(/^[0-9a-f]{32}$/u);
