@@ -1,7 +1,7 @@
 /** Bugs of `quorate recover`, of the nodes that meet a successor, and of the clients that follow it. */
 
 /** @type {import('./bug.mjs').Finder} */
-const SIMULATED = { simulator: { load: 'light', kinds: ['recover'] } };
+const SIMULATED = { simulator: { minutes: 0.6, load: 'light', kinds: ['recover'] } };
 /** @type {import('./bug.mjs').Finder} */
 const PROCEDURE = { test: 'test/unit/server/recovery/procedure.test.ts' };
 
@@ -93,5 +93,45 @@ export const RECOVERY = [
     find: 'for (const link of this.#links) this.drop(link.connection, replacedError(), now);',
     replace: '',
     finder: { test: 'test/unit/client/engine-histories.test.ts' },
+  },
+  {
+    name: 'recovery-asks-only-given-addresses',
+    effect:
+      'A survivor that is cut off, or was retired earlier, replaces a healthy majority that the command could have asked.',
+    file: 'src/server/recovery/search.ts',
+    find: '[...report.clients, ...report.lastClients.map(({ address }) => address)]',
+    replace: 'report.clients',
+    also: [
+      {
+        file: 'src/server/cluster/canvasser.ts',
+        find: 'this.#ask(this.#options.others(), resolve)',
+        replace: 'this.#ask([], resolve)',
+      },
+    ],
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-returning-node-deletes-newer-writes',
+    effect: 'An old node that is added again deletes the only copy of writes that the successor lacks.',
+    file: 'src/storage/directory/lost-folders.ts',
+    find: "return { kind: 'kept', fromIndex: shared === null ? null : shared + 1 };",
+    replace: "return { kind: 'taken over' };",
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-kept-writes-not-reported',
+    effect: 'Nothing tells the operator that lost/ has acknowledged writes.',
+    file: 'src/storage/data-directory.ts',
+    find: "if (verdict.kind !== 'kept') return [];",
+    replace: "if (verdict.kind !== 'kept' || this.#identity.genesis !== null) return [];",
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-two-successors-never-meet',
+    effect: 'After a recovery in both sites, two clusters grant the same lock, and neither raises an alarm.',
+    file: 'src/server/cluster/canvasser.ts',
+    find: 'identity.retired === null ? formerPeers() : others()',
+    replace: 'identity.retired === null ? [] : others()',
+    finder: SIMULATED,
   },
 ];

@@ -9,6 +9,9 @@
  */
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
+import type { MemberId } from '../../raft/index.ts';
+import { lostFoldersAmong } from '../../storage/directory/folder-inspection.ts';
+import { memberId } from '../../wire/names/member-id.ts';
 import { decodeIdentity, type IdentityRecord, IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { type Damage, endsInHardState, endsInUnrecordedEntries, injectDamage } from './damage.ts';
 import { DiskDevice } from './device.ts';
@@ -87,6 +90,16 @@ export class SimulatedDisk {
     return readIdentity(this.#device.image);
   }
 
+  /** Returns the name of the folder (`lost`, `lost.2`, …) that has the former data of this member; null if there is none. */
+  lostFolderOf(member: MemberId): string | null {
+    const { image } = this.#device;
+    const found = lostFoldersAmong([...image.files.keys()]).find((folder) => {
+      const former = readIdentity(image, `${folder}/${IDENTITY_FILE}`);
+      return former !== null && memberId(former.nodeId, former.incarnation) === member;
+    });
+    return found ?? null;
+  }
+
   /** Returns the content of a file in the directory, which the caller must not change. */
   file(name: string): Uint8Array | undefined {
     return this.#device.image.files.get(name);
@@ -109,8 +122,8 @@ export class SimulatedDisk {
 }
 
 /** Returns the content of the image's identity file; null if that file is missing or damaged. */
-export function readIdentity({ files }: DiskImage): IdentityRecord | null {
-  const file = files.get(IDENTITY_FILE);
+export function readIdentity({ files }: DiskImage, name = IDENTITY_FILE): IdentityRecord | null {
+  const file = files.get(name);
   try {
     return file === undefined ? null : decodeIdentity(file, '');
   } catch {

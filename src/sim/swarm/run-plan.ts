@@ -2,7 +2,6 @@
 import { AccessRun } from '../access/access-run.ts';
 import { ImportRun } from '../import/import-run.ts';
 import { QueueRun } from '../queue/queue-run.ts';
-import { RecoveryRun } from '../recovery/recovery-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { NOT_HEAVY } from './plan/heavy-load.ts';
 import { nodeSettingsOf } from './plan/node-settings.ts';
@@ -12,7 +11,6 @@ import { type RunOptions, simulate } from './simulation.ts';
 
 /** The faults that have a run of their own. */
 const SCENARIOS = [
-  ['recover', RecoveryRun],
   ['other rules', AccessRun],
   ['import', ImportRun],
   ['queue', QueueRun],

@@ -3,8 +3,10 @@
  * fault-free phases, in which the cluster must recover. An invariant violation ends the run with an error.
  *
  * checks/fork-tolerant-checks.ts applies throughout. checks/single-history-checks.ts applies until the faults make a
- * second history possible; from then on checks/fork-audit.ts takes its place.
+ * second history possible; from then on checks/fork-audit.ts takes its place. After a recovery, the invariants
+ * of Raft go on for each cluster by itself (recoveries/).
  */
+import type { MemberId } from '../../raft/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { Kernel } from '../kernel/kernel.ts';
@@ -36,6 +38,7 @@ import { awaitPlacement, reportedAges } from './checks/placement-audit.ts';
 import { SingleHistoryChecks } from './checks/single-history-checks.ts';
 import { ArchiveAudit } from './checks/archive-audit.ts';
 import { AvailabilityAudit } from './checks/availability-audit.ts';
+import type { CommittedArchive } from './checks/committed-archive.ts';
 import { HealthAudit } from './checks/health-audit.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { DamagedNodes } from './faults/damaged-nodes.ts';
@@ -49,6 +52,7 @@ import { maxClockGainMs, maxClockLossMs } from './plan/clock-drift.ts';
 import { linksOfZone } from './plan/link-faults.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { hostsOf, nodeSettingsOf } from './plan/node-settings.ts';
+import { Recoveries } from './recoveries/recoveries.ts';
 import { countOutcomes } from './run-result.ts';
 import type { RunResult, LifecycleEvent } from './run-result.ts';
 
@@ -89,6 +93,7 @@ class Simulation {
   readonly #restores: BackupRestorer;
   readonly #versions: MixedVersions;
   readonly #logArchive: ArchiveAudit | null;
+  readonly #recoveries: Recoveries | null;
   readonly #situations: Partial<Record<LifecycleEvent, number>> = {};
   #callIds = 0;
   readonly #recording: HistorySink = {
@@ -109,6 +114,8 @@ class Simulation {
   };
   #rejected = 0;
   #isHealed = false;
+  /** True once a cluster can have two histories, or a restore has made an unrelated one. */
+  #isBeyondRaft = false;
   /** The number of fault phases so far. A delayed check uses it to detect that a new fault phase has begun. */
   #faultPhases = 0;
   #settledAtMs = 0;
@@ -138,7 +145,7 @@ class Simulation {
     this.#inits = new InitOperator(this.kernel, founders, (cluster) =>
       this.#runCheck(() => this.#forkTolerant.creation.onInitResponse(cluster, this.kernel.now())),
     );
-    this.#damaged = new DamagedNodes(this.nodes, this.#singleHistory.archive);
+    this.#damaged = new DamagedNodes(this.nodes, () => this.#currentArchives);
     this.#rolledBack = new RolledBackNodes(this.nodes);
     this.#versions = new MixedVersions(this.nodes, () => this.#members);
     this.#forks = new ForkAudit(
@@ -148,6 +155,7 @@ class Simulation {
     );
     this.#health = this.#createHealthAudit();
     this.#restores = this.#createRestorer();
+    this.#recoveries = this.#createRecoveries();
     this.#injector = this.#createInjector();
     this.#logArchive = plan.hasArchive ? new ArchiveAudit(plan, this, this.#singleHistory) : null;
     const endpoints = settings.map(({ clientListen }) => formatEndpoint(clientListen));
@@ -214,6 +222,32 @@ class Simulation {
     });
   }
 
+  #createRecoveries(): Recoveries | null {
+    if (!this.#plan.faults.some(({ spec }) => spec.kind === 'recover')) return null;
+    return new Recoveries({
+      plan: this.#plan,
+      kernel: this.kernel,
+      network: this.network,
+      random: this.random,
+      nodes: this.nodes,
+      recording: this.#recording,
+      firstHistory: this.#singleHistory,
+      forkTolerant: this.#forkTolerant,
+      members: () => this.#members,
+      note: (line) => this.note(line),
+      count: (...counted) => this.#countLifecycleEvent(...counted),
+      isImpaired: (node) => this.#injector.isImpaired(node),
+      isJudged: () => !this.#isBeyondRaft,
+      wipe: (node) => this.#wipe(node),
+      onRetired: (node) => {
+        if (this.#rolledBack.has(node)) this.#endSingleHistoryChecks(`${node.id} retires on an older copy`);
+        if (this.#singleHistory.tolerance === 'intact majority')
+          this.#singleHistory.onMajorityLost(this.kernel.now());
+      },
+      onSuccessor: () => this.#judgeFirstHistory(),
+    });
+  }
+
   #createInjector(): SimulatedFaultInjector {
     return new SimulatedFaultInjector({
       kernel: this.kernel,
@@ -224,6 +258,7 @@ class Simulation {
       damaged: this.#damaged,
       inits: this.#inits,
       restores: this.#restores,
+      recover: (spec, active) => this.#recoveries?.operator.begin(spec, active),
       members: () => this.#members,
       note: (line) => this.note(line),
       onDataLost: (node) => this.#onDataLost(node),
@@ -231,12 +266,17 @@ class Simulation {
         this.#countLifecycleEvent('older copies put back');
         this.#rolledBack.recordRollback(node, member, copy);
         this.#forkTolerant.committedEntries.allowFork();
+        if (this.#recoveries?.hasRetirements(member) === true)
+          this.#endSingleHistoryChecks(`the older copy of ${member} has forgotten a recovery`);
       },
       restart: (node) => node.start(),
       flood: (everyMs) => {
         for (const crowd of this.#clients.floodMachines) crowd.setFloodInterval(everyMs);
       },
-      onFaultsChanged: () => this.#availability.refreshHealthyMajority(),
+      onFaultsChanged: () => {
+        this.#availability.refreshHealthyMajority();
+        this.#recoveries?.operator.watchMajorities();
+      },
     });
   }
 
@@ -249,6 +289,7 @@ class Simulation {
     for (const node of this.nodes) node.start();
     this.#inits.retryInitUntilSuccess(seed);
     for (const worker of this.#allClients()) worker.start();
+    this.#recoveries?.start();
     for (const fault of faults) {
       this.kernel.schedule(fault.atMs, () => {
         if (!this.#isHealed) this.#injector.begin(fault);
@@ -273,7 +314,17 @@ class Simulation {
   }
 
   get #members(): readonly SimulatedNode[] {
-    return currentMembers(this.#singleHistory.archive.membership, this.nodes, this.#plan);
+    return currentMembers(this.#currentArchives.at(-1)?.membership ?? null, this.nodes, this.#plan);
+  }
+
+  /** The committed log of each cluster that has no successor. */
+  get #currentArchives(): readonly CommittedArchive[] {
+    const archives = this.#recoveries?.histories.current.map(({ checks }) => checks.archive) ?? [];
+    return archives.length > 0 ? archives : [this.#singleHistory.archive];
+  }
+
+  #checksOf(member: MemberId): SingleHistoryChecks {
+    return this.#recoveries?.histories.of(member)?.checks ?? this.#singleHistory;
   }
 
   #allClients(): readonly { start(): void; stop(): void }[] {
@@ -288,20 +339,23 @@ class Simulation {
   observe(seen: Observation): void {
     const nowMs = this.kernel.now();
     const isOlder = this.#rolledBack.isFromRolledBackNode(seen);
-    const why =
-      isOlder && this.#singleHistory.tolerance !== 'over' ? this.#rolledBack.findForkRisk(seen) : null;
+    const why = isOlder && !this.#isBeyondRaft ? this.#rolledBack.findForkRisk(seen) : null;
     if (why !== null) this.#endSingleHistoryChecks(why);
-    this.#runCheck(() => this.#forkTolerant.observe(seen, nowMs));
+    this.#runCheck(() => {
+      this.#recoveries?.observe(seen);
+      this.#forkTolerant.observe(seen, nowMs);
+    });
     if (this.#forkTolerant.creation.foundedClusterCount > 1)
       this.#endSingleHistoryChecks('all directories were lost during init, and it was repeated');
-    const isJudged = !isOlder && this.#singleHistory.tolerance !== 'over';
-    const observation = isJudged ? this.#singleHistory.archive.observeAndFillCompacted(seen) : seen;
+    const isJudged = !isOlder && !this.#isBeyondRaft;
+    const checks = this.#checksOf(seen.node);
+    const observation = isJudged ? checks.archive.observeAndFillCompacted(seen) : seen;
     this.#printer?.observe(observation, nowMs);
     if (this.#singleHistory.tolerance === 'over') this.#versions.trackLevel(observation);
     if (!isJudged) return;
     this.#runCheck(() => {
       this.#versions.observe(observation, nowMs);
-      this.#singleHistory.observe(observation, nowMs);
+      checks.observe(observation, nowMs);
     });
   }
 
@@ -315,21 +369,28 @@ class Simulation {
   }
 
   #onNodeReady(node: SimulatedNode): void {
-    if (this.#singleHistory.tolerance === 'over' || this.#rolledBack.has(node)) return;
-    this.#runCheck(() => checkReadyNodeIsVoter(node, this.#singleHistory.archive, this.kernel.now()));
+    if (this.#isBeyondRaft || this.#rolledBack.has(node)) return;
+    this.#runCheck(() => checkReadyNodeIsVoter(node, this.#checksOf(node.member).archive, this.kernel.now()));
   }
 
   #onDataLost(node: SimulatedNode): void {
     this.#countLifecycleEvent('directories emptied or damaged');
     this.#damaged.add(node);
+    this.#recoveries?.copies.onDataLost(node);
     this.#forkTolerant.committedEntries.onDataLost(node.id);
   }
 
   /** Ends the checks that assume one history. */
   #endSingleHistoryChecks(why: string): void {
-    if (this.#singleHistory.tolerance === 'over') return;
+    if (this.#isBeyondRaft) return;
+    this.#isBeyondRaft = true;
     this.note(() => `two histories are possible from now on: ${why}`);
     this.#countLifecycleEvent('runs beyond what Raft tolerates');
+    this.#judgeFirstHistory();
+  }
+
+  /** Judges the responses so far, because later ones may come from another history. */
+  #judgeFirstHistory(): void {
     this.#logArchive?.onSingleHistoryOver();
     const state = { nodes: [], watchers: this.#clients.watchers, hasRecovered: false };
     this.#runCheck(() => this.#singleHistory.finishAndRunFinalChecks(state, this.kernel.now()));
@@ -403,6 +464,7 @@ class Simulation {
     this.kernel.schedule(CHECK_EVERY_MS, () => {
       const nowMs = this.kernel.now();
       for (const age of reportedAges(this.nodes)) this.observe(age);
+      this.#recoveries?.check({ isHealed: this.#isHealed });
       if (this.#recheckIntactMajority()) {
         this.#singleHistory.liveness.check(nowMs);
         this.#availability.check();
@@ -421,6 +483,7 @@ class Simulation {
     await this.kernel.run(Math.max(this.kernel.now(), this.#settledAtMs));
     for (const worker of this.#allClients()) worker.stop();
     this.#singleHistory.liveness.loadStopped(this.kernel.now());
+    await this.#recoveries?.finish();
     await this.kernel.run(this.kernel.now() + MAX_RESPONSE_MS + RESOLVE_MS + 1_000);
     const open = countInFlight(this.#clients);
     if (open > 0)
@@ -445,6 +508,10 @@ class Simulation {
   /** Does what the alarm says: empties a node that a fork has stopped. */
   #wipeForkedNode(node: SimulatedNode): void {
     this.#countLifecycleEvent('nodes stopped by a fork');
+    this.#wipe(node);
+  }
+
+  #wipe(node: SimulatedNode): void {
     node.crash('kill');
     this.#onDataLost(node);
     node.emptyDirectory();

@@ -14,11 +14,24 @@ const INVARIANT = 'a client never goes back or to another cluster';
 export class MonotonicClientViews {
   /** The highest revision that each client has seen. A client has one request at a time. */
   readonly #seen = new Map<string, Revision>();
-  /** The first revision of each restored cluster. Each cluster stays below the first revision of the next. */
-  readonly #firstRevisions: Revision[] = [];
+  /**
+   * The origin of each later cluster, by its first revision. A restored cluster is its own origin, and a successor has that
+   * of its predecessor. Each cluster stays below the first revision of the next.
+   */
+  readonly #origins = new Map<Revision, Revision>();
 
   onClusterRestored(firstRevision: Revision): void {
-    this.#firstRevisions.push(firstRevision);
+    this.#origins.set(firstRevision, firstRevision);
+  }
+
+  onSuccessor(firstRevision: Revision, predecessorsRevision: Revision): void {
+    this.#origins.set(firstRevision, this.#originOf(predecessorsRevision));
+  }
+
+  #originOf(revision: Revision): Revision {
+    return (
+      this.#origins.get(Math.max(...[...this.#origins.keys()].filter((first) => first <= revision))) ?? 0
+    );
   }
 
   /** @throws InvariantViolation */
@@ -29,7 +42,7 @@ export class MonotonicClientViews {
     const client = operation.client.slice(0, operation.client.lastIndexOf('.'));
     const seen = this.#seen.get(client) ?? revision;
     const isCurrent = operation.type === 'write' || operation.level === 'linearizable';
-    const isElsewhere = this.#firstRevisions.some((first) => seen < first !== revision < first);
+    const isElsewhere = this.#originOf(seen) !== this.#originOf(revision);
     if (isElsewhere || (isCurrent && revision < seen)) {
       const detail = `${client} had seen revision ${seen}, and its ${operation.type} is answered with revision ${revision}`;
       throw new InvariantViolation(

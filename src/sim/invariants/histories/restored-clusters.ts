@@ -23,6 +23,7 @@ export const KEYS_KEEP_THEIR_TIME = 'a restored cluster gives each key the time 
 export class RestoreInvariants {
   readonly #now: () => number;
   readonly #leases = new Map<bigint, string>();
+  readonly #revoked = new Set<bigint>();
   #revision: Revision = 0;
 
   constructor(now: () => number) {
@@ -50,6 +51,11 @@ export class RestoreInvariants {
     this.#leases.set(lease, cluster);
   }
 
+  /** Reports that a client, which has followed a successor, has ended its lease itself. */
+  onLeaseRevoked(lease: bigint): void {
+    this.#revoked.add(lease);
+  }
+
   failOnAcceptedOldToken(token: Revision, what: string): void {
     this.#fail(NO_OLD_TOKEN, `${what} succeeds with token ${token} from the backup`);
   }
@@ -57,7 +63,8 @@ export class RestoreInvariants {
   /** Reports that a lease from the backup has ended. `dueMs` is the earliest time at which it may end. */
   onLeaseEnded(lease: bigint, dueMs: number): void {
     const earlyMs = dueMs - this.#now();
-    if (earlyMs > 0) this.#fail(NO_EARLY_EXPIRY, `lease ${lease} has ended ${earlyMs.toFixed(1)} ms early`);
+    if (earlyMs > 0 && !this.#revoked.has(lease))
+      this.#fail(NO_EARLY_EXPIRY, `lease ${lease} has ended ${earlyMs.toFixed(1)} ms early`);
   }
 
   /** Compares a key from the backup with what the restored cluster has now. `sinceMs` is when its time began to run. */

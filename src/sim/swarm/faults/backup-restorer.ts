@@ -31,7 +31,7 @@ import {
 import { NEXT_LEVEL } from '../plan/draw-fault.ts';
 
 /** The time of day at which every run begins. */
-const BEGIN_MS = Date.UTC(2026, 6, 1);
+export const BEGIN_MS = Date.UTC(2026, 6, 1);
 
 export type SimulatedBackup = readonly Entry[];
 

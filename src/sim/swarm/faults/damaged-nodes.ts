@@ -26,14 +26,24 @@ export interface VoterView {
 
 export class DamagedNodes {
   readonly #nodes: readonly SimulatedNode[];
-  readonly #cluster: VoterView;
+  readonly #clusters: () => readonly VoterView[];
   readonly #damaged = new Set<SimulatedNode>();
   /** The member ids whose data the simulator has damaged. They never count as intact again. */
   readonly #lost = new Set<MemberId>();
 
-  constructor(nodes: readonly SimulatedNode[], cluster: VoterView) {
+  /** `clusters` returns the first cluster, or the successors that have replaced it. */
+  constructor(nodes: readonly SimulatedNode[], clusters: () => readonly VoterView[]) {
     this.#nodes = nodes;
-    this.#cluster = cluster;
+    this.#clusters = clusters;
+  }
+
+  get #cluster(): VoterView {
+    const all = this.#clusters();
+    return {
+      voters: all.flatMap(({ voters }) => voters),
+      settledMembers: all.flatMap(({ settledMembers }) => settledMembers),
+      requiredVoterSets: all.flatMap(({ requiredVoterSets }) => requiredVoterSets),
+    };
   }
 
   /** True while at least one damaged node has not recovered. */

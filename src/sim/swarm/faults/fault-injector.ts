@@ -68,6 +68,9 @@ export class SimulatedFaultInjector {
     this.#active.add(active);
     if (fault.spec.kind === 'flap') this.#toggleLinksPeriodically(active, fault.spec.everyMs);
     if (fault.spec.kind === 'stale leader') this.#setLinksLater(active, 'down', fault.spec.slowMs);
+    // The machine of a killed process is reachable, and refuses connections at once.
+    if (fault.spec.kind === 'recover' && fault.spec.others === 'kill')
+      this.#setLinksLater(active, 'up', fault.spec.crashAfterMs);
     if (fault.spec.kind === 'crash in truncation') this.#armCrashOnTruncation(active, fault.spec);
     if (node !== null && fault.spec.kind === 'resets')
       this.#resetSocketsPeriodically(active, node.id, fault.spec.everyMs);
@@ -204,6 +207,7 @@ export class SimulatedFaultInjector {
     if (spec.kind === 'restored backup') return this.#directories.backUpAndScheduleRestore(spec, active);
     if (spec.kind === 'zone down') return this.#crashZone(spec, active);
     if (spec.kind === 'other placement') active.cleanups.push(keepRequestingPlacement(spec, this.#targets));
+    if (spec.kind === 'recover') this.#targets.recover(spec, active);
     if (spec.kind !== 'older copies') return true;
     active.down = false;
     return this.#directories.scheduleRollback(spec, active, () => {

@@ -8,6 +8,8 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { HostNames } from '../plan/link-faults.ts';
 import type { DamagedNodes } from './damaged-nodes.ts';
 import type { InitOperator } from './init-operator.ts';
+import type { FaultSpec } from '../plan/faults.ts';
+import type { ActiveFault } from './active-fault.ts';
 import type { BackupRestorer } from './backup-restorer.ts';
 
 export interface FaultTargets {
@@ -21,6 +23,7 @@ export interface FaultTargets {
   readonly damaged: DamagedNodes;
   readonly inits: InitOperator;
   readonly restores: BackupRestorer;
+  recover(this: void, spec: Extract<FaultSpec, { kind: 'recover' }>, active: ActiveFault): void;
   /** Returns the nodes of the last committed membership. */
   members(this: void): readonly SimulatedNode[];
   /** Reports that the node's directory is damaged or replaced. The node may then refuse to open it. */

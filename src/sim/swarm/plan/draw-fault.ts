@@ -121,6 +121,7 @@ export function drawFaultSpec(
     case 'older copies':
       return { kind, ...drawDirectoryRollback(draws, size) };
     case 'recover':
+      return { kind, ...drawRecovery(draws, size) };
     case 'other rules':
     case 'import':
     case 'queue':
@@ -163,6 +164,30 @@ function drawNodeSubset(draws: RandomStream, size: number): readonly number[] {
   const group = allNodeNumbers(size).filter(() => draws.chance(50));
   if (group.length === 0 || group.length === size) return [draws.below(size)];
   return group;
+}
+
+function drawRecovery(
+  draws: RandomStream,
+  size: number,
+): Omit<Extract<FaultSpec, { kind: 'recover' }>, 'kind'> {
+  // With two zones, every second node is one of them.
+  const half = allNodeNumbers(size).filter((node) => node % 2 === 1);
+  const group = draws.pick([half, half, [draws.below(size)], drawNodeSubset(draws, size)]);
+  const others = draws.pick([
+    'connected',
+    'cut off',
+    'cut off',
+    'cut off',
+    'kill',
+    'kill',
+    'power cut',
+  ] as const);
+  return {
+    group,
+    others,
+    crashAfterMs: draws.pick([0, 1_000, 3_000]),
+    isOnBothSides: others === 'cut off' && draws.chance(60),
+  };
 }
 
 function allNodeNumbers(size: number): readonly number[] {

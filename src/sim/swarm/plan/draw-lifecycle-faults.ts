@@ -1,6 +1,6 @@
 /**
  * Generates the faults at the edges of a cluster's life: its founding and growth, the loss of any of its directories,
- * restores, recoveries and access rules. Like the kinds in draw-extra-faults.ts, each kind has its own random stream.
+ * restores and access rules. Like the kinds in draw-extra-faults.ts, each kind has its own random stream.
  */
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import { drawFaultSpec } from './draw-fault.ts';
@@ -16,7 +16,6 @@ const PERCENT_OF = [
   ['rolling replacement', 12],
   ['older copies', 20],
   ['restored backup', 12],
-  ['recover', 30],
   ['other rules', 10],
   ['import', 10],
   ['queue', 10],
@@ -63,7 +62,7 @@ export function drawLifecycleFaults(
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
     if (kind === 'growth')
       return rounds.flatMap((round) => drawMemberAdditions(round, draws, founders, grown));
-    if (kind === 'recover' || kind === 'other rules' || kind === 'import' || kind === 'queue')
+    if (kind === 'other rules' || kind === 'import' || kind === 'queue')
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
     if (kind === 'second init') return [drawDuringBootstrap(kind, draws, founders)];
     const early =

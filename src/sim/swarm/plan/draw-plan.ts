@@ -78,6 +78,8 @@ export interface PlanOptions {
 
 const DURATION_MS = 120_000;
 const ROUNDS = 3;
+/** `quorate recover` waits several times for nodes that are cut off. A short run with it has fewer and longer rounds. */
+const MIN_RECOVER_ROUND_MS = 40_000;
 const RECOVERY_SHARE = 0.3;
 
 const TIMINGS: readonly RaftTiming[] = [
@@ -159,7 +161,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   // A single founder grows to `size` nodes.
   const size =
     options.size === undefined || options.size === 1 ? (zones?.size ?? shape.pick([3, 3, 5])) : options.size;
-  const rounds = splitIntoFaultRounds(options.durationMs ?? DURATION_MS);
+  const rounds = splitIntoFaultRounds(options.durationMs ?? DURATION_MS, zones?.kinds ?? []);
   const kinds = drawKinds(source.stream('kinds'), allowedFaultKinds(options));
   const isLight = options.load === 'light';
   const clients = shape.between(2, isLight ? 2 : 4);
@@ -221,9 +223,11 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   };
 }
 
-function splitIntoFaultRounds(durationMs: number): readonly FaultRound[] {
-  const eachMs = durationMs / ROUNDS;
-  return Array.from({ length: ROUNDS }, (_, i) => ({
+function splitIntoFaultRounds(durationMs: number, kinds: readonly FaultKind[]): readonly FaultRound[] {
+  const fitting = kinds.includes('recover') ? Math.floor(durationMs / MIN_RECOVER_ROUND_MS) : ROUNDS;
+  const length = Math.max(1, Math.min(ROUNDS, fitting));
+  const eachMs = durationMs / length;
+  return Array.from({ length }, (_, i) => ({
     fromMs: i * eachMs,
     healAtMs: (i + 1 - RECOVERY_SHARE) * eachMs,
     untilMs: (i + 1) * eachMs,

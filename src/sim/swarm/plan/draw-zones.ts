@@ -3,15 +3,17 @@
  * was before the simulator had them.
  */
 import type { CoreTuning } from '../../../server/config/core-tuning.ts';
-import type { RandomSource } from '../../kernel/random.ts';
+import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import { drawFaultSpec } from './draw-fault.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
-import type { RunPlan, Zoning } from './plan.ts';
+import type { FaultRound, RunPlan, Zoning } from './plan.ts';
 
-export const ZONE_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 'other placement'];
+export const ZONE_KINDS: readonly FaultKind[] = ['zone down', 'zone cut', 'other placement', 'recover'];
 
 /** The percentage of seeds that have zones. */
 const PERCENT = 20;
+/** The percentage of those that have the careless operator. The others keep all checks of one history to their end. */
+const RECOVER_PERCENT = 60;
 /** By this time the cluster has usually formed. */
 const FOUNDED_MS = 1_000;
 /** Every replication window that a run can draw carries its load over a link with this round trip. */
@@ -30,7 +32,10 @@ export interface DrawnZones {
 export function drawZones(source: RandomSource, wanted: readonly FaultKind[] | undefined): DrawnZones | null {
   const draws = source.stream('zones');
   const isDrawn = draws.chance(PERCENT);
-  const drawnKinds = ZONE_KINDS.filter((kind) => isDrawn && (kind === 'other placement' || draws.chance(60)));
+  const hasOperator = source.stream('recover').chance(RECOVER_PERCENT);
+  const drawnKinds = ZONE_KINDS.filter(
+    (kind) => isDrawn && (kind === 'recover' ? hasOperator : kind === 'other placement' || draws.chance(60)),
+  );
   const kinds = wanted === undefined ? drawnKinds : ZONE_KINDS.filter((kind) => wanted.includes(kind));
   if (kinds.length === 0) return null;
   // An eighth is about 40 ms with the default timeouts.
@@ -61,6 +66,17 @@ export function withWindowFor(zoning: Zoning | null, tuning: Partial<CoreTuning>
   };
 }
 
+/** A recovery takes several seconds, so it begins early in its round. */
+function drawRecoverFault(
+  { fromMs, healAtMs }: FaultRound,
+  draws: RandomStream,
+  size: number,
+): ScheduledFault {
+  const atMs = fromMs + draws.below(Math.ceil((healAtMs - fromMs) / 4));
+  const forMs = Math.min(draws.pick([10_000, 30_000, 30_000, 30_000]), healAtMs - atMs);
+  return { atMs, forMs, spec: drawFaultSpec('recover', draws, size) };
+}
+
 export function drawZoneFaults(
   source: RandomSource,
   { kinds }: DrawnZones,
@@ -68,6 +84,7 @@ export function drawZoneFaults(
 ): readonly ScheduledFault[] {
   return kinds.flatMap((kind) => {
     const draws = source.stream(`zones ${kind}`);
+    if (kind === 'recover') return rounds.map((round) => drawRecoverFault(round, draws, size));
     const faultAt = (atMs: number, healAtMs: number): ScheduledFault => ({
       atMs,
       forMs: Math.min(draws.pick([1_000, 4_000, 12_000]), healAtMs - atMs),

@@ -13,9 +13,19 @@ export const SPARES = 2;
 export type FaultTarget = number | 'leader' | 'follower';
 
 export type FaultSpec =
-  /** The loss of a majority, and `quorate recover`. It has a run of its own after the other faults (sim/recovery). */
-  | { readonly kind: 'recover' }
-  /** Changes of the access rules. They have a run of their own, too (sim/access). */
+  /**
+   * An operator runs `quorate recover` for the nodes in `group`, several times. Unless the `others` are `connected`, they
+   * are cut off, and may then crash. With `isOnBothSides`, a second operator does the same for them.
+   */
+  | {
+      readonly kind: 'recover';
+      readonly group: readonly number[];
+      readonly others: 'connected' | 'cut off' | CrashKind;
+      /** Until they crash, the others acknowledge writes that the group lacks. */
+      readonly crashAfterMs: number;
+      readonly isOnBothSides: boolean;
+    }
+  /** Changes of the access rules. They have a run of their own after the other faults (sim/access). */
   | { readonly kind: 'other rules' }
   /** An import, in a run of its own (sim/import). */
   | { readonly kind: 'import' }

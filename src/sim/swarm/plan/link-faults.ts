@@ -10,6 +10,9 @@ export interface HostNames {
   readonly zones: readonly (readonly HostName[])[];
 }
 
+/** The machines of the operators of the fault `recover`: one on each side of its cut, and one that reaches both. */
+export const OPERATOR_HOSTS = { inside: 'o1', outside: 'o2', everywhere: 'o3' } as const;
+
 /** Returns the nodes of the zone with this number. */
 export function hostsInZone(zone: number, { zones }: HostNames): readonly HostName[] {
   return zones[zone % zones.length] ?? [];
@@ -41,6 +44,8 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
         hosts.nodes.filter((host) => !group.includes(host)),
       );
     }
+    case 'recover':
+      return spec.others === 'connected' ? [] : linksOfSite(hostsOf(spec.group), hosts);
     case 'zone cut':
       return linksOfZone(spec.zone, hosts);
     case 'isolate':
@@ -95,7 +100,6 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'restored backup':
     case 'zone down':
     case 'other placement':
-    case 'recover':
     case 'other rules':
     case 'import':
     case 'queue':
@@ -111,6 +115,11 @@ function linksBetween(these: readonly HostName[], those: readonly HostName[]): r
       { from: b, to: a },
     ]),
   );
+}
+
+function linksOfSite(group: readonly HostName[], { nodes }: HostNames): readonly DirectedLink[] {
+  const rest = nodes.filter((host) => !group.includes(host));
+  return linksBetween([...group, OPERATOR_HOSTS.inside], [...rest, OPERATOR_HOSTS.outside]);
 }
 
 function isolationLinks(

@@ -1,0 +1,107 @@
+/**
+ * Follows the first cluster and each of its successors. Each has one history, with its own invariants of Raft, although
+ * they may run side by side. The clusters of a restore or of a second `init` are not followed.
+ */
+import type { DurableState, Entry, LogIndex, MemberId } from '../../../raft/index.ts';
+import { decodeEnvelope } from '../../../wire/log/envelope.ts';
+import type { Succession } from '../../../wire/messages/peer-protocol.ts';
+import type { Observation } from '../../invariants/model/invariant.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import { SingleHistoryChecks } from '../checks/single-history-checks.ts';
+import type { RunPlan } from '../plan/plan.ts';
+
+export class ClusterHistory {
+  readonly id: string;
+  readonly checks: SingleHistoryChecks;
+  /** null for the first cluster. */
+  readonly succession: Succession | null;
+  /** null until a node has loaded the cluster's first state. */
+  revisions: { readonly first: number; last: number } | null = null;
+  /** The revision after each entry that was committed in its own term. Every newer log has such an entry (Raft §5.4.2). */
+  readonly ofLeadersTerm = new Map<LogIndex, number>();
+  /** The index at which each key of the writers was first seen in a state; 0 if it was taken over. */
+  readonly keys = new Map<string, LogIndex>();
+  /** When each key was acknowledged, by this cluster or by a predecessor from which it was taken over. */
+  readonly acknowledged = new Map<string, number>();
+  readonly retiredLogs = new Map<MemberId, DurableState>();
+
+  constructor(id: string, checks: SingleHistoryChecks, succession: Succession | null) {
+    this.id = id;
+    this.checks = checks;
+    this.succession = succession;
+  }
+}
+
+export class ClusterHistories {
+  readonly #plan: RunPlan;
+  readonly #first: SingleHistoryChecks;
+  readonly #byId = new Map<string, ClusterHistory>();
+  readonly #byMember = new Map<MemberId, ClusterHistory | undefined>();
+
+  constructor(plan: RunPlan, first: SingleHistoryChecks) {
+    this.#plan = plan;
+    this.#first = first;
+  }
+
+  /** All clusters, in the order of founding. */
+  get all(): readonly ClusterHistory[] {
+    return [...this.#byId.values()];
+  }
+
+  /** The clusters without a successor. Two of them are rivals. */
+  get current(): readonly ClusterHistory[] {
+    const replaced = this.all.flatMap(({ succession }) => succession?.predecessors ?? []);
+    return this.all.filter(({ id }) => !replaced.includes(id));
+  }
+
+  withId(id: string | null | undefined): ClusterHistory | undefined {
+    return this.#byId.get(id ?? '');
+  }
+
+  /** Returns the cluster whose log the member has. */
+  of(member: MemberId): ClusterHistory | undefined {
+    return this.#byMember.get(member);
+  }
+
+  /** Takes every event before the checks do. Returns the successor that the event shows for the first time. */
+  observe(seen: Observation, node: SimulatedNode): ClusterHistory | null {
+    if (seen.type === 'started') this.#beginHistory(seen.node, seen.recovered);
+    if ((seen.type !== 'opened' && seen.type !== 'founded') || seen.cluster === null) return null;
+    const { cluster } = seen;
+    const succession = this.#byId.has(cluster) ? undefined : node.disk.identity?.genesis?.succession;
+    if (this.#byId.size === 0) this.#byId.set(cluster, new ClusterHistory(cluster, this.#first, null));
+    if (succession !== undefined) {
+      const plan = { ...this.#plan, size: 1, spares: this.#plan.size + this.#plan.spares - 1 };
+      this.#byId.set(
+        cluster,
+        new ClusterHistory(cluster, new SingleHistoryChecks(plan, [seen.node]), succession),
+      );
+    }
+    this.#byMember.set(seen.node, this.#byId.get(cluster));
+    return succession === undefined ? null : (this.#byId.get(cluster) ?? null);
+  }
+
+  /** The invariants expect a log from index 1 on. So empty entries stand for the first snapshot of a successor. */
+  #beginHistory(node: MemberId, recovered: DurableState): void {
+    const history = this.of(node);
+    const {
+      base,
+      memberships: [first],
+    } = recovered;
+    if (history?.succession === null || history?.checks.archive.committed.length !== 0 || first === undefined)
+      return;
+    const entries = Array.from(
+      { length: base.index },
+      (_, at): Entry =>
+        at + 1 < base.index
+          ? { kind: 'noop', index: at + 1, term: base.term, termId: 0 }
+          : { kind: 'membership', ...base, membership: first.membership },
+    );
+    history.checks.observe({ type: 'started', node, recovered: { ...recovered, commitHint: 0 }, entries }, 0);
+    for (const entry of entries) history.checks.observe({ type: 'applied', node, entry, digest: null }, 0);
+  }
+}
+
+export function requestsOf(entry: Entry): ReturnType<typeof decodeEnvelope>['requests'] {
+  return entry.kind === 'command' ? decodeEnvelope(entry.data).requests : [];
+}

@@ -1,0 +1,209 @@
+/** Adds the careless operator, its clients and its checks to a simulation whose plan has the fault `recover`. */
+import type { StateMachine } from '../../../kv/index.ts';
+import type { MemberId } from '../../../raft/index.ts';
+import { formatEndpoint } from '../../../wire/names/endpoints.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import type { Observation } from '../../invariants/model/invariant.ts';
+import type { RandomSource } from '../../kernel/random.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import { type HistorySink, RESOLVE_MS } from '../../workload/recording/call-recorder.ts';
+import { CALL_MS } from '../../workload/recording/client-runtime.ts';
+import {
+  ClientMachine,
+  type SimulatedClientSettings,
+  simulatedDriver,
+} from '../../workload/recording/simulated-client.ts';
+import { inheritedStateOf, RestoredClusterClient } from '../../workload/restored-cluster-client.ts';
+import type { ForkTolerantChecks } from '../checks/fork-tolerant-checks.ts';
+import type { SingleHistoryChecks } from '../checks/single-history-checks.ts';
+import { maxClockGainMs } from '../plan/clock-drift.ts';
+import { OPERATOR_HOSTS } from '../plan/link-faults.ts';
+import type { RunPlan } from '../plan/plan.ts';
+import type { LifecycleEvent } from '../run-result.ts';
+import { CarelessOperator } from './careless-operator.ts';
+import { ClusterHistories, type ClusterHistory } from './cluster-histories.ts';
+import { LastCopies } from './last-copies.ts';
+import { NEVER_RETURNS, RecoveryLaws } from './recovery-laws.ts';
+import { RecoveryWriter } from './recovery-writer.ts';
+import { RECOVERS, WayBack, type WayBackWorld } from './way-back.ts';
+
+const FOLLOW_WITHIN_MS = 20_000;
+
+export interface RecoveriesWorld extends Omit<WayBackWorld, 'laws' | 'histories' | 'operator'> {
+  readonly plan: RunPlan;
+  readonly random: RandomSource;
+  readonly recording: HistorySink;
+  readonly firstHistory: SingleHistoryChecks;
+  readonly forkTolerant: ForkTolerantChecks;
+  count(situation: LifecycleEvent, times?: number): void;
+  /** Called whenever a retired node opens its log. */
+  onRetired(node: SimulatedNode): void;
+  onSuccessor(): void;
+}
+
+export class Recoveries {
+  readonly histories: ClusterHistories;
+  readonly operator: CarelessOperator;
+  readonly copies: LastCopies;
+  readonly #world: RecoveriesWorld;
+  readonly #laws: RecoveryLaws;
+  readonly #wayBack: WayBack;
+  readonly #writers: readonly RecoveryWriter[];
+  #probe: RestoredClusterClient | null = null;
+
+  constructor(world: RecoveriesWorld) {
+    const now = (): number => world.kernel.now();
+    const histories = new ClusterHistories(world.plan, world.firstHistory);
+    const laws = new RecoveryLaws(world.plan, histories, now);
+    this.#world = world;
+    this.histories = histories;
+    this.#laws = laws;
+    this.copies = new LastCopies(world.nodes, histories, now);
+    this.operator = new CarelessOperator({ ...world, laws }, world.random);
+    this.#wayBack = new WayBack({ ...world, laws, histories, operator: this.operator });
+    this.#writers = Object.values(OPERATOR_HOSTS).map((host) => this.#createWriter(host));
+  }
+
+  start(): void {
+    for (const writer of this.#writers) writer.start();
+  }
+
+  /** Whether a node has retired from the cluster whose log this member has had. */
+  hasRetirements(member: MemberId): boolean {
+    const history = this.histories.of(member);
+    const hasRetired = this.histories.all.some(({ retiredLogs }) => retiredLogs.has(member));
+    return hasRetired || (history?.retiredLogs.size ?? 0) > 0;
+  }
+
+  /** Takes every event before the other checks do. @throws InvariantViolation */
+  observe(seen: Observation): void {
+    if (seen.type === 'sent' || seen.type === 'turned') return;
+    const world = this.#world;
+    const node = world.nodes.find(({ id }) => id === nodeNameOf(seen.node));
+    if (node === undefined) return;
+    if (seen.type === 'ended') this.operator.watchMajorities();
+    const successor = this.histories.observe(seen, node);
+    if (successor !== null) this.#onSuccessor(successor, seen.node);
+    this.copies.observe(seen, node);
+    const history = this.histories.of(seen.node);
+    if (history === undefined) return;
+    if (seen.type === 'started' && node.disk.identity?.retired?.kind === 'survivor') {
+      history.retiredLogs.set(seen.node, seen.recovered);
+      if (this.#wayBack.members.length === 0) this.#wayBack.members = world.members();
+      world.onRetired(node);
+    }
+    const machine = node.running?.core?.machine;
+    if (history.revisions === null && machine !== undefined) this.#onFirstState(history, machine);
+    if (world.isJudged()) this.#laws.observe(seen, node, history);
+  }
+
+  /** Call it regularly. Between the faults, the operator adds the nodes that have returned. @throws InvariantViolation */
+  check({ isHealed }: { readonly isHealed: boolean }): void {
+    if (!this.#world.isJudged()) {
+      this.#probe?.stop();
+      return this.operator.stop();
+    }
+    this.operator.watchMajorities();
+    this.copies.checkDeletions();
+    if (isHealed) this.#wayBack.addMissingNodes();
+  }
+
+  /** Ends a run whose faults have ended. @throws InvariantViolation */
+  async finish(): Promise<void> {
+    const world = this.#world;
+    const { kernel } = world;
+    this.operator.stop();
+    while (!this.operator.isIdle) await kernel.run(kernel.now() + 500);
+    const hasRetired = this.#wayBack.members.length > 0;
+    const leader = hasRetired ? await this.#wayBack.run() : null;
+    // The clients of a rival that the operator has given up do not follow the other one.
+    if (leader !== null && this.#hasOneLineage(leader)) await this.#awaitWriters();
+    for (const client of [...this.#writers, this.#probe]) client?.stop();
+    world.count('runs of quorate recover', this.operator.commandCount);
+    world.count('recoveries without a loss', this.#laws.losslessCount);
+    world.count('rival successors', this.histories.current.length - 1);
+    if (!hasRetired) return;
+    await kernel.run(kernel.now() + CALL_MS + RESOLVE_MS);
+    if (!world.isJudged()) return;
+    this.#laws.checkRegisters();
+    if (leader === null && this.copies.hasDestroyedData) return;
+    if (leader === null)
+      this.#laws.fail(RECOVERS, 'no node has usable data, although no fault has destroyed any');
+    this.#laws.checkFinalState(leader);
+    world.count('recoveries checked to the end');
+    world.count('writes that only lost/ has', this.copies.checkServedOrReported(leader));
+  }
+
+  #hasOneLineage({ member }: SimulatedNode): boolean {
+    return this.histories.current.every((each) => each === this.histories.of(member));
+  }
+
+  async #awaitWriters(): Promise<void> {
+    const before = this.#writers.map(({ acknowledgedCount }) => acknowledgedCount);
+    await this.#wayBack.until(RECOVERS, FOLLOW_WITHIN_MS, () => {
+      const stuck = this.#writers.findIndex(({ acknowledgedCount }, at) => acknowledgedCount === before[at]);
+      return stuck === -1 ? null : `the client on ${Object.values(OPERATOR_HOSTS)[stuck]} cannot write`;
+    });
+  }
+
+  #onSuccessor(successor: ClusterHistory, founder: MemberId): void {
+    const world = this.#world;
+    world.count('successors founded');
+    world.forkTolerant.creation.onClusterRestored(successor.id);
+    world.onSuccessor();
+    if (world.isJudged()) this.#laws.onFounded(successor, founder);
+  }
+
+  #onFirstState(history: ClusterHistory, machine: StateMachine): void {
+    const { kernel, plan, isJudged, forkTolerant } = this.#world;
+    const { id: cluster, succession } = history;
+    history.revisions = { first: machine.revision, last: machine.revision };
+    if (succession === null) return;
+    forkTolerant.views.onSuccessor(machine.revision, succession.revision);
+    if (!isJudged()) return;
+    this.#laws.onFirstState(history, machine);
+    this.#probe?.stop();
+    this.#probe = new RestoredClusterClient({
+      driver: this.#connect(`probe-${cluster.slice(0, 8)}`, { cluster }),
+      // The other clients follow the successor, and give these keys new deadlines.
+      inheritance: { cluster, ...inheritedStateOf(machine), expiringKeys: [] },
+      invariant: this.#laws.restores,
+      recording: { kernel, fail: (error) => void (isJudged() && kernel.fail(error)) },
+      aheadMs: (fromMs, toMs) => maxClockGainMs(plan, fromMs, toMs),
+    });
+    kernel.expectMicrotasks();
+    this.#probe.start();
+  }
+
+  #createWriter(name: string): RecoveryWriter {
+    const { random, recording, isJudged } = this.#world;
+    const draws = random.stream(`writer ${name}`);
+    return new RecoveryWriter({
+      name,
+      driver: this.#connect(name, { sessions: draws.chance(40) }),
+      recording,
+      draws,
+      onAcknowledged: (write) => {
+        this.copies.onAcknowledged(write.key);
+        if (isJudged()) this.#laws.onAcknowledged(write);
+      },
+      onRegisterCall: (clusterId, call) => this.#laws.onRegisterCall(clusterId, call),
+      onConflict: (message) => {
+        if (isJudged() && this.histories.current.length === 1)
+          this.#laws.fail(NEVER_RETURNS, `${name} reports: ${message}`);
+      },
+    });
+  }
+
+  #connect(host: string, settings: Partial<SimulatedClientSettings>): ReturnType<typeof simulatedDriver> {
+    const { nodes, kernel, random } = this.#world;
+    const seeds = nodes.map((node) => formatEndpoint(node.settings.clientListen));
+    const reach = { seeds, discover: true, sessions: true, sessionTtlMs: 60_000, ...settings };
+    return simulatedDriver(
+      new ClientMachine(host, kernel),
+      this.#world,
+      random.stream(`client ${host}`),
+      reach,
+    );
+  }
+}

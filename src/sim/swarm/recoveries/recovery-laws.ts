@@ -1,0 +1,233 @@
+/** The laws of a recovery. They are checked against the nodes' logs and states, and against what clients were told. */
+import type { StateMachine } from '../../../kv/index.ts';
+import type { DurableState, Entry, LogIndex, MemberId, Term } from '../../../raft/index.ts';
+import type { FailoverRecord, RecoveryRecord } from '../../../server/leader/failover-recorder.ts';
+import type { SurvivorReport } from '../../../server/recovery/steps.ts';
+import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
+import { RestoreInvariants, REVISIONS_ABOVE_OLD } from '../../invariants/histories/restored-clusters.ts';
+import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
+import { checkBlackBox } from '../../linearizability/black-box.ts';
+import type { ClientOperation } from '../../linearizability/index.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import { BEGIN_MS } from '../faults/backup-restorer.ts';
+import { maxClockLossMs } from '../plan/clock-drift.ts';
+import type { RunPlan } from '../plan/plan.ts';
+import { type ClusterHistories, type ClusterHistory, requestsOf } from './cluster-histories.ts';
+import type { Reach } from './reachable-majority.ts';
+import type { AcknowledgedWrite } from './recovery-writer.ts';
+import { hasKey, keysOfEntry, keysOfState } from './written-keys.ts';
+
+const MAJORITY_STAYS = 'a reachable majority is never replaced';
+const RETIRED_FOR_GOOD = 'a retired node never runs in its old cluster again';
+const ONE_SUCCESSOR = 'the same survivors found one successor';
+const LOSSLESS = 'a recovery that reports no loss keeps every committed entry';
+const KEEPS_SURVIVORS_WRITES = 'a successor has every committed write that a survivor had';
+const WITHIN_AGE = 'a successor has every write from before the reported time';
+const WRITES_KEPT = 'a cluster keeps the writes that it has acknowledged or taken over';
+export const NEVER_RETURNS = 'a client never returns to a predecessor';
+
+/** The circumstances in which a command has told a node to found a successor. */
+export interface FoundingOrder {
+  readonly founder: MemberId;
+  readonly survivors: readonly SurvivorReport[];
+  /** The working majorities that the command or a survivor could reach since the command began. */
+  readonly majorities: readonly Reach[];
+}
+
+type LoggedOperation = ReturnType<typeof requestsOf>[number]['operation'];
+
+interface Founding extends FoundingOrder {
+  readonly old: ClusterHistory;
+  readonly log: DurableState;
+  isLossless: boolean;
+}
+
+export class RecoveryLaws {
+  /** The laws that a successor shares with a restored cluster: tokens and leases. */
+  readonly restores: RestoreInvariants;
+  /** The orders that no node has refused. */
+  readonly orders = new Set<FoundingOrder>();
+  /** The nodes that the operator has ever named with `--without`. */
+  readonly givenUp = new Set<string>();
+  readonly #plan: RunPlan;
+  readonly #histories: ClusterHistories;
+  readonly #now: () => number;
+  readonly #foundings = new Map<ClusterHistory, Founding>();
+  /** Each member together with a cluster that it has reported to have retired from. */
+  readonly #retired = new Set<string>();
+  readonly #registerCalls = new Map<string, ClientOperation[]>();
+
+  constructor(plan: RunPlan, histories: ClusterHistories, now: () => number) {
+    this.#plan = plan;
+    this.#histories = histories;
+    this.#now = now;
+    this.restores = new RestoreInvariants(now);
+  }
+
+  get losslessCount(): number {
+    return [...this.#foundings.values()].filter(({ isLossless }) => isLossless).length;
+  }
+
+  onRetired(member: string, clusterId: string | null): void {
+    this.#retired.add(`${member} ${clusterId}`);
+  }
+
+  /** Checks an event of a node of this cluster. */
+  observe(seen: Observation, node: SimulatedNode, history: ClusterHistory): void {
+    if (seen.type === 'applied') this.#onApplied(seen.entry, node, history);
+    if (seen.type === 'restored' && this.#retired.has(`${seen.node} ${history.id}`))
+      this.fail(RETIRED_FOR_GOOD, `${node.id} runs the log of ${history.id}`);
+  }
+
+  #onApplied(entry: Entry, node: SimulatedNode, history: ClusterHistory): void {
+    const { index, term } = entry;
+    const machine = node.running?.core?.machine;
+    if (machine === undefined || history.revisions === null) return;
+    if (node.term === term) history.ofLeadersTerm.set(index, machine.revision);
+    history.revisions.last = Math.max(history.revisions.last, machine.revision);
+    for (const key of keysOfEntry(entry))
+      if (!history.keys.has(key) && hasKey(machine, key)) history.keys.set(key, index);
+    for (const { operation } of history.succession === null ? [] : requestsOf(entry))
+      if (operation.type === 'leaseRevoke') this.restores.onLeaseRevoked(operation.id);
+    for (const { old, isLossless, log } of this.#foundings.values())
+      if (old === history && isLossless && !contains(log, index, term))
+        this.fail(LOSSLESS, `${node.id} applies entry ${index} of ${old.id} after the recovery`);
+  }
+
+  /** Checks that this successor was allowed to begin. */
+  onFounded(successor: ClusterHistory, founder: MemberId): void {
+    const old = this.#histories.withId(successor.succession?.predecessors[0]);
+    const order = [...this.orders].findLast((each) => each.founder === founder);
+    const log = old?.retiredLogs.get(founder);
+    if (old === undefined || order === undefined || log === undefined)
+      this.fail(RETIRED_FOR_GOOD, `${founder} founds without retiring`);
+    // A command cannot find nodes that have become members after the last entry of every survivor.
+    const known = order.survivors.flatMap(({ state }) => ('log' in state ? state.log.names : []));
+    for (const { host, member, reached } of order.majorities) {
+      const names = reached.map(({ id }) => id);
+      if (this.#histories.of(member) === old && names.some((name) => known.includes(name)))
+        this.fail(
+          MAJORITY_STAYS,
+          `${founder} founds a successor, although ${host} could reach ${names.join(', ')} throughout`,
+        );
+    }
+    const members = order.survivors.map(({ member }) => member);
+    for (const other of this.#foundings.values()) {
+      const common = other.survivors.find(({ member }) => members.includes(member));
+      const isGivenUp = [founder, other.founder].some((each) => this.givenUp.has(nodeNameOf(each)));
+      if (other.old === old && common !== undefined && !isGivenUp)
+        this.fail(ONE_SUCCESSOR, `${common.id} is a survivor for both ${other.founder} and ${founder}`);
+    }
+    this.#foundings.set(successor, { ...order, old, log, isLossless: false });
+  }
+
+  /** Checks the first state of a successor. */
+  onFirstState(successor: ClusterHistory, machine: StateMachine): void {
+    const founding = this.#foundings.get(successor);
+    if (founding === undefined) return;
+    const { old, log, founder } = founding;
+    if (machine.revision <= (old.revisions?.last ?? 0))
+      this.fail(
+        REVISIONS_ABOVE_OLD,
+        `${founder} begins at ${machine.revision}, not above ${old.revisions?.last}`,
+      );
+    const { isLossless, completeUntilMs } = recordOf(old.id, machine);
+    founding.isLossless = isLossless;
+    const last = old.checks.archive.committed.at(-1)?.entry;
+    if (isLossless && last !== undefined && !contains(log, last.index, last.term))
+      this.fail(LOSSLESS, `${founder} lacks entry ${last.index}`);
+    const kept = keysOfState(machine);
+    for (const key of kept) successor.keys.set(key, 0);
+    const heldIndex = lastIndexHeld(founding);
+    if ((successor.succession?.revision ?? 0) < (old.ofLeadersTerm.get(heldIndex) ?? 0))
+      this.fail(KEEPS_SURVIVORS_WRITES, `${founder} lacks the revision of entry ${heldIndex}`);
+    for (const [key, index] of old.keys)
+      if (!kept.has(key) && (isLossless || index <= heldIndex))
+        this.fail(
+          isLossless ? LOSSLESS : KEEPS_SURVIVORS_WRITES,
+          `${founder} lacks ${key} of entry ${index}`,
+        );
+    const untilMs = (completeUntilMs ?? 0) - BEGIN_MS - maxClockLossMs(this.#plan, 0, this.#now());
+    for (const [key, atMs] of old.acknowledged) {
+      if (kept.has(key)) successor.acknowledged.set(key, atMs);
+      else if (atMs < untilMs) this.fail(WITHIN_AGE, `${founder} lacks ${key}`);
+    }
+  }
+
+  onAcknowledged({ key, revision, clientsCluster }: AcknowledgedWrite): void {
+    if (revision < (this.#histories.withId(clientsCluster)?.revisions?.first ?? 0))
+      this.fail(NEVER_RETURNS, `a client of ${clientsCluster} has written ${key} at revision ${revision}`);
+    this.#histories.all
+      .find(
+        ({ revisions }) => revisions !== null && revisions.first <= revision && revision <= revisions.last,
+      )
+      ?.acknowledged.set(key, this.#now());
+  }
+
+  onRegisterCall(clusterId: string, call: ClientOperation): void {
+    this.#registerCalls.set(clusterId, [...(this.#registerCalls.get(clusterId) ?? []), call]);
+  }
+
+  /** Checks the register of each cluster for linearizability, once all calls have ended. */
+  checkRegisters(): void {
+    for (const { id, checks } of this.#histories.all) {
+      const requests = checks.archive.committed.flatMap(({ entry }) => requestsOf(entry));
+      const logged = new Set(requests.map(({ operation }) => valueOf(operation)));
+      // An unanswered write that is not in the log has had no effect, and would only slow the search down.
+      const calls = (this.#registerCalls.get(id) ?? []).filter(
+        (call) =>
+          call.outcome.type === 'ok' || (call.type === 'write' && logged.has(valueOf(call.operation))),
+      );
+      const verdict = checkBlackBox(calls);
+      if (verdict.type !== 'legal')
+        this.fail(
+          `linearizability (${verdict.type})`,
+          verdict.type === 'illegal' ? verdict.refutation.report : `cluster ${id}`,
+        );
+    }
+  }
+
+  /** Checks the state of a leader that has applied everything. */
+  checkFinalState({ member, running }: SimulatedNode): void {
+    const machine = running?.core?.machine;
+    for (const key of this.#histories.of(member)?.acknowledged.keys() ?? [])
+      if (machine === undefined || !hasKey(machine, key)) this.fail(WRITES_KEPT, `${key} is missing`);
+  }
+
+  fail(law: string, detail: string): never {
+    throw new InvariantViolation(law, null, this.#now(), detail);
+  }
+}
+
+/** Returns the last committed index that the newest of the survivors' logs must have. */
+function lastIndexHeld({ old, survivors }: Founding): LogIndex {
+  const logs = survivors.flatMap(({ member, state }) =>
+    'log' in state && state.log.isTrusted ? (old.retiredLogs.get(asMemberId(member)) ?? []) : [],
+  );
+  const held = old.checks.archive.committed.findLast(
+    ({ entry: { index, term } }) =>
+      old.ofLeadersTerm.has(index) && logs.some((log) => contains(log, index, term)),
+  );
+  return held?.entry.index ?? 0;
+}
+
+function valueOf(operation: LoggedOperation): string | null {
+  return operation.type === 'put' ? Buffer.from(operation.value).toString() : null;
+}
+
+function contains({ base, last, terms }: DurableState, index: LogIndex, term: Term): boolean {
+  return (
+    index <= base.index || (index <= last.index && terms.findLast(({ from }) => from <= index)?.term === term)
+  );
+}
+
+/** Returns what `quorate report` shows about the recovery of this predecessor. */
+function recordOf(predecessor: string, machine: StateMachine): RecoveryRecord {
+  const records = machine.logbook.failover.map(
+    ({ details }): FailoverRecord => JSON.parse(Buffer.from(details).toString()),
+  );
+  const recovery = records.find(({ from }) => from === predecessor)?.recovery;
+  if (recovery === undefined)
+    throw new Error(`the successor of ${predecessor} has no record of its recovery`);
+  return recovery;
+}
