@@ -172,7 +172,9 @@ function drawRecovery(
 ): Omit<Extract<FaultSpec, { kind: 'recover' }>, 'kind'> {
   // With two zones, every second node is one of them.
   const half = allNodeNumbers(size).filter((node) => node % 2 === 1);
-  const group = draws.pick([half, half, [draws.below(size)], drawNodeSubset(draws, size)]);
+  if (size % 2 === 0 && draws.chance(30))
+    return { group: half, others: 'cut off', crashAfterMs: 0, isOnBothSides: true };
+  const group = draws.pick([half, [draws.below(size)], drawNodeSubset(draws, size)]);
   const others = draws.pick([
     'connected',
     'cut off',

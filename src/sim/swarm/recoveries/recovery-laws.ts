@@ -83,10 +83,12 @@ export class RecoveryLaws {
     const { index, term } = entry;
     const machine = node.running?.core?.machine;
     if (machine === undefined || history.revisions === null) return;
-    if (node.term === term) history.ofLeadersTerm.set(index, machine.revision);
-    history.revisions.last = Math.max(history.revisions.last, machine.revision);
     for (const key of keysOfEntry(entry))
       if (!history.keys.has(key) && hasKey(machine, key)) history.keys.set(key, index);
+    // An unfinished transaction may still fail, and give its revision back.
+    const revision = machine.revision - Number(machine.isUnfinished);
+    if (node.term === term) history.ofLeadersTerm.set(index, revision);
+    history.revisions.last = Math.max(history.revisions.last, revision);
     for (const { operation } of history.succession === null ? [] : requestsOf(entry))
       if (operation.type === 'leaseRevoke') this.restores.onLeaseRevoked(operation.id);
     for (const { old, isLossless, log } of this.#foundings.values())
