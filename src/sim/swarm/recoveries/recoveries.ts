@@ -121,7 +121,7 @@ export class Recoveries {
     for (const client of [...this.#writers, this.#probe]) client?.stop();
     world.count('runs of quorate recover', this.operator.commandCount);
     world.count('recoveries without a loss', this.#laws.losslessCount);
-    world.count('rival successors', this.histories.current.length - 1);
+    if (world.isJudged()) world.count('rival successors', this.histories.current.length - 1);
     if (!hasRetired) return;
     await kernel.run(kernel.now() + CALL_MS + RESOLVE_MS);
     if (!world.isJudged()) return;
