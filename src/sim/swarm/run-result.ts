@@ -2,6 +2,7 @@
 import type { LimitEvent } from '../invariants/service/byte-limits.ts';
 import type { LeaseExpiryStats } from '../invariants/service/lease-expiry.ts';
 import type { History } from '../linearizability/index.ts';
+import { RECOVERY_EVENTS } from './recoveries/recoveries.ts';
 
 export interface RunResult {
   readonly seed: number;
@@ -37,12 +38,7 @@ export const LIFECYCLE_EVENTS = [
   'backups restored',
   'restored clusters that served',
   'second histories',
-  'runs of quorate recover',
-  'successors founded',
-  'rival successors',
-  'recoveries checked to the end',
-  'writes that only lost/ has',
-  'recoveries without a loss',
+  ...RECOVERY_EVENTS,
   'nodes stopped by a fork',
   'restores from a log archive',
   'gaps in a log archive',

@@ -19,13 +19,22 @@ import type { SingleHistoryChecks } from '../checks/single-history-checks.ts';
 import { maxClockGainMs } from '../plan/clock-drift.ts';
 import { OPERATOR_HOSTS } from '../plan/link-faults.ts';
 import type { RunPlan } from '../plan/plan.ts';
-import type { LifecycleEvent } from '../run-result.ts';
 import { CarelessOperator } from './careless-operator.ts';
 import { ClusterHistories, type ClusterHistory } from './cluster-histories.ts';
 import { LastCopies } from './last-copies.ts';
 import { NEVER_RETURNS, RecoveryLaws } from './recovery-laws.ts';
 import { RecoveryWriter } from './recovery-writer.ts';
 import { RECOVERS, WayBack, type WayBackWorld } from './way-back.ts';
+
+/** What the summary of a run counts. */
+export const RECOVERY_EVENTS = [
+  'runs of quorate recover',
+  'successors founded',
+  'rival successors',
+  'recoveries checked to the end',
+  'writes that only lost/ has',
+  'recoveries without a loss',
+] as const;
 
 const FOLLOW_WITHIN_MS = 20_000;
 
@@ -35,7 +44,7 @@ export interface RecoveriesWorld extends Omit<WayBackWorld, 'laws' | 'histories'
   readonly recording: HistorySink;
   readonly firstHistory: SingleHistoryChecks;
   readonly forkTolerant: ForkTolerantChecks;
-  count(situation: LifecycleEvent, times?: number): void;
+  count(situation: (typeof RECOVERY_EVENTS)[number], times?: number): void;
   /** Called whenever a retired node opens its log. */
   onRetired(node: SimulatedNode): void;
   onSuccessor(): void;
