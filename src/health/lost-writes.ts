@@ -2,29 +2,43 @@
 import { shellQuote } from '../wire/bytes/printable.ts';
 import type { ClusterFacts } from './cluster-facts.ts';
 import type { Finding } from './finding-causes.ts';
-import { statusesOf } from './report.ts';
+import { currentMembers, statusesOf } from './report.ts';
 import type { ParsedStatus } from './status.ts';
 import { withMachineComment } from './suggested-commands.ts';
 
 export function checkLostWrites({ report }: ClusterFacts): readonly Finding[] {
   const statuses = statusesOf(report.nodes);
-  return [...checkKeptFolders(statuses), ...checkOldNodes(statuses)];
+  const members = currentMembers(report).map(({ id }) => id);
+  return [...checkKeptFolders(statuses, members), ...checkOldNodes(statuses, members)];
+}
+
+/** The list of members is empty if no member answers. */
+function joinAdvice(id: string, members: readonly string[]): string {
+  return members.length === 0 || members.includes(id)
+    ? ''
+    : ` The node waits outside the cluster: quorate member add ${id} adds it, and keeps the folder.`;
+}
+
+/** Gives each folder a file of its own: `lost.2/` of n1 goes to `lost.2-n1.jsonl`. */
+function exportCommand(id: string, folder: string): string {
+  const file = `${folder.split(/[/\\]/u).at(-1)}-${id}.jsonl`;
+  return `quorate export ${shellQuote(file)} --lost ${shellQuote(folder)}`;
 }
 
 /** An old node is no member, so the observer usually has no status of it. */
-function checkOldNodes(statuses: readonly ParsedStatus[]): readonly Finding[] {
+function checkOldNodes(statuses: readonly ParsedStatus[], members: readonly string[]): readonly Finding[] {
   const named = statuses.flatMap(({ oldNodesWithLostWrites }) => oldNodesWithLostWrites);
   return [...new Map(named.map(({ id, address }) => [id, address]))]
     .filter(([id]) => !statuses.some((status) => status.id === id && status.keptFolders.length > 0))
     .map(([id, address]) => ({
       cause: 'lost-writes',
       nodes: [id],
-      what: `the old node ${id} at ${address} keeps lost/ in its data directory, which may have acknowledged writes that this cluster lacks. On its machine, quorate export lost.jsonl --lost DIR/lost saves them as a file for quorate import. Remove the folder when you no longer need it`,
+      what: `the old node ${id} at ${address} keeps lost/ in its data directory, which may have acknowledged writes that this cluster lacks.${joinAdvice(id, members)} On its machine, ${exportCommand(id, 'DIR/lost')} saves the writes as a file for quorate import. Remove the folder only after that`,
       command: null,
     }));
 }
 
-function checkKeptFolders(statuses: readonly ParsedStatus[]): readonly Finding[] {
+function checkKeptFolders(statuses: readonly ParsedStatus[], members: readonly string[]): readonly Finding[] {
   return statuses.flatMap(({ id, keptFolders }) =>
     keptFolders.map(({ path, fromIndex }): Finding => {
       const why =
@@ -34,8 +48,8 @@ function checkKeptFolders(statuses: readonly ParsedStatus[]): readonly Finding[]
       return {
         cause: 'lost-writes',
         nodes: [id],
-        what: `${id} keeps ${path}: ${why}. Remove the folder when you no longer need it. This saves the writes as a file for quorate import:`,
-        command: withMachineComment(id, `quorate export lost.jsonl --lost ${shellQuote(path)}`),
+        what: `${id} keeps ${path}: ${why}.${joinAdvice(id, members)} Save the writes as a file for quorate import, and only then remove the folder:`,
+        command: withMachineComment(id, exportCommand(id, path)),
       };
     }),
   );

@@ -14,8 +14,16 @@ export function startNodeCommand({ responding }: ClusterFacts, id: string): stri
   return isDemo ? `restart ${id}   # in the shell of quorate demo, if it was started there` : null;
 }
 
+const MACHINE_COMMENT = '   # on the machine of ';
+
 export function withMachineComment(id: string, command: string): string {
-  return `${command}   # on the machine of ${id}`;
+  return `${command}${MACHINE_COMMENT}${id}`;
+}
+
+/** Appends `flags` to a command, before its comment if it has one. */
+export function withFlags(command: string, flags: string): string {
+  const end = command.lastIndexOf(MACHINE_COMMENT);
+  return end === -1 ? command + flags : command.slice(0, end) + flags + command.slice(end);
 }
 
 /** Returns a command that tests whether a port accepts connections; null if `address` is not `host:port`. */

@@ -3,7 +3,7 @@
  * @module-tag long
  */
 import { existsSync } from 'node:fs';
-import { cp, readFile, rename, rm } from 'node:fs/promises';
+import { cp, mkdir, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
@@ -43,7 +43,11 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   });
   await Promise.all([n1.kill9(), n2.kill9()]);
   await launchUntil(n3, 'serving');
-  expect(await run(n3, 'recover', '--accept-loss')).toMatchObject({ code: 0 });
+  expect((await run(n3, 'recover')).out).toContain('Switch them off');
+  expect(await run(n3, 'recover', '--accept-loss')).toMatchObject({
+    code: 0,
+    out: expect.not.stringContaining('Switch them off'),
+  });
   await db.put('both', 'newer', PATIENT);
   for (const node of [n1, n2]) {
     await run(n3, 'member', 'add', node.id, '--timeout', '1s');
@@ -55,12 +59,17 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   const doctor = await run(n3, 'doctor');
   expect(existsSync(lost)).toBe(true);
   expect(doctor.code).not.toBe(0);
-  expect(doctor.out).toContain(`quorate export lost.jsonl --lost ${lost}`);
+  expect(doctor.out).toContain(
+    `quorate export lost-n1.jsonl --lost ${lost} --endpoints ${endpointsOf([n3])}   # on`,
+  );
   const file = path.join(cluster.backend.folder, 'lost.jsonl');
   const exported = await run(n3, 'export', file, '--lost', lost, '-o', 'json');
   expect(exported).toMatchObject({ code: 0, err: expect.stringContaining('only in the folder: "deleted"') });
   expect(JSON.parse(exported.out)).toEqual({ exported: 52, conflicts: 1, deleted: 1 });
   expect(await readFile(`${file}.conflicts`, 'utf8')).toContain('{"key":"both","value":"lost"}');
+  expect((await run(n3, 'export', file, '--lost', lost)).err).toContain('exists already');
+  for (const wrong of [n1.dataDir, `${lost}t`])
+    expect((await run(n3, 'export', '--lost', wrong)).err).toContain('DIR/lost');
   expect(await run(n3, 'import', file)).toMatchObject({ code: 0 });
   const entries = await db.getMany(['both', 'changed', 'new/49']);
   expect(entries.map((entry) => entry?.text())).toEqual(['newer', 'lost', 'lost']);
@@ -68,6 +77,8 @@ test('old nodes that are added before they boot keep the lost writes, which can 
 
   for (const { dataDir } of [n1, n2]) await rm(path.join(dataDir, 'lost'), { recursive: true });
   expect((await run(n3, 'doctor', '-o', 'json')).out).not.toContain('lost-writes');
+  await mkdir(lost);
+  expect((await run(n3, 'export', '--lost', lost)).err).toContain('remove the folder itself');
 });
 
 test('after a recovery from an older copy, doctor reports the writes of the other voter', async () => {
@@ -91,5 +102,6 @@ test('after a recovery from an older copy, doctor reports the writes of the othe
   await waitFor('doctor reports it', async () =>
     (await run(n2, 'doctor', '-o', 'json')).out.includes('lost-writes') ? true : undefined,
   );
+  expect((await run(n2, 'doctor')).out).toContain('quorate member add n1');
   expect((await run(n2, 'export', '--lost', path.join(n1.dataDir, 'lost'))).out).toContain('"key":"after"');
 });

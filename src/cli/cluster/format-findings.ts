@@ -1,6 +1,7 @@
 /** Formats findings for a terminal, in the same way for `doctor`, `status` and `top`. */
 import type { Command } from 'commander';
 import { CAUSES, type Finding } from '../../health/finding-causes.ts';
+import { withFlags } from '../../health/suggested-commands.ts';
 import { escapeControlCharacters, shellQuote } from '../../server/cli-exports.ts';
 import { colorize } from '../terminal/format-error.ts';
 
@@ -27,6 +28,6 @@ export function withConnectionFlags(findings: readonly Finding[], source: Comman
   return findings.map((finding) => {
     const { command } = finding;
     const connects = command?.startsWith('quorate ') === true && !/--help|--version/u.test(command);
-    return connects ? { ...finding, command: command + flags.join('') } : finding;
+    return connects ? { ...finding, command: withFlags(command, flags.join('')) } : finding;
   });
 }

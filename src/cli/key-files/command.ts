@@ -67,7 +67,7 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
 
 const LOST_HELP = `
 With --lost, the node may be running. Keys that the cluster has changed or deleted too go to FILE.conflicts instead of
-FILE. Lost deletions are only listed, because an import deletes nothing.`;
+FILE. Lost deletions are only listed, because an import deletes nothing. Neither file may exist yet.`;
 
 const EXPORT_EXAMPLES = `
 Examples:

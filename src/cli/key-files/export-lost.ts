@@ -1,6 +1,10 @@
 /** The action of `export keys --lost`. */
+import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import path from 'node:path';
 import { parseWaitQueue, QuorateError, shellQuote } from '../../server/cli-exports.ts';
 import { readLostState } from '../../server/inspection/lost-state.ts';
+import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/inspection/offline-directory.ts';
 import type { CommandContext } from '../command/context.ts';
 import { bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
 import { replaceFile } from '../terminal/files.ts';
@@ -13,9 +17,12 @@ export async function exportLostKeys(
   file: string,
   { lost: folder, prefix = '' }: { readonly lost: string; readonly prefix?: string },
 ): Promise<void> {
+  if (file !== '-') for (const name of [file, `${file}.conflicts`]) requireNewFile(name);
   // The client learns the id of the cluster with its first request.
   await db.txn({ do: [] });
-  using state = await readLostState(folder, db.status().clusterId);
+  using state = await readLostState(folder, db.status().clusterId).catch((error: unknown) =>
+    rethrowWithFolderHint(folder, error),
+  );
   const atRevision = (await db.txn({ do: [] })).revision;
   const counts = { lost: 0, conflict: 0, deleted: 0, coordination: 0 };
   async function* lines(wanted: 'lost' | 'conflict'): AsyncGenerator<string> {
@@ -37,18 +44,19 @@ export async function exportLostKeys(
   if (file === '-') for await (const line of lines('lost')) await out.write(line);
   else await replaceFile(file, lines('lost'));
   const { lost: exported, conflict: conflicts, deleted, coordination } = counts;
+  if (deleted > 0)
+    printNotice('an import deletes nothing: remove the keys above with quorate delete, if they should go');
   if (conflicts > 0) {
     if (file !== '-') await replaceFile(`${file}.conflicts`, lines('conflict'));
     const where =
       file === '-'
         ? 'Name a FILE to get their values'
-        : `${file}.conflicts has their values; importing it overwrites those changes`;
+        : `${file}.conflicts has their values; importing it overwrites what the cluster has`;
+    const verb = state.sharedRevision === null ? 'may have' : 'has';
     printNotice(
-      `keys that were left out because the cluster has changed or deleted them too: ${conflicts}. ${where}`,
+      `keys that were left out because the cluster ${verb} changed or deleted them too: ${conflicts}. ${where}`,
     );
   }
-  if (deleted > 0)
-    printNotice('an import deletes nothing: remove the keys above with quorate delete, if they should go');
   if (coordination > 0)
     printNotice(
       `keys of locks and queues that were left out: ${coordination}; quorate snapshot save FILE --data ${shellQuote(folder)} saves everything`,
@@ -57,11 +65,36 @@ export async function exportLostKeys(
     printNotice(
       'it is not known where the folder and the cluster parted, so all keys were compared. Check the result: the cluster may have deleted or added a key later',
     );
-  const sentence = `exported ${exported} ${exported === 1 ? 'key' : 'keys'} that the cluster lacks`;
+  if (exported > 0)
+    printNotice('import soon: quorate import overwrites what clients write to these keys after this export');
+  const sentence = `exported ${exported} ${exported === 1 ? 'key' : 'keys'} that the cluster lacks or has in an older version`;
   if (file === '-') printNotice(sentence);
   else
     await out.printOne({ json: { exported, conflicts, deleted }, raw: String(exported), cells: [sentence] });
   if (state.damage.length > 0) throw damageError(folder, state.damage);
+}
+
+/** An earlier export may be the last copy of the writes of a folder that was removed. */
+function requireNewFile(name: string): void {
+  if (!existsSync(name)) return;
+  const hint = 'name another FILE, or move this one away: it may have the writes of another folder';
+  throw new QuorateError('INVALID_ARGUMENT', `${name} exists already`, { details: { hint } });
+}
+
+/** Replaces the hints that are meant for the data directory of a stopped node. */
+async function rethrowWithFolderHint(folder: string, error: unknown): Promise<never> {
+  if (
+    !QuorateError.is(error) ||
+    (error.code !== 'DATA_LOCKED' && error.details.hint !== NOT_A_DATA_DIRECTORY_HINT)
+  )
+    throw error;
+  const isEmptied =
+    /^lost(?:\.\d+)?$/u.test(path.basename(folder)) &&
+    (await readdir(folder).catch(() => null))?.length === 0;
+  const hint = isEmptied
+    ? `it is empty; remove the folder itself, so that quorate doctor stops reporting it: rmdir ${shellQuote(folder)}`
+    : 'leave the node running, and name the folder DIR/lost in its data directory DIR; quorate doctor shows which nodes keep one';
+  throw new QuorateError(error.code, error.message, { details: { hint }, cause: error });
 }
 
 function damageError(folder: string, damage: readonly string[]): QuorateError {

@@ -1,7 +1,7 @@
 /** Prints what `quorate recover` has found and done. As JSON it prints one object, at the end. */
 import { formatDuration } from '../../health/format.ts';
 import { type Absence, type Answer, type Assessment, hasData } from '../../server/recovery/assessment.ts';
-import type { RecoveryResult } from '../../server/recovery/procedure.ts';
+import type { RecoveryOptions, RecoveryResult } from '../../server/recovery/procedure.ts';
 import type { Outlook } from '../../server/recovery/steps.ts';
 import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
 import type { Output } from '../terminal/output.ts';
@@ -13,7 +13,12 @@ const ABSENCES: Readonly<Record<Absence, string>> = {
   'not-asked': 'not asked: its client address is not known; add it to --endpoints',
 };
 
-export async function printAssessment(out: Output, assessment: Assessment, nowMs: number): Promise<void> {
+export async function printAssessment(
+  out: Output,
+  assessment: Assessment,
+  { isDryRun, acceptsLoss }: Pick<RecoveryOptions, 'isDryRun' | 'acceptsLoss'>,
+  nowMs: number,
+): Promise<void> {
   if (out.format === 'json') return;
   const rows = [
     ...assessment.answers.map((answer) => cellsOf(answer, assessment)),
@@ -23,9 +28,11 @@ export async function printAssessment(out: Output, assessment: Assessment, nowMs
     ['NODE', 'ZONE', 'TERM', 'INDEX', 'STATE'],
     rows.map((cells) => cells.map(printable)).map((cells) => ({ json: null, raw: cells.join('\t'), cells })),
   );
-  const { chosen, obstacle } = assessment;
-  if (chosen !== null && obstacle === null)
-    await printLines(out, [...describeLoss(assessment, nowMs), ...describeEffects(assessment)]);
+  const { chosen, obstacle, isLossless } = assessment;
+  if (chosen === null || obstacle !== null) return;
+  // With --accept-loss, the operator has confirmed that the other nodes are off.
+  const advice = !isLossless && (isDryRun || !acceptsLoss) ? ['Switch them off first.'] : [];
+  await printLines(out, [...describeLoss(assessment, nowMs), ...advice, ...describeEffects(assessment)]);
 }
 
 function describeEffects({ empty }: Assessment): readonly string[] {
@@ -68,15 +75,15 @@ function describeLoss(
       'If the other nodes still run, do not recover them too: that would make two separate clusters.',
     ];
   const at = (ms: number): string => `${new Date(ms).toISOString()} (${formatDuration(nowMs - ms)} ago)`;
-  const stopOthers =
-    'If nodes that do not answer here still run as a majority, they accept writes until they reach a survivor. Switch them off first.';
+  const others =
+    'If nodes that do not answer here still run as a majority, they accept writes until they reach a survivor.';
   if (completeUntilMs !== null)
-    return [`Writes acknowledged after ${at(completeUntilMs)} may be lost.`, stopOthers];
+    return [`Writes acknowledged after ${at(completeUntilMs)} may be lost.`, others];
   const known =
     leaderLostAtMs === null
       ? 'The survivors have seen no leader since they started, so the age of their data is not known.'
       : `The survivors lost their leader at ${at(leaderLostAtMs)}; how far they were behind it is not known.`;
-  return [`Acknowledged writes may be lost. ${known}`, stopOthers];
+  return [`Acknowledged writes may be lost. ${known}`, others];
 }
 
 /** `before` is null if an earlier command had founded the successor. */

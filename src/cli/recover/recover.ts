@@ -89,7 +89,7 @@ export async function runRecover(
       timeOfDayMs: () => Date.now(),
       assessed: async (assessment) => {
         before = assessment;
-        await printAssessment(out, assessment, Date.now());
+        await printAssessment(out, assessment, options, Date.now());
       },
       progress: (text) => void io.stderr.write(`${text}\n`),
     },

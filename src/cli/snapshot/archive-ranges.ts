@@ -1,4 +1,5 @@
 /** `snapshot verify` and `snapshot restore` for the folder of `snapshot save --every`. */
+import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
 import { type ArchiveRange, damageError, findRanges, readCatalog } from '../../server/archive/catalog.ts';
@@ -77,6 +78,25 @@ export function archiveSource(
     }
     return point;
   };
+}
+
+/** Warns if the log files beside a snapshot file continue it. */
+export async function warnOfNewerWrites(
+  stderr: Writable,
+  file: string,
+  interrupt: AbortSignal,
+): Promise<void> {
+  // A named pipe can be read only once.
+  if ((await stat(file).catch(() => null))?.isFile() !== true) return;
+  const folder = new LocalArchiveFolder(path.dirname(file));
+  const options = { check: 'summaries', snapshot: path.basename(file), interrupt } as const;
+  // The restore needs only the file, so a folder that cannot be read must not stop it.
+  const [range] = await readCatalog(folder, options).then(findRanges, () => []);
+  if (range === undefined || range.lastRevision <= range.first.revision) return;
+  stderr.write(
+    `warning: the log beside this file has newer writes, up to revision ${range.lastRevision}, which are not restored. ` +
+      `To get them, name the folder ${folder.path} instead of the file\n`,
+  );
 }
 
 function formatTime(timeMs: number): string {

@@ -287,8 +287,8 @@ A restore preserves every key with its value, revisions and version. These chang
               restore has issued. The clock of this machine must be right
   tokens      from before the restore are refused with FENCED
   history     begins at the restore; reads and watches of older revisions fail with COMPACTED
-  times       the age of the backup counts for expiring keys and delayed jobs, unless --keep-times is given. Keys
-              whose time has ended are deleted
+  times       the age of the backup is subtracted from the time that expiring keys and delayed jobs had left,
+              unless --keep-times is given. Keys whose time has ended are deleted
   leases      live for their full time to live once more, and cannot be renewed. Then their keys are deleted and
               their locks are free. To keep such a key, put it again with a new lease or none
   sessions    are closed; clients of the old cluster must connect again

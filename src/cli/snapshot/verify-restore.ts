@@ -17,7 +17,7 @@ import { name, peers } from '../../server/config/setting-kinds.ts';
 import { nodeNameOf, QuorateError } from '../../server/cli-exports.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
-import { archiveSource, verifyArchive } from './archive-ranges.ts';
+import { archiveSource, verifyArchive, warnOfNewerWrites } from './archive-ranges.ts';
 import { standardInputSource } from './standard-streams.ts';
 
 async function isFolder(file: string): Promise<boolean> {
@@ -34,7 +34,10 @@ async function restoreSourceOf(
   const { history } = flags;
   if (await isFolder(file))
     return archiveSource(io.stderr, { path: file, kind: 'folder', history }, target, interrupt);
-  if (target.type === 'end' && history === undefined) return sourceOf(io, file, interrupt);
+  if (target.type === 'end' && history === undefined) {
+    if (file !== '-') await warnOfNewerWrites(io.stderr, file, interrupt);
+    return sourceOf(io, file, interrupt);
+  }
   if (file === '-')
     throw new QuorateError(
       'INVALID_ARGUMENT',
@@ -111,7 +114,7 @@ export async function restoreSnapshot(
     }),
   );
   io.stderr.write(
-    `The new cluster has the state of revision ${restored.revision} (keys: ${restored.keyCount}), and no later write.\n`,
+    `The new cluster has the state of revision ${restored.revision} (keys: ${restored.keyCount - made.due.keys}), and no later write.\n`,
   );
   io.stderr.write(describeAge(made, flags));
   io.stderr.write(describeRestoredAccess(made));
@@ -127,7 +130,7 @@ function describeAge({ ageMs, due }: NewCluster, { keepTimes }: RestoreFlags): s
   if (ageMs === undefined || keepTimes === true)
     return `${age}. Expiring keys and delayed jobs keep the time that they had left.\n`;
   return (
-    `${age}, which counts for expiring keys and delayed jobs (keys due and deleted: ${due.keys}, jobs due: ${due.jobs}).` +
+    `${age}. This age is subtracted from the time that expiring keys and delayed jobs had left (keys due and deleted: ${due.keys}, jobs due: ${due.jobs}).` +
     `${due.keys + due.jobs === 0 ? '' : ' To keep their remaining times, restore again with --keep-times.'}\n`
   );
 }

@@ -38,8 +38,10 @@ export async function openOfflineDirectory(folder: string): Promise<OfflineDirec
   throw notADataDirectoryError(folder);
 }
 
+export const NOT_A_DATA_DIRECTORY_HINT = 'Name the folder that a node was started with (--data).';
+
 function notADataDirectoryError(folder: string): QuorateError {
-  const details = { hint: 'Name the folder that a node was started with (--data).' };
+  const details = { hint: NOT_A_DATA_DIRECTORY_HINT };
   return new QuorateError('DATA_DIR_UNUSABLE', `${folder} is not a data directory of Quorate`, { details });
 }
 
