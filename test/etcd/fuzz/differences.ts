@@ -36,6 +36,13 @@ export const REJECTIONS: readonly Rejection[] = [
         .reduce((bytes: number, field) => bytes + lengthOf(field), 0) > 1_500_000,
   },
   {
+    row: 'a key above 32 KiB',
+    message: /request is too large/u,
+    applies: some(({ fields }) =>
+      ['key', 'range_end', 'name'].some((name) => lengthOf(fields[name]) > 32 * 1_024),
+    ),
+  },
+  {
     row: 'an unknown number in an enum',
     message: /invalid (?:sort|compare|alarm) option/u,
     applies: some(

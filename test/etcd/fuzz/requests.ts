@@ -40,7 +40,7 @@ export const IDS = [1n, -1n, MAX, MIN, 2n ** 53n, 2n ** 53n + 1n];
 /** At most twelve keys can be stored. etcd sorts longer lists in an unstable way. */
 const KEYS = ['\0', 'a', 'a/1', 'a/2', 'b', 'b\0', '\xff'].map(bytes);
 const LONG_KEYS = [
-  ...[4_096, 4_097, 65_535, 65_536].flatMap((length) => ['a', '\xff'].map((each) => each.repeat(length))),
+  ...[4_096, 4_097, 32_000, 65_536].flatMap((length) => ['a', '\xff'].map((each) => each.repeat(length))),
   `${'a'.repeat(4_095)}b`,
 ].map(bytes);
 const VALUES = ['one', 'two', '\0', '\xff\xfe'].map(bytes);
