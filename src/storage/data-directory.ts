@@ -47,6 +47,7 @@ import {
 } from './directory/data-loss.ts';
 import {
   judgeLostFolder,
+  lastSharedIndex,
   type KeptFolder,
   type LostFolder,
   type LostVerdict,
@@ -362,6 +363,23 @@ export class DataDirectory {
     if (genesis === null) return await this.#updateIdentityFile({ replaces: replaced });
     await this.#updateIdentityFile({ retired: { ...retired, log: await this.#readLogTail() } });
     await this.replaceWithEmpty(replaced.reason);
+  }
+
+  /**
+   * Gives up the data of a retired node whose cluster serves without it, as `replaceWithEmpty` does. The others may run on
+   * older copies of their data, so it first records whether their leader's log has all of this one.
+   */
+  async returnToCluster(reason: string, leaderLog: LogTail | null): Promise<void> {
+    const { retired } = this.#identity;
+    const own = await this.#readLogTail();
+    if (
+      retired?.kind === 'survivor' &&
+      own !== null &&
+      leaderLog !== null &&
+      own.lastIndex <= (lastSharedIndex(own, leaderLog) ?? 0)
+    )
+      await this.#updateIdentityFile({ retired: { ...retired, isLogCovered: true } });
+    await this.replaceWithEmpty(reason);
   }
 
   /** Returns how the log on disk ends; null if it is damaged. The log must not be in use. */

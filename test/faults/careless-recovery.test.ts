@@ -2,7 +2,7 @@
  * `quorate recover` beside nodes that still run.
  * @module-tag long
  */
-import { rename } from 'node:fs/promises';
+import { cp, rename, rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
 import { endpointsOf } from '../../scripts/harness/cluster.mjs';
@@ -64,7 +64,7 @@ test(
 
     await n3.ready();
     expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
-    expect(await n3.status()).toMatchObject({ clusterId });
+    expect(await n3.status()).toMatchObject({ clusterId, keptFolders: [] });
     expect((await db.get('while'))?.text()).toBe('n3 was retired');
   },
 );
@@ -118,4 +118,27 @@ test('two successors raise an alarm on both sides, until a person has chosen one
   }
   await awaitAlarm([...a, ...b], 'ended');
   expect(new Set((await caughtUp(sites.cluster)).map(stateOf)).size).toBe(1);
+});
+
+test('a retired node keeps its data if the majority returns on older copies', SLOW, async () => {
+  await using cluster = await startCluster();
+  const [others, n3] = [cluster.nodes.slice(0, 2), cluster.node('n3')];
+  await caughtUp(cluster);
+  await Promise.all(others.map((node) => node.kill9()));
+  for (const { dataDir } of others) await cp(dataDir, `${dataDir}.copy`, { recursive: true });
+  await Promise.all(others.map((node) => node.start()));
+  await (await cluster.connect()).put('after', 'the copies');
+  await caughtUp(cluster);
+  await Promise.all(others.map((node) => node.kill9()));
+  const clusterId = (await n3.status()).clusterId ?? '';
+  await waitFor('n3 is retired', () =>
+    send(n3, { step: 'retire', clusterId, clients: [n3.client] }).catch(() => undefined),
+  );
+  for (const { dataDir } of others) {
+    await rm(dataDir, { recursive: true });
+    await rename(`${dataDir}.copy`, dataDir);
+  }
+  await Promise.all(others.map((node) => node.start()));
+  await waitFor('n3 serves again', async () => (await n3.status()).phase === 'serving' || undefined);
+  expect((await run(cluster.nodes, 'doctor')).out).toContain('lost-writes');
 });

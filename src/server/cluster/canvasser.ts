@@ -9,12 +9,12 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import type { Cancel, Clock, PeerEndpoint, StandingOutcome } from '../../transport/index.ts';
-import type { NamedAddress, Standing } from '../../wire/messages/peer-protocol.ts';
+import type { LogTail, NamedAddress, Standing } from '../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { MAX_MEMBERS } from '../config/setting-kinds.ts';
 import type { Fork } from './fork-detector.ts';
-import { type Canvass, mayReturn, rivalryOf } from './standings.ts';
+import { type Canvass, leaderIn, mayReturn, rivalryOf } from './standings.ts';
 
 /** The pause between two periodic rounds. */
 const PAUSE_MS: Millis = 2_000;
@@ -35,7 +35,7 @@ export interface CanvasserOptions {
   /** Called once for each new alarm. */
   readonly alarm: (fork: Fork) => void;
   /** Called when this retired node must join its old cluster as a new member. */
-  readonly returns: (reason: string) => void;
+  readonly returns: (reason: string, leaderLog: LogTail | null) => void;
 }
 
 interface Rival {
@@ -110,7 +110,10 @@ export class Canvasser {
     const couldBefore = this.#couldReturn;
     this.#couldReturn = retired?.kind === 'survivor' && mayReturn(canvass, retired.founder?.id ?? null);
     if (couldBefore && this.#couldReturn)
-      this.#options.returns(`quorate recover had retired ${nodeId}, but its cluster serves without it`);
+      this.#options.returns(
+        `quorate recover had retired ${nodeId}, but its cluster serves without it`,
+        leaderIn(canvass)?.log ?? null,
+      );
   }
 
   #ask(peers: readonly PeerEndpoint[], done: (canvass: Canvass | null) => void): void {

@@ -30,7 +30,11 @@ function checkClusterName({ clusterName, dataDir }: NodeSettings, genesis: Genes
   return new QuorateError(
     'WRONG_CLUSTER',
     `${dataDir} belongs to cluster "${genesis.clusterName}", not to "${clusterName}"`,
-    { details: { hint: `Start it with that cluster name, or name the data directory of "${clusterName}".` } },
+    {
+      details: {
+        hint: `Start it with the cluster name "${genesis.clusterName}", or name the data directory of "${clusterName}".`,
+      },
+    },
   );
 }
 

@@ -23,7 +23,7 @@ import type { HostClock, NodeDirectory, NodeHost } from '../host/node-host.ts';
 import { createDecisionLogger } from '../host/logger.ts';
 import type { LoopEvent } from '../loop/loop-types.ts';
 import { PeerMetrics, type PeerTraffic } from '../metrics/peer-metrics.ts';
-import { Canvasser } from './canvasser.ts';
+import { Canvasser, type CanvasserOptions } from './canvasser.ts';
 import { ClusterMembers } from './cluster-members.ts';
 import { CopyDetector, type NodeCopy } from './copy-detector.ts';
 import { isAddress, notAMemberMessage } from './membership-plans.ts';
@@ -55,6 +55,8 @@ export interface PeersEffects {
   admitted(genesis: Genesis, membership: MembershipAt): void;
   /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
   replaced(reason: string): void;
+  /** Called when this retired node must join its old cluster as a new member. */
+  readonly returned: CanvasserOptions['returns'];
   /** Called when this node must stop, because it has another history than its cluster. */
   forked(forked: ForkPoint): void;
   /** Called when a successor has replaced this node's cluster. `roster` has the members that this node knows. */
@@ -169,7 +171,7 @@ export class Peers {
       others: () => this.members.others,
       formerPeers: () => this.#formerPeers(settings),
       alarm: (fork) => this.#logAlarm(fork),
-      returns: (reason) => effects.replaced(reason),
+      returns: (...given) => effects.returned(...given),
     });
     this.founding = new BootstrapRunner({
       self: options.self,
@@ -328,6 +330,7 @@ export class Peers {
   #standing(client: string): Standing {
     const { identity } = this.#directory;
     const { newest } = this.members;
+    const { outline } = this.forks;
     const { voters = [], outgoing = [], learners = [] } = newest?.membership ?? {};
     const view = this.#effects.core()?.loop.view;
     return {
@@ -342,6 +345,7 @@ export class Peers {
       membershipIndex: newest?.index ?? 0,
       linked: [...this.linked.keys()],
       keepsLostWrites: this.#directory.keptFolders.length > 0,
+      log: outline && { lastIndex: outline.lastIndex, terms: outline.terms },
     };
   }
 

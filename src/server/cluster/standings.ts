@@ -30,7 +30,7 @@ export function obstacleToRecovery(canvass: Canvass): string | null {
  */
 export function mayReturn(canvass: Canvass, founder: MemberId | null): boolean {
   const { own, heard } = canvass;
-  const leader = runningIn(canvass).find((each) => each.leader === each.member);
+  const leader = leaderIn(canvass);
   if (leader === undefined || runningMajority({ ...canvass, busy: [] }) === null) return false;
   if (heard.some((each) => succeeds(each, own))) return false;
   if (founder === null || founder === own.member) return true;
@@ -50,6 +50,11 @@ export function rivalryOf(one: Standing, other: Standing): 'siblings' | 'outlive
   if (succeeds(one, other)) return other.leader === null ? null : 'outlived';
   if (succeeds(other, one)) return one.leader === null ? null : 'outlived';
   return one.lineage.some((id) => other.lineage.includes(id)) ? 'siblings' : null;
+}
+
+/** Returns the standing of the node that leads the asking node's cluster, if it has answered. */
+export function leaderIn(canvass: Canvass): Standing | undefined {
+  return runningIn(canvass).find((each) => each.leader === each.member);
 }
 
 function succeeds(later: Standing, { lineage: [clusterId] }: Standing): boolean {

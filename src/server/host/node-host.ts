@@ -101,6 +101,7 @@ export type NodeDirectory = Pick<
   | 'retire'
   | 'foundSuccessor'
   | 'yieldToSuccessor'
+  | 'returnToCluster'
   | 'keptFolders'
   | 'hasRedundantData'
   | 'deleteLostData'

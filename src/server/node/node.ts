@@ -329,6 +329,7 @@ export class RunningNode {
         raft: () => this.#lifecycle?.raft ?? null,
         admitted: (...admission) => this.#rejoinCluster(peers, () => directory.completeJoin(...admission)),
         replaced: (reason) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(reason)),
+        returned: (...given) => this.#rejoinCluster(peers, () => directory.returnToCluster(...given)),
         forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForkPoint(forked)),
         succeeded: (...successor) =>
           this.#rejoinCluster(peers, () => directory.yieldToSuccessor(...successor)),

@@ -172,6 +172,7 @@ function observedDirectory(
       return directory.hasOtherVoters;
     },
     replaceWithEmpty: (reason) => renew(() => directory.replaceWithEmpty(reason)),
+    returnToCluster: (...given) => renew(() => directory.returnToCluster(...given)),
     yieldToSuccessor: (...successor) =>
       directory.identity.genesis === null
         ? directory.yieldToSuccessor(...successor)

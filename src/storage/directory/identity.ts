@@ -85,6 +85,8 @@ export interface SurvivorRecord {
   readonly completeUntilMs: number | null;
   /** When the node lost its leader; null if it had seen none since it started. */
   readonly leaderLostAtMs: number | null;
+  /** Set when the node returns to its old cluster, if the leader's log has all of its entries. */
+  readonly isLogCovered?: true;
 }
 
 /** Describes an earlier data directory that was given up and replaced. */

@@ -42,6 +42,8 @@ export function judgeLostFolder({ former }: LostFolder, own: IdentityRecord): Lo
   if (genesis === null) return { kind: own.genesis === null ? 'awaits join' : 'superseded' };
   if (genesis.clusterId === (own.genesis ?? own.replaces)?.clusterId) {
     if (forked !== null) return { kind: 'kept', fromIndex: forked.index };
+    // A retired node has no links, on which it would have noticed older copies or a fork.
+    if (retired?.kind === 'survivor' && retired.isLogCovered !== true) return CANNOT_TELL;
     if (own.genesis === null) return { kind: 'awaits join' };
     // An older copy that was put back beside the folder has not joined after it.
     return own.memberSince > former.memberSince ? { kind: 'superseded' } : CANNOT_TELL;

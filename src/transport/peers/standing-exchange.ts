@@ -53,7 +53,11 @@ export function exchangeStanding(
     sockets.add(socket);
     socket.on('error', onEnd);
     socket.on('close', onEnd);
-    socket.on('unexpected-response', onEnd);
+    socket.on('unexpected-response', (_request, { statusCode }) => {
+      // A node that refuses this node's certificate runs.
+      if (statusCode === 401 && sockets.has(socket)) finish('busy');
+      else onEnd();
+    });
     socket.on('open', () => {
       if (!sockets.has(socket)) return;
       isOpen = true;

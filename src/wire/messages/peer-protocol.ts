@@ -211,6 +211,8 @@ export interface Standing {
   readonly linked: readonly MemberId[];
   /** True if the sender keeps old data that may have writes that its cluster lacks. */
   readonly keepsLostWrites: boolean;
+  /** How the sender's log ends; null while it is not open. */
+  readonly log: LogTail | null;
 }
 
 /** The name of a node, and one of its addresses as `host:port`. */

@@ -182,6 +182,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     membershipIndex: count,
     linked: fc.array(nodeId, { maxLength: 3 }),
     keepsLostWrites: fc.boolean(),
+    log: fc.constantFrom(null, { lastIndex: 9, terms: [{ from: 1, term: 2, id: 3 }] }),
   }),
   fc.record({
     type: fc.constant('successor' as const),

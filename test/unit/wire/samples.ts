@@ -409,6 +409,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     membershipIndex: 7,
     linked: [nodeId('n2')],
     keepsLostWrites: false,
+    log: null,
   },
   successor: {
     type: 'successor',

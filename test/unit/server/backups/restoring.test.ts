@@ -47,6 +47,7 @@ test('a restore creates a data directory for each member of one new cluster, all
       distrusted: null,
       forked: null,
       retired: null,
+      lastClients: [],
       membership: { index: start.last.index, membership: start.membership },
     });
     incarnations.add(directory.identity.incarnation);

@@ -11,7 +11,7 @@ const ids = (names: string) => names.split('').map(asMemberId);
 
 function node(name: string, changes: Partial<Standing> = {}): Standing {
   const membership = { voterLists: [ids('abcde')], learners: [], membershipIndex: 0 };
-  const view = { state: 'running', leader: null, linked: [], keepsLostWrites: false } as const;
+  const view = { state: 'running', leader: null, linked: [], keepsLostWrites: false, log: null } as const;
   return {
     type: 'standing',
     member: asMemberId(name),
