@@ -27,6 +27,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
@@ -100,6 +101,8 @@ static void move(int64_t *seconds, int64_t *nanoseconds, int64_t by_ns) {
 }
 
 int clock_gettime(clockid_t clock, struct timespec *at) {
+  /* If Node.js is a shared library, as conda's is, it reads the clock before the constructor above has run. */
+  if (real_clock_gettime == NULL) return (int)syscall(SYS_clock_gettime, clock, at);
   int result = real_clock_gettime(clock, at);
   int wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
   int monotonic = clock == CLOCK_MONOTONIC || clock == CLOCK_MONOTONIC_COARSE || clock == CLOCK_BOOTTIME;
@@ -112,6 +115,7 @@ int clock_gettime(clockid_t clock, struct timespec *at) {
 }
 
 int gettimeofday(struct timeval *restrict at, void *restrict zone) {
+  if (real_gettimeofday == NULL) return (int)syscall(SYS_gettimeofday, at, zone);
   int result = real_gettimeofday(at, zone);
   if (result != 0) return result;
   int64_t seconds = at->tv_sec, nanoseconds = (int64_t)at->tv_usec * 1000;
