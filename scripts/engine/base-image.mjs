@@ -78,7 +78,7 @@ async function importLocalPrograms(name, env) {
   try {
     const root = path.join(folder, 'root');
     for (const [program, file] of programs) await placeProgram(program, file, root);
-    await mkdir(path.join(root, 'tmp'));
+    await mkdir(path.join(root, 'tmp'), { recursive: true });
     await mkdir(path.join(root, 'etc'), { recursive: true });
     await writeFile(path.join(root, 'etc/passwd'), 'root:x:0:0:root:/:/bin/false\n');
     const archive = path.join(folder, 'root.tar');

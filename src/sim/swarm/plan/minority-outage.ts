@@ -33,8 +33,9 @@ export function withMinorityOutage(
   { rounds, size, timing }: Pick<RunPlan, 'rounds' | 'size' | 'timing'>,
 ): readonly ScheduledFault[] {
   const kinds = all.filter((kind) => OUTAGE_KINDS.includes(kind));
-  // Pick any round (a fault phase plus a recovery phase) but the first of three, in which the cluster is still forming.
-  const round = draws.pick(rounds.slice(-2));
+  // Pick any round (a fault phase plus a recovery phase) except the first, in which the cluster is still forming.
+  // A short run with recoveries has only that one.
+  const round = draws.pick(rounds.length > 1 ? rounds.slice(1) : rounds);
   if (kinds.length === 0 || draws.chance(50)) return faults;
   const overMs = Math.max(round.fromMs, round.healAtMs - OUTAGE_TIMEOUTS * timing.maxElectionTimeoutMs);
   // Start the new faults 1 ms after the earlier faults end. Ending a fault restarts its node, which could undo a new
