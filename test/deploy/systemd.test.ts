@@ -26,7 +26,7 @@ test('a node runs as a systemd service, and is restarted unless only an operator
   await machine.run(`echo '${JSON.stringify(SETTINGS)}' >node.json`);
   await machine.run(commandsIn(PAGE, 'Install'));
   expect(await machine.run('systemd-analyze verify quorate.service 2>&1')).toBe('');
-  await machine.run(`${CLIENT} quorate init`);
+  await machine.run(`${CLIENT} quorate init --tls /tmp/certs/root`);
   await machine.run(`${CLIENT} quorate put kept yes --timeout 30s`);
   const pid = await machine.property('MainPID');
   // The limit for open files must not exceed that of this container.
@@ -96,7 +96,7 @@ test('a timer runs a drill, whose service fails while the cluster cannot have on
       `systemd-run --unit ${id} quorate start ${own} --cluster prod --peers ${peers} --drills`,
     );
   }
-  await machine.run(`${CLIENT} quorate init --timeout 30s`);
+  await machine.run(`${CLIENT} quorate init --tls /tmp/certs/root --timeout 30s`);
   await waitFor('a drill is possible', () => machine.run(`${CLIENT} quorate drill leader-pause --dry-run`));
   await machine.run('systemctl start quorate-drill || { journalctl --unit quorate-drill >&2; false; }');
   expect(await machine.run('journalctl --unit quorate-drill')).toMatch(/lost writes +0 of /u);
