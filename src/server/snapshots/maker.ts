@@ -129,10 +129,10 @@ interface SnapshotInProgress {
   readonly begunAt: Millis;
   readonly log: AppliedLogTotals;
   /**
-   * The most bytes that the snapshot may use, fixed when it begins. The current free space alone is not a safe limit,
+   * The most bytes that the snapshot may use; it can only fall. The current free space alone is not a safe limit,
    * because it is measured only once a second.
    */
-  readonly maxBytes: number;
+  maxBytes: number;
   /** The number of rows in the state. */
   readonly rows: number;
   bytes: number;
@@ -359,9 +359,9 @@ export class SnapshotMaker {
         ? this.#onDryRunFinished(current)
         : this.#continueAfter(current, rest);
     }
-    // Check both limits: the snapshot may outgrow the space allowed at its start, and other programs may fill the disk.
-    const isTooLarge = current.bytes > current.maxBytes || next.value.length > this.#availableBytes;
-    if (isTooLarge) return this.#abortForNoSpace(current);
+    // Other programs may fill the disk meanwhile.
+    current.maxBytes = Math.min(current.maxBytes, current.bytes - next.value.length + this.#availableBytes);
+    if (current.bytes > current.maxBytes) return this.#abortForNoSpace(current);
     current.writer.write(next.value, (error) => {
       if (this.#current !== current) return;
       if (error === null) this.#continueAfter(current, rest);

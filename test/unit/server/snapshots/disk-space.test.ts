@@ -106,6 +106,18 @@ describe('a snapshot that would use the disk reserve', () => {
     expect(node.failures).toEqual([]);
   });
 
+  test('is given up if other files fill the disk meanwhile, before free space is measured again', async () => {
+    const nodes = new SnapshotNodes();
+    const node = nodes.node('n1');
+    for (let key = 0; key < 200; key += 1) node.data.run(put(`key ${key}`, 'v'.repeat(1_000)));
+    node.write(20);
+    await nodes.until(() => node.disk.files.size > 0);
+    node.roomBytes = 50_000;
+    await nodes.until(() => node.said.length + node.made.length > 0);
+    expect(node.made).toEqual([]);
+    expect(node.said[0]).toContain('not enough disk space');
+  });
+
   test('is not fetched', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     away.roomBytes = (leader.made[0]?.bytes ?? 0) - 1;
