@@ -3,6 +3,7 @@ import { createServer, request } from 'node:http';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 
@@ -246,50 +247,75 @@ test.each([
 
 const CHUNKED = 'POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n';
 
-test('a body of one-byte chunks is refused, and the rest of its chunks is not parsed', async () => {
-  const requests: IncomingMessage[] = [];
-  await using port = await open({ onRequest: (sent) => void requests.push(sent.on('error', () => {})) });
-  const socket = await raw(port, `${CHUNKED}${'1\r\nx\r\n'.repeat(5_000)}0\r\n\r\n`);
-  await until('the request', () => requests.length > 0);
-  expect(requests[0]?.readableLength).toBeLessThanOrEqual(MAX_PIECES.chunks + 1);
-  await expect(textOf(requests[0] ?? expect.unreachable())).rejects.toThrow(/Premature close/u);
-  await until('the end', () => socket.closed);
-  expect(socket.said).toMatch(/^HTTP\/1.1 400 the body has too many small chunks/u);
-  // The next connection gets the same parser.
-  await raw(port, `${CHUNKED}2\r\nok\r\n0\r\n\r\n`);
-  await until('the next request', () => requests.length > 1);
-  expect(await textOf(requests[1] ?? expect.unreachable())).toBe('ok');
-});
+/** Whether Node.js joins the chunks of one read, as 26.15 does. The listener then sees no small ones to refuse. */
+async function nodeJoinsChunks(): Promise<boolean> {
+  const connection = new PassThrough();
+  const bytes = await new Promise<number>((resolve) => {
+    const server = createServer((sent) => sent.once('data', ({ length }: Buffer) => resolve(length)));
+    server.emit('connection', connection);
+    connection.write(`${CHUNKED}1\r\nx\r\n1\r\nx\r\n0\r\n\r\n`);
+  });
+  connection.destroy();
+  return bytes === 2;
+}
 
-test('one-byte chunks end a connection also if their request is answered already', async () => {
-  await using port = await open({ onRequest: (_, response) => void response.end() });
-  const socket = await raw(port, CHUNKED);
-  await until('the response', () => socket.said !== '');
-  socket.write('1\r\nx\r\n'.repeat(5_000));
-  await until('the end', () => socket.closed);
-});
+if (await nodeJoinsChunks()) {
+  test('a body of one-byte chunks arrives whole, in a few pieces', async () => {
+    const pieces: Buffer[] = [];
+    const onRequest = (sent: IncomingMessage, response: ServerResponse): void =>
+      void sent.on('data', (piece: Buffer) => pieces.push(piece)).on('end', () => response.end());
+    await using port = await open({ onRequest });
+    const socket = await raw(port, `${CHUNKED}${'1\r\nx\r\n'.repeat(50_000)}0\r\n\r\n`);
+    await until('the response', () => socket.said.startsWith('HTTP/1.1 200'));
+    expect(Buffer.concat(pieces).toString()).toBe('x'.repeat(50_000));
+    expect(pieces.length).toBeLessThan(100);
+  });
+} else {
+  test('a body of one-byte chunks is refused, and the rest of its chunks is not parsed', async () => {
+    const requests: IncomingMessage[] = [];
+    await using port = await open({ onRequest: (sent) => void requests.push(sent.on('error', () => {})) });
+    const socket = await raw(port, `${CHUNKED}${'1\r\nx\r\n'.repeat(5_000)}0\r\n\r\n`);
+    await until('the request', () => requests.length > 0);
+    expect(requests[0]?.readableLength).toBeLessThanOrEqual(MAX_PIECES.chunks + 1);
+    await expect(textOf(requests[0] ?? expect.unreachable())).rejects.toThrow(/Premature close/u);
+    await until('the end', () => socket.closed);
+    expect(socket.said).toMatch(/^HTTP\/1.1 400 the body has too many small chunks/u);
+    // The next connection gets the same parser.
+    await raw(port, `${CHUNKED}2\r\nok\r\n0\r\n\r\n`);
+    await until('the next request', () => requests.length > 1);
+    expect(await textOf(requests[1] ?? expect.unreachable())).toBe('ok');
+  });
 
-test('connections with one-byte chunks are closed one in each turn, and other connections are served', async () => {
-  const clock = new ManualClock();
-  let requests = 0;
-  const onRequest = (sent: IncomingMessage, response: ServerResponse): void => {
-    requests += 1;
-    sent.on('error', () => {}).on('end', () => response.end());
-    sent.resume();
-  };
-  await using port = await open({ clock, onRequest });
-  const sockets = await Promise.all([1, 2, 3, 4].map(() => raw(port, CHUNKED)));
-  await until('the requests', () => requests === 4);
-  for (const socket of sockets.slice(1)) socket.write('1\r\nx\r\n'.repeat(5_000));
-  for (let turn = 1; turn <= 3; turn += 1) {
-    await until('a connection is closed', () => port.listener.stats().invalidRequests >= turn);
-    await quiet();
-    expect(port.listener.stats().invalidRequests).toBe(turn);
-    clock.advance(1);
-  }
-  sockets[0]?.write('0\r\n\r\n');
-  await until('the response', () => sockets[0]?.said.startsWith('HTTP/1.1 200') === true);
-});
+  test('one-byte chunks end a connection also if their request is answered already', async () => {
+    await using port = await open({ onRequest: (_, response) => void response.end() });
+    const socket = await raw(port, CHUNKED);
+    await until('the response', () => socket.said !== '');
+    socket.write('1\r\nx\r\n'.repeat(5_000));
+    await until('the end', () => socket.closed);
+  });
+
+  test('connections with one-byte chunks are closed one in each turn, and other connections are served', async () => {
+    const clock = new ManualClock();
+    let requests = 0;
+    const onRequest = (sent: IncomingMessage, response: ServerResponse): void => {
+      requests += 1;
+      sent.on('error', () => {}).on('end', () => response.end());
+      sent.resume();
+    };
+    await using port = await open({ clock, onRequest });
+    const sockets = await Promise.all([1, 2, 3, 4].map(() => raw(port, CHUNKED)));
+    await until('the requests', () => requests === 4);
+    for (const socket of sockets.slice(1)) socket.write('1\r\nx\r\n'.repeat(5_000));
+    for (let turn = 1; turn <= 3; turn += 1) {
+      await until('a connection is closed', () => port.listener.stats().invalidRequests >= turn);
+      await quiet();
+      expect(port.listener.stats().invalidRequests).toBe(turn);
+      clock.advance(1);
+    }
+    sockets[0]?.write('0\r\n\r\n');
+    await until('the response', () => sockets[0]?.said.startsWith('HTTP/1.1 200') === true);
+  });
+}
 
 test('small chunks are accepted in any number if they arrive in different turns', async () => {
   const clock = new ManualClock();
