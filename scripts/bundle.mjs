@@ -16,7 +16,7 @@ const OUT = 'dist/bin';
 
 // `quorate/server` is not bundled, so the modules that import protobufjs and bcryptjs get copies of them.
 const libraries = await bundle({
-  entryPoints: ['src/etcd/protobuf/wire.ts', 'src/server/logins/bcrypt-worker.ts'],
+  entryPoints: ['src/etcd/protobuf/wire.ts', 'src/server/access/authentication/bcrypt-worker.ts'],
   outbase: 'src',
   outdir: 'dist',
   bundle: true,

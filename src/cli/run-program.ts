@@ -9,7 +9,7 @@ import { stdoutClosed, StopSignals } from './terminal/stop-signals.ts';
 import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
 import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
 import { resolveConnection } from './command/resolve-connection.ts';
-import { PACKAGE_VERSION } from '../server/host/package-files.ts';
+import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
 import type { RunWithClient } from './command/context.ts';
 
 export interface ProgramContext {

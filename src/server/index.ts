@@ -1,9 +1,9 @@
 /** `quorate/server`: runs a node inside your own process (docs/embedding.md). */
 /// <reference lib="esnext.disposable" preserve="true" />
-export { startNode } from './embedding/start-node.ts';
-export type { EmbeddedNode, NodeOptions } from './embedding/start-node.ts';
-export type { InitOptions, InitResult } from './cluster/init-requests.ts';
-export type { Logger } from './host/logger.ts';
+export { startNode } from './node/start-node.ts';
+export type { EmbeddedNode, NodeOptions } from './node/start-node.ts';
+export type { InitOptions, InitResult } from './cluster/founding/init-requests.ts';
+export type { Logger } from './runtime/host/logger.ts';
 export type { NodeSettingOptions } from './config/setting-options.ts';
 export type { LogLevel } from './config/settings.ts';
 export type { MemberStatus, NodeStatus } from './status/node-status.ts';

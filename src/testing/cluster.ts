@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { inspect } from 'node:util';
 import { resolveForMachine } from '../server/config/machine-memory.ts';
-import { foundAndAwaitReady } from '../server/embedding/founding.ts';
+import { foundAndAwaitReady } from '../server/node/founding.ts';
 import type { RunningNode } from '../server/node/node.ts';
 import { systemClock } from '../transport/index.ts';
 import { QuorateError } from '../wire/errors.ts';

@@ -1,8 +1,8 @@
 /** One node of a test cluster, through its kills and restarts. */
 import { FREE_PORT } from '../server/config/bound-ports.ts';
 import type { NodeSettings } from '../server/config/settings.ts';
-import { openStderrLog } from '../server/embedding/embedded-log.ts';
-import type { NodeHost } from '../server/host/node-host.ts';
+import { openStderrLog } from '../server/node/embedded-log.ts';
+import type { NodeHost } from '../server/runtime/host/node-host.ts';
 import { isCoreReady } from '../server/node/describe-node.ts';
 import { machineHost } from '../server/node/machine-host.ts';
 import type { RunningNode } from '../server/node/node.ts';

@@ -6,12 +6,12 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { QuorateError } from '../../src/client/index.ts';
-import { filesOfKind } from '../../src/server/archive/archive-folder.ts';
-import { findRanges, readCatalog } from '../../src/server/archive/catalog.ts';
-import { LocalArchiveFolder } from '../../src/server/archive/local-folder.ts';
-import { type ArchiveMark, markOfPage, readLogFile } from '../../src/server/archive/log-file.ts';
-import { openOfflineDirectory } from '../../src/server/inspection/offline-directory.ts';
-import { replay } from '../../src/server/inspection/replay.ts';
+import { filesOfKind } from '../../src/server/restore/archive/archive-folder.ts';
+import { findRanges, readCatalog } from '../../src/server/restore/archive/catalog.ts';
+import { LocalArchiveFolder } from '../../src/server/restore/archive/local-folder.ts';
+import { type ArchiveMark, markOfPage, readLogFile } from '../../src/server/restore/archive/log-file.ts';
+import { openOfflineDirectory } from '../../src/server/restore/inspection/offline-directory.ts';
+import { replay } from '../../src/server/restore/inspection/replay.ts';
 import { type Cluster, type Database, startCluster } from '../support/cluster.ts';
 import { report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials.ts';

@@ -5,9 +5,9 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { openBackup } from '../../src/server/backups/read-backup.ts';
-import { loadBackupState } from '../../src/server/backups/new-cluster.ts';
-import { WITHOUT_VALUES } from '../../src/server/inspection/offline-state.ts';
+import { openBackup } from '../../src/server/restore/backups/read-backup.ts';
+import { loadBackupState } from '../../src/server/restore/backups/new-cluster.ts';
+import { WITHOUT_VALUES } from '../../src/server/restore/inspection/offline-state.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../src/storage/index.ts';
 import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
 import { startCluster } from '../support/cluster.ts';

@@ -9,7 +9,10 @@ import { expect, test } from 'vitest';
 
 import { buildMachineFaults } from '../../scripts/support/machine-faults.mjs';
 import { createStateMachine } from '../../src/kv/index.ts';
-import { openOfflineDirectory, checkNodeCanStart } from '../../src/server/inspection/offline-directory.ts';
+import {
+  openOfflineDirectory,
+  checkNodeCanStart,
+} from '../../src/server/restore/inspection/offline-directory.ts';
 import { Machine } from '../support/faults/machine.ts';
 import { put, Store } from '../unit/kv/store.ts';
 import { backupOf } from '../unit/server/backups/backup-files.ts';

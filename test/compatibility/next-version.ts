@@ -13,7 +13,7 @@ export const NEXT_VERSION: readonly Edit[] = [
     if (welcome.protocol >= 2) this.#outbox.add(connection, { type: 'invented' });`,
   },
   {
-    file: 'src/server/clients/connections.ts',
+    file: 'src/server/loop/clients/connections.ts',
     find: "if (this.#isDraining) this.#ports.sendToClient(connection, { type: 'goodbye' });",
     replace: `if (response.protocol >= 2) this.#ports.sendToClient(connection, { type: 'invented' });
     if (this.#isDraining) this.#ports.sendToClient(connection, { type: 'goodbye' });`,

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { endpointsOf } from '../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { askNode } from '../../src/cli/recover/recover.ts';
-import type { RecoveryStep } from '../../src/server/recovery/steps.ts';
+import type { RecoveryStep } from '../../src/server/restore/recovery/steps.ts';
 import { type Ended, quorate } from '../cli/cli-process.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { type LocalNode, startCluster } from '../support/cluster.ts';

@@ -7,7 +7,7 @@ export const ACCESS_RULES = [
     name: 'server-rules-anyone-administers',
     effect:
       'Members, transfers, snapshots and the status need no right. Every named principal saves all keys.',
-    file: 'src/server/http/backend.ts',
+    file: 'src/server/admin/backend.ts',
     find: 'const denial = this.#owner.access.check(sender, right, operation);',
     replace: "const denial = this.#owner.access.check({ principal: 'node' }, right, operation);",
     finder: { test: 'test/unit/server/http-backend.test.ts' },
@@ -42,7 +42,7 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-lease-shows-keys',
     effect: 'A lease is shown to every principal, with the names of its keys.',
-    file: 'src/server/authorization/request-checks.ts',
+    file: 'src/server/access/authorization/request-checks.ts',
     find: 'return maySee ? found :',
     replace: 'return maySee || true ? found :',
     finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
@@ -59,7 +59,7 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-reads-unchecked',
     effect: 'Reads need no rights. A principal reads every key.',
-    file: 'src/server/clients/connections.ts',
+    file: 'src/server/loop/clients/connections.ts',
     find: 'rights?.check(requiredRightsForQuery(request.query))',
     replace: 'rights?.check([])',
     finder: SIMULATED,
@@ -101,7 +101,7 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-watch-goes-on',
     effect: 'A watch continues after the access rules have taken its right away.',
-    file: 'src/server/clients/connections.ts',
+    file: 'src/server/loop/clients/connections.ts',
     find: 'this.watches.recheckRights();',
     replace: '{}',
     finder: SIMULATED,

@@ -21,7 +21,7 @@ export const ADAPTERS = [
   {
     name: 'adapter-http-condition-dropped',
     effect: 'A PUT with ifRevision is unconditional. It overwrites the write of another client.',
-    file: 'src/server/http/params.ts',
+    file: 'src/server/protocols/http/params.ts',
     find: "if (modRevision !== null) conditions.push({ type: 'revision', modRevision });",
     replace: '',
     finder: { simulator: { protocols: 'all', size: 3, watches: 'never', minutes: 0.2 } },
@@ -30,7 +30,7 @@ export const ADAPTERS = [
     name: 'adapter-http-revision-of-creation',
     effect:
       "A GET gives a key's first revision as its last one. A conditional write with that revision never succeeds.",
-    file: 'src/server/http/kv.ts',
+    file: 'src/server/protocols/http/kv.ts',
     find: "headers['quorate-mod-revision'] = record.modRevision;",
     replace: "headers['quorate-mod-revision'] = record.createRevision;",
     finder: { simulator: { protocols: 'all', minutes: 0.2 } },

@@ -5,7 +5,7 @@ export const LOCAL_READS = {
   name: 'canary-local-reads',
   effect:
     'Canary: a node answers linearizable reads at once from its own state, like local reads. A disconnected leader, or a node that is behind, returns old values.',
-  file: 'src/server/reads/read-path.ts',
+  file: 'src/server/loop/reads/read-path.ts',
   find: 'this.#unconfirmed.push(request); }',
   replace: 'this.#respond(request, 0); }',
 };

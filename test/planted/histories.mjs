@@ -11,12 +11,12 @@ export const HISTORIES = [
     name: 'history-empty-founders-found',
     effect:
       'Founders that have lost their directories found a second cluster without init, and serve an empty store.',
-    file: 'src/server/cluster/bootstrap-runner.ts',
+    file: 'src/server/cluster/founding/bootstrap-runner.ts',
     find: "this.#step({ type: 'start', stored });",
     replace: "this.#step({ type: 'start', stored }); this.attemptInit(0);",
     also: [
       {
-        file: 'src/server/cluster/bootstrap-runner.ts',
+        file: 'src/server/cluster/founding/bootstrap-runner.ts',
         find: "this.#step({ type: 'linkUp', hello });",
         replace: "this.#step({ type: 'linkUp', hello }); this.attemptInit(0);",
       },
@@ -27,7 +27,7 @@ export const HISTORIES = [
     name: 'history-fork-not-detected',
     effect:
       'A node with another history follows the leader. It loses acknowledged writes, or serves a different state.',
-    file: 'src/server/cluster/fork-detector.ts',
+    file: 'src/server/cluster/divergence/fork-detector.ts',
     find: 'const index = findForkPoint(own, report.outline);',
     replace: 'const index = own.lastIndex < 0 ? 0 : null;',
     also: [

@@ -11,7 +11,7 @@ export const KV = [
   {
     name: 'server-import-serves-reads',
     effect: 'Clients read the keys of an unfinished import.',
-    file: 'src/server/reads/import-check.ts',
+    file: 'src/server/loop/reads/import-check.ts',
     find: "const readsData = query.type !== 'get' || query.keys.length > 0;",
     replace: "const readsData = query.type !== 'get';",
     finder: { simulator: { load: 'light', kinds: ['import'] } },
@@ -347,7 +347,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     name: 'kv-restore-repeats-revisions',
     effect:
       'A restored cluster continues the revisions of the old one. A token or revision from after the backup is used again for another write.',
-    file: 'src/server/backups/restored-directories.ts',
+    file: 'src/server/restore/backups/restored-directories.ts',
     find: 'if (isClockPlausible) return ofTime;',
     replace: 'if (isClockPlausible) return old + 1;',
     finder: { test: 'test/unit/server/backups/restoring.test.ts' },
@@ -355,7 +355,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
   {
     name: 'kv-restore-constant-jump',
     effect: 'Two restores of one backup issue the same revisions and tokens.',
-    file: 'src/server/backups/restored-directories.ts',
+    file: 'src/server/restore/backups/restored-directories.ts',
     find: 'if (isClockPlausible) return ofTime;',
     replace: 'if (isClockPlausible) return old + 1e12;',
     finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },

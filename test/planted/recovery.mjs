@@ -11,7 +11,7 @@ export const RECOVERY = [
     name: 'recovery-position-read-before-retiring',
     effect:
       'A survivor that got more entries before it retired is passed over, and they are lost without a warning.',
-    file: 'src/server/recovery/procedure.ts',
+    file: 'src/server/restore/recovery/procedure.ts',
     find: 'const chosen = requireRecoverable(assessment, this.#options);',
     replace:
       'requireRecoverable(assessment, this.#options); const chosen = assess(this.#participants).chosen;',
@@ -29,7 +29,7 @@ export const RECOVERY = [
   {
     name: 'recovery-choice-by-index',
     effect: 'The long log of a deposed leader is chosen, and the writes of its successor are lost.',
-    file: 'src/server/recovery/assessment.ts',
+    file: 'src/server/restore/recovery/assessment.ts',
     find: 'return one.term - other.term || one.index - other.index;',
     replace: 'return one.index - other.index;',
     finder: PROCEDURE,
@@ -38,7 +38,7 @@ export const RECOVERY = [
     name: 'recovery-half-of-joint-membership',
     effect:
       'During a change of voters, a recovery promises no loss although the old voters can have committed more.',
-    file: 'src/server/recovery/assessment.ts',
+    file: 'src/server/restore/recovery/assessment.ts',
     find: 'voterLists.flat().every(',
     replace: 'voterLists.map(([first = []]) => first).every(',
     finder: PROCEDURE,
@@ -47,7 +47,7 @@ export const RECOVERY = [
     name: 'recovery-only-committed-entries',
     effect:
       'The last acknowledged writes are lost, because the survivor had not heard that they were committed.',
-    file: 'src/server/recovery/found-successor.ts',
+    file: 'src/server/restore/recovery/found-successor.ts',
     find: 'for (const entry of entries) applyEntry(machine, entry);',
     replace:
       "for (const entry of entries) applyEntry(machine, entry.index > log.recovered.commitHint ? { ...entry, kind: 'noop' } : entry);",
@@ -56,7 +56,7 @@ export const RECOVERY = [
   {
     name: 'recovery-founder-forgotten',
     effect: 'While the founder is down, a repeated command founds a second successor.',
-    file: 'src/server/recovery/assessment.ts',
+    file: 'src/server/restore/recovery/assessment.ts',
     find: 'const founders = new Set(survivors.flatMap((each) => founderOf(each) ?? []));',
     replace: 'const founders = new Set();',
     finder: PROCEDURE,
@@ -64,7 +64,7 @@ export const RECOVERY = [
   {
     name: 'recovery-constant-jump',
     effect: 'A successor repeats revisions and tokens that the old site has issued meanwhile.',
-    file: 'src/server/recovery/found-successor.ts',
+    file: 'src/server/restore/recovery/found-successor.ts',
     find: 'revision: firstRevision(machine.revision, clock),',
     replace: 'revision: machine.revision + 1,',
     finder: SIMULATED,
@@ -98,12 +98,12 @@ export const RECOVERY = [
     name: 'recovery-asks-only-given-addresses',
     effect:
       'A survivor that is cut off, or was retired earlier, replaces a healthy majority that the command could have asked.',
-    file: 'src/server/recovery/search.ts',
+    file: 'src/server/restore/recovery/search.ts',
     find: '[...report.clients, ...report.lastClients.map(({ address }) => address)]',
     replace: 'report.clients',
     also: [
       {
-        file: 'src/server/cluster/canvasser.ts',
+        file: 'src/server/cluster/members/canvasser.ts',
         find: 'this.#ask(this.#options.others(), resolve)',
         replace: 'this.#ask([], resolve)',
       },
@@ -129,7 +129,7 @@ export const RECOVERY = [
   {
     name: 'recovery-two-successors-never-meet',
     effect: 'After a recovery in both sites, two clusters grant the same lock, and neither raises an alarm.',
-    file: 'src/server/cluster/canvasser.ts',
+    file: 'src/server/cluster/members/canvasser.ts',
     find: 'identity.retired === null ? formerPeers() : others()',
     replace: 'identity.retired === null ? [] : others()',
     finder: SIMULATED,

@@ -4,7 +4,7 @@ export const SERVER = [
     name: 'server-age-from-response',
     effect:
       "The age of a state is measured from the leader's response instead of from the request. A bounded read is older than stated by a round trip.",
-    file: 'src/server/reads/read-path.ts',
+    file: 'src/server/loop/reads/read-path.ts',
     find: 'this.#updateBoundedReads(pending.requestedAt, index, now);',
     replace: 'this.#updateBoundedReads(now, index, now);',
     finder: { test: 'test/unit/server/read-levels.test.ts' },
@@ -13,7 +13,7 @@ export const SERVER = [
     name: 'server-backup-misses-newest-writes',
     effect:
       'Saving a snapshot can return one that was begun earlier. Writes that were acknowledged before the backup are missing.',
-    file: 'src/server/snapshots/on-demand.ts',
+    file: 'src/server/maintenance/snapshots/on-demand.ts',
     find: 'if (request.id !== null || manifest.last.index < request.through) continue;',
     replace: 'if (request.id !== null) continue;',
     finder: { test: 'test/unit/server/backups/on-demand.test.ts' },
@@ -22,7 +22,7 @@ export const SERVER = [
     name: 'server-bounded-ignores-applied',
     effect:
       'A bounded read does not wait until the node has applied the index that the leader has confirmed. The result is older than stated.',
-    file: 'src/server/reads/bounded-reads.ts',
+    file: 'src/server/loop/reads/bounded-reads.ts',
     find: 'const reached = this.#unappliedProofs.filter(({ index }) => index <= applied);',
     replace: 'const reached = this.#unappliedProofs;',
     finder: { simulator: { locks: 'never', reads: 'every', load: 'light' } },
@@ -40,7 +40,7 @@ export const SERVER = [
     name: 'server-cluster-time-goes-back',
     effect:
       'A new leader continues cluster time from the last timestamp that it has applied instead of the highest in its log.',
-    file: 'src/server/leader/cluster-clock.ts',
+    file: 'src/server/loop/leader/cluster-clock.ts',
     find: 'this.#last = Math.max(this.highestTimestamp, inheritedMs);',
     replace: 'this.#last = this.#applied;',
     finder: { simulator: { snapshots: 'never' } },
@@ -49,7 +49,7 @@ export const SERVER = [
     name: 'server-compacts-past-kept-snapshot',
     effect:
       'The log is trimmed up to the newest snapshot instead of the oldest one. If the newest is damaged, the node cannot start from the older one.',
-    file: 'src/server/snapshots/retention.ts',
+    file: 'src/server/maintenance/snapshots/retention.ts',
     find: 'const oldest = store.manifests.findLast(({ id }) => withLog.has(id));',
     replace: 'const oldest = store.manifests.find(({ id }) => withLog.has(id));',
     finder: { test: 'test/unit/server/snapshots/fetching.test.ts' },
@@ -58,7 +58,7 @@ export const SERVER = [
     name: 'server-deletion-under-way-for-ever',
     effect:
       'A leader delays all writes during a large deletion, and continues to do so after its end. Writes only succeed when another node leads.',
-    file: 'src/server/writes/long-writes.ts',
+    file: 'src/server/loop/writes/long-writes.ts',
     find: 'const isInLog = term === this.#view.term && index > this.#machine.appliedIndex;',
     replace: 'const isInLog = term === this.#view.term && index > 0;',
     finder: { simulator: { minutes: 0.3, load: 'heavy', kinds: ['crash'], extras: 'never' } },
@@ -67,7 +67,7 @@ export const SERVER = [
     name: 'server-displaced-write-answered',
     effect:
       "A write that was replaced in the log by another leader's entry gets the response to that entry. An acknowledged write is lost.",
-    file: 'src/server/writes/appended-writes.ts',
+    file: 'src/server/loop/writes/appended-writes.ts',
     find: 'this.#waiters = this.#byIndex.get(index)?.find((group) => group.term === term)?.waiters ?? null;',
     replace: `const places = this.#byIndex.get(index) ?? [];
     const group = places.find((other) => other.term === term) ?? places[0];
@@ -88,7 +88,7 @@ export const SERVER = [
     name: 'server-first-response-for-all',
     effect:
       'All clients with a write in the same log entry get the response to its first write. They get wrong values and revisions as soon as two clients write at once.',
-    file: 'src/server/writes/appended-writes.ts',
+    file: 'src/server/loop/writes/appended-writes.ts',
     find: 'const request = this.#waiters?.get(ordinal); if (request === undefined) return; this.#waiters?.delete(ordinal); this.#callbacks.respond(request, this.#current.term, response);',
     replace: `if (ordinal > 0 || this.#waiters === null) return;
     for (const request of this.#waiters.values()) this.#callbacks.respond(request, this.#current.term, response);
@@ -99,7 +99,7 @@ export const SERVER = [
     name: 'server-forwarded-write-may-not-apply',
     effect:
       'A forwarded write is considered as certainly not applied. At its deadline the client gets "not applied" for a write that the leader commits.',
-    file: 'src/server/writes/write-forwarder.ts',
+    file: 'src/server/loop/writes/write-forwarder.ts',
     find: 'for (const request of group) request.mayApply = true;',
     replace: '',
     finder: { test: 'test/unit/server/write-forwarder.test.ts' },
@@ -108,7 +108,7 @@ export const SERVER = [
     name: 'server-full-disks-stay-full',
     effect:
       'After disks were full, writes that grow the store are refused forever, although there is space again.',
-    file: 'src/server/space/shortage-tracker.ts',
+    file: 'src/server/maintenance/space/shortage-tracker.ts',
     find: 'this.#rejection = null;',
     replace: '',
     finder: { simulator: { load: 'heavy', kinds: ['short-disk'], extras: 'never' } },
@@ -117,7 +117,7 @@ export const SERVER = [
     name: 'server-installs-what-it-has',
     effect:
       "A snapshot is installed although the missing entries have arrived through the log in the meantime. The node's state goes back.",
-    file: 'src/server/snapshots/fetcher.ts',
+    file: 'src/server/maintenance/snapshots/fetcher.ts',
     find: 'return this.#options.machine.appliedIndex >= snapshotLastIndex(id);',
     replace: 'return snapshotLastIndex(id) < 0;',
     finder: { test: 'test/unit/server/snapshots/fetching.test.ts' },
@@ -126,7 +126,7 @@ export const SERVER = [
     name: 'server-learner-promoted-behind',
     effect:
       'A learner gets a vote as soon as it is connected. A majority that needs it has to wait until it has caught up.',
-    file: 'src/server/leader/placement-keeper.ts',
+    file: 'src/server/loop/leader/placement-keeper.ts',
     find: 'return linkUp && match > 0 && match >= through;',
     replace: 'return linkUp && match >= 0 && through >= 0;',
     finder: {
@@ -141,7 +141,7 @@ export const SERVER = [
     name: 'server-lost-read-index-not-retried',
     effect:
       'If a request for a read index is lost with the link to the leader, the node waits for its response forever. It serves no linearizable reads until it restarts.',
-    file: 'src/server/reads/read-path.ts',
+    file: 'src/server/loop/reads/read-path.ts',
     find: 'this.#pending = null; this.bounded.onReadIndexFailed();',
     replace: 'this.bounded.onReadIndexFailed();',
     finder: { test: 'test/unit/server/node-loop.test.ts' },
@@ -150,7 +150,7 @@ export const SERVER = [
     name: 'server-missed-write-offered-again',
     effect:
       'A write that is applied before its position in the log is known counts as lost and is proposed again. An increment counts twice.',
-    file: 'src/server/writes/appended-writes.ts',
+    file: 'src/server/loop/writes/appended-writes.ts',
     find: 'if (index <= this.#current.index) return this.#callbacks.missed(request);',
     replace: 'if (index <= this.#current.index) return this.#callbacks.lost([request]);',
     finder: { test: 'test/unit/server/appended-writes.test.ts' },
@@ -159,12 +159,12 @@ export const SERVER = [
     name: 'server-older-copy-believed',
     effect:
       'A node whose disk has had fewer writes than other nodes remember is accepted. It runs on an older copy of its directory, and votes as if it had kept its promises.',
-    file: 'src/server/cluster/rollback-detector.ts',
+    file: 'src/server/cluster/divergence/rollback-detector.ts',
     find: "if (message.type === 'durableWrites' && message.writes >= remembered) {",
     replace: "if (message.type === 'durableWrites') {",
     also: [
       {
-        file: 'src/server/cluster/rollback-detector.ts',
+        file: 'src/server/cluster/divergence/rollback-detector.ts',
         find: "} else if (message.type === 'durableWrites') { this.#rolledBack.add(peer); this.#notifyOfRollback(peer);",
         replace: '',
       },
@@ -175,7 +175,7 @@ export const SERVER = [
     name: 'server-peer-reads-unconfirmed',
     effect:
       "A leader answers other nodes' requests for a read index without confirming its leadership. If it was replaced, reads return old values.",
-    file: 'src/server/reads/read-path.ts',
+    file: 'src/server/loop/reads/read-path.ts',
     find: "this.#requestReadIndex( { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now }, now, );",
     replace: `const index = this.#raft.status().committed;
     this.#ports.sendToPeer(peer, { type: 'readIndexResponse', batch, index });`,
@@ -185,7 +185,7 @@ export const SERVER = [
     name: 'server-appended-write-may-not-apply',
     effect:
       'A write in the leader\'s log is considered as certainly not applied. At its deadline the client gets "not applied", repeats it, and it takes effect twice.',
-    file: 'src/server/writes/write-path.ts',
+    file: 'src/server/loop/writes/write-path.ts',
     find: 'request.mayApply = true;',
     replace: '',
     finder: { simulator: { snapshots: 'never', load: 'light' } },
@@ -203,7 +203,7 @@ export const SERVER = [
     name: 'server-read-before-applied',
     effect:
       "A follower answers a linearizable read when it knows the leader's index, without waiting until it has applied it. A client does not see its own write.",
-    file: 'src/server/reads/read-path.ts',
+    file: 'src/server/loop/reads/read-path.ts',
     find: 'if (index > this.#machine.appliedIndex) this.#awaitApply(index, requests);',
     replace:
       'if (index > this.#machine.appliedIndex && requests.length === 0) this.#awaitApply(index, requests);',
@@ -213,7 +213,7 @@ export const SERVER = [
     name: 'server-read-joins-pending-read-index',
     effect:
       'A read that arrives while a request to the leader is pending uses its response, although the index can be older than the read. It returns an old value.',
-    file: 'src/server/reads/read-path.ts',
+    file: 'src/server/loop/reads/read-path.ts',
     find: 'if (leader === null || this.#pending !== null) return;',
     replace: `if (leader === null) return;
     if (this.#pending !== null) {
@@ -226,7 +226,7 @@ export const SERVER = [
     name: 'server-restore-believes-checksum-alone',
     effect:
       'Chunks of a snapshot file are only checked as a whole. A restore does not report which chunk is damaged, and uses its contents.',
-    file: 'src/server/backups/read-backup.ts',
+    file: 'src/server/restore/backups/read-backup.ts',
     find: 'if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {',
     replace: 'if (chunk.length === to - from) {',
     finder: { test: 'test/unit/server/backups/restoring.test.ts' },
@@ -235,7 +235,7 @@ export const SERVER = [
     name: 'server-second-entry-forgotten',
     effect:
       'If the writes of one turn need several log entries, all of them are assigned to the first entry. Clients get the responses to other writes.',
-    file: 'src/server/writes/write-path.ts',
+    file: 'src/server/loop/writes/write-path.ts',
     find: 'this.#onAppended(proposal, settled.term, settled.first + offset, ordinal);',
     replace: 'this.#onAppended(proposal, settled.term, settled.first, ordinal);',
     finder: { simulator: { extras: 'never', minutes: 0.1 } },
@@ -244,7 +244,7 @@ export const SERVER = [
     name: 'server-slow-client-stays-slow',
     effect:
       'A client that has not read for a while and then continues gets no more events, and its reads time out.',
-    file: 'src/server/clients/client-port.ts',
+    file: 'src/server/loop/clients/client-port.ts',
     find: "this.#post({ type: 'clientSlow', connection, isSlow: false });",
     replace: '',
     finder: { test: 'test/unit/server/client-port.test.ts' },
@@ -253,7 +253,7 @@ export const SERVER = [
     name: 'server-snapshot-before-its-term',
     effect:
       "A node keeps a fetched snapshot before the snapshot's term is durable. After a restart it accepts a leader that was replaced before these entries were committed.",
-    file: 'src/server/snapshots/fetcher.ts',
+    file: 'src/server/maintenance/snapshots/fetcher.ts',
     find: 'if (this.#options.durableTerm() < manifest.term) return;',
     replace: '',
     finder: { test: 'test/unit/server/snapshots/fetching.test.ts' },
@@ -262,7 +262,7 @@ export const SERVER = [
     name: 'server-states-compared-anywhere',
     effect:
       "The nodes' states are compared by their last reports, even if these are of different log positions.",
-    file: 'src/server/integrity/state-comparison.ts',
+    file: 'src/server/maintenance/integrity/state-comparison.ts',
     find: 'const reports = this.#reports.get(voter)?.find(({ at }) => at.index === index);',
     replace: 'const reports = this.#reports.get(voter)?.at(-1);',
     finder: { test: 'test/unit/server/integrity/state-comparison.test.ts' },
@@ -271,7 +271,7 @@ export const SERVER = [
     name: 'server-unknown-write-offered-again',
     effect:
       'When the link to the leader breaks, forwarded writes without a known position are sent again instead of being answered as unknown. Those that the leader had proposed are applied twice.',
-    file: 'src/server/writes/write-path.ts',
+    file: 'src/server/loop/writes/write-path.ts',
     find: "for (const request of this.#forwarding.abandonBatches(peer)) this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);",
     replace: 'this.#retryLost([...this.#forwarding.abandonBatches(peer)]);',
     finder: { test: 'test/unit/server/node-loop.test.ts' },
@@ -279,7 +279,7 @@ export const SERVER = [
   {
     name: 'server-watch-filter-inverted',
     effect: 'Watches of deletions receive puts, and watches of puts receive deletions.',
-    file: 'src/server/watches/watch-groups.ts',
+    file: 'src/server/loop/watches/watch-groups.ts',
     find: "return filter === 'all' || (filter === 'deletes') === isDeletion;",
     replace: "return filter === 'all' || (filter === 'deletes') !== isDeletion;",
     finder: { simulator: { locks: 'never', minutes: 0.1 } },
@@ -288,7 +288,7 @@ export const SERVER = [
     name: 'server-watch-gap-after-credit',
     effect:
       'A watch without credit skips the change that could not be sent. It continues after that change when it has credit again.',
-    file: 'src/server/watches/watches.ts',
+    file: 'src/server/loop/watches/watches.ts',
     find: 'watch.at = at;',
     replace: 'watch.at = at + 1;',
     finder: { simulator: { locks: 'never', minutes: 0.1 } },
@@ -296,7 +296,7 @@ export const SERVER = [
   {
     name: 'server-watch-half-a-revision',
     effect: 'Each change is sent as a separate batch, so a watch receives a transaction in parts.',
-    file: 'src/server/watches/event-batches.ts',
+    file: 'src/server/loop/watches/event-batches.ts',
     find: 'if (changes[at]?.revision === changes[start]?.revision) continue;',
     replace: '',
     finder: { simulator: { locks: 'never', minutes: 0.1 } },
@@ -305,7 +305,7 @@ export const SERVER = [
     name: 'server-watch-outlives-leader',
     effect:
       'A node without a leader keeps its watches. They receive nothing, although other nodes have newer events.',
-    file: 'src/server/clients/no-leader-timeout.ts',
+    file: 'src/server/loop/clients/no-leader-timeout.ts',
     find: "const hasFailedAll = clients.watches.failSomeWatches('NO_QUORUM', rejection);",
     replace: 'const hasFailedAll = true;',
     finder: { test: 'test/unit/server/watches/in-the-loop.test.ts' },
@@ -313,7 +313,7 @@ export const SERVER = [
   {
     name: 'server-watch-part-drops-event',
     effect: "If a revision's events need a second message, the first event of that message is missing.",
-    file: 'src/server/watches/event-batches.ts',
+    file: 'src/server/loop/watches/event-batches.ts',
     find: '({ position } = change);',
     replace: '({ position } = change); continue;',
     finder: { simulator: { extras: 'never', minutes: 0.1 } },
@@ -322,7 +322,7 @@ export const SERVER = [
     name: 'server-watch-progress-ahead',
     effect:
       'An idle watch is told that it has received everything, even if it waits for credit. A client that continues at another node from there misses events.',
-    file: 'src/server/watches/watches.ts',
+    file: 'src/server/loop/watches/watches.ts',
     find: 'if (watch.at !== null || !this.#canReceive(watch)) continue;',
     replace: '',
     finder: { test: 'test/unit/server/watches/watches.test.ts' },
@@ -331,7 +331,7 @@ export const SERVER = [
     name: 'server-watch-skips-compact-revision',
     effect:
       'A watch from the oldest readable revision begins after it, and misses a deletion at that revision.',
-    file: 'src/server/watches/watches.ts',
+    file: 'src/server/loop/watches/watches.ts',
     find: 'const at = from > revision ? null : changes.positionOf(from);',
     replace:
       'const at = from > revision ? null : changes.positionOf(Math.max(from, this.#machine.history.compactRevision + 1));',
@@ -341,7 +341,7 @@ export const SERVER = [
     name: 'server-watch-notified-twice',
     effect:
       'A watch that has caught up from history follows new changes before the others have been sent the earlier ones, and receives those twice.',
-    file: 'src/server/watches/watches.ts',
+    file: 'src/server/loop/watches/watches.ts',
     find: 'if (watch.at === changes.end && !this.#unsent.hasAny) watch.at = null;',
     replace: 'if (watch.at === changes.end) watch.at = null;',
     finder: { test: 'test/property/server/watches.property.test.ts' },
@@ -350,7 +350,7 @@ export const SERVER = [
     name: 'server-wrong-minority-wins',
     effect:
       'Two nodes with the same state count as a majority in a cluster of any size. Two wrong nodes replace the state of the others.',
-    file: 'src/server/integrity/state-comparison.ts',
+    file: 'src/server/maintenance/integrity/state-comparison.ts',
     find: 'const majority = states.find((ids) => 2 * ids.filter((id) => voters.includes(id)).length > voters.length);',
     replace: 'const majority = states.find((ids) => ids.length > 1);',
     finder: { test: 'test/unit/server/integrity/state-comparison.test.ts' },
@@ -358,7 +358,7 @@ export const SERVER = [
   {
     name: 'server-keys-expire-late',
     effect: 'The leader expires a key only when it has been due for three seconds.',
-    file: 'src/server/leader/expirer.ts',
+    file: 'src/server/loop/leader/expirer.ts',
     find: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs',
     replace: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs + 3_000',
     finder: { simulator: { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['crash'] } },

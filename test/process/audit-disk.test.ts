@@ -11,7 +11,7 @@ import { expect, test } from 'vitest';
 
 import { Leftovers } from '../../scripts/support/leftovers.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { AuditFile } from '../../src/server/audit/audit-file.ts';
+import { AuditFile } from '../../src/server/access/audit/audit-file.ts';
 import { systemClock } from '../../src/transport/index.ts';
 import { SmallDisk } from '../support/small-disk.ts';
 

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';
-import { derivePasswordKey } from '../../src/server/logins/passwords.ts';
+import { derivePasswordKey } from '../../src/server/access/authentication/passwords.ts';
 import { ADMIN_REQUEST_HEADER } from '../../src/wire/versions.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../support/cluster.ts';

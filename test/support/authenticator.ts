@@ -1,10 +1,10 @@
 /** The real authenticator, without a node around it. The test sets the rules. */
-import { AuthFailureLog } from '../../src/server/access/auth-failures.ts';
-import { Authenticator } from '../../src/server/access/authenticator.ts';
-import { NodeAccess } from '../../src/server/access/node-access.ts';
-import { hashToken } from '../../src/server/access/tokens.ts';
-import type { AuditSink } from '../../src/server/host/audit.ts';
-import type { Logger } from '../../src/server/host/logger.ts';
+import { AuthFailureLog } from '../../src/server/access/authentication/auth-failures.ts';
+import { Authenticator } from '../../src/server/access/authentication/authenticator.ts';
+import { NodeAccess } from '../../src/server/access/authentication/node-access.ts';
+import { hashToken } from '../../src/server/access/authentication/tokens.ts';
+import type { AuditSink } from '../../src/server/runtime/host/audit.ts';
+import type { Logger } from '../../src/server/runtime/host/logger.ts';
 import { machineHost } from '../../src/server/node/machine-host.ts';
 import { accessStateOf } from './access-rules.ts';
 

@@ -1,4 +1,4 @@
-import { ClientPort } from '../../src/server/clients/client-port.ts';
+import { ClientPort } from '../../src/server/loop/clients/client-port.ts';
 import { DEFAULT_LIMITS } from '../../src/wire/defaults.ts';
 import { clientMemory } from './client-memory.ts';
 import { stoppedClock } from './stopped-clock.ts';

@@ -1,4 +1,4 @@
-import { HttpBodies } from '../../src/server/http/bodies.ts';
+import { HttpBodies } from '../../src/server/protocols/http/bodies.ts';
 import { clientMemory } from './client-memory.ts';
 import { newScheduler } from './scheduler.ts';
 

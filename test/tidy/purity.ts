@@ -13,7 +13,7 @@ export const PURE: readonly string[] = [
   'src/kv/',
   'src/wire/',
   'src/client/engine/',
-  'src/server/node/node-loop.ts',
+  'src/server/loop/node-loop.ts',
 ];
 
 /** Names that provide a clock, timers, randomness or access to the machine. */

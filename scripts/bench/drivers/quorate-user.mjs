@@ -10,7 +10,7 @@ export const open = (targets, checkout) => openAs(targets, checkout, { user, pas
 /** Adds the user to the cluster of this node, and enforces the rules. @param {string} address */
 export async function enableRules(address) {
   const { derivePasswordKey } = await import(
-    new URL('../../../dist/server/logins/passwords.js', import.meta.url).href
+    new URL('../../../dist/server/access/authentication/passwords.js', import.meta.url).href
   );
   const { hash: passwordHash } = await derivePasswordKey(password);
   const changes = [

@@ -2,8 +2,8 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { hashToken, newToken } from '../../server/access/tokens.ts';
-import { parseSerial } from '../../server/authorization/rules-parser.ts';
+import { hashToken, newToken } from '../../server/access/authentication/tokens.ts';
+import { parseSerial } from '../../server/access/authorization/rules-parser.ts';
 import {
   type AccessChange,
   type AccessState,
@@ -11,7 +11,7 @@ import {
   tokenIdOf,
 } from '../../server/access-exports.ts';
 import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
-import { derivePasswordKey } from '../../server/logins/passwords.ts';
+import { derivePasswordKey } from '../../server/access/authentication/passwords.ts';
 import { type Io, readAll } from '../terminal/io.ts';
 import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
 import { withInputFile } from '../terminal/files.ts';

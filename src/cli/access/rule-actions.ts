@@ -1,15 +1,15 @@
 /** The commands of `quorate access` that concern the rules as a whole. */
 import { readFile } from 'node:fs/promises';
-import { describeDenial } from '../../server/authorization/rejections.ts';
+import { describeDenial } from '../../server/access/authorization/rejections.ts';
 import {
   parseAccessName,
   parseGrants,
   parseRulesFile,
   type RulesFile,
   rulesOfFile,
-} from '../../server/authorization/rules-parser.ts';
-import { describeChanges } from '../../server/authorization/change-descriptions.ts';
-import { formatRules } from '../../server/authorization/rules-printer.ts';
+} from '../../server/access/authorization/rules-parser.ts';
+import { describeChanges } from '../../server/access/authorization/change-descriptions.ts';
+import { formatRules } from '../../server/access/authorization/rules-printer.ts';
 import {
   type AccessChange,
   AccessState,

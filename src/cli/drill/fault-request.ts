@@ -8,7 +8,7 @@ import { ERROR_CODES, QuorateError } from '../../server/cli-exports.ts';
 import type { ErrorCode } from '../../server/cli-exports.ts';
 import { sendHttpRequest } from '../cluster/http-request.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
-import type { FaultName } from '../../server/host/faults.ts';
+import type { FaultName } from '../../server/runtime/host/faults.ts';
 
 export interface FaultRequest {
   readonly fault: FaultName;

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import type { ParsedStatus } from '../../health/status.ts';
-import { parseRulesFile } from '../../server/authorization/rules-parser.ts';
+import { parseRulesFile } from '../../server/access/authorization/rules-parser.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';

@@ -2,19 +2,19 @@
 import type { ClientFlags } from '../command/client-flags.ts';
 import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
-import { loadBackupState } from '../../server/backups/new-cluster.ts';
-import { openBackup } from '../../server/backups/read-backup.ts';
+import { loadBackupState } from '../../server/restore/backups/new-cluster.ts';
+import { openBackup } from '../../server/restore/backups/read-backup.ts';
 import {
   openOfflineDirectory,
   checkNodeCanStart,
   readIdentity,
-} from '../../server/inspection/offline-directory.ts';
-import type { StartCheck } from '../../server/inspection/offline-directory.ts';
-import { type LogListingItem, listLog } from '../../server/inspection/log-listing.ts';
-import { replay } from '../../server/inspection/replay.ts';
-import { listSnapshots } from '../../server/inspection/snapshot-listing.ts';
-import type { SnapshotSummary } from '../../server/inspection/snapshot-listing.ts';
-import { WITHOUT_VALUES } from '../../server/inspection/offline-state.ts';
+} from '../../server/restore/inspection/offline-directory.ts';
+import type { StartCheck } from '../../server/restore/inspection/offline-directory.ts';
+import { type LogListingItem, listLog } from '../../server/restore/inspection/log-listing.ts';
+import { replay } from '../../server/restore/inspection/replay.ts';
+import { listSnapshots } from '../../server/restore/inspection/snapshot-listing.ts';
+import type { SnapshotSummary } from '../../server/restore/inspection/snapshot-listing.ts';
+import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
 import { nodeNameOf, QuorateError } from '../../server/cli-exports.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';

@@ -8,7 +8,7 @@
  *   deleted                                unchanged                     deleted
  */
 import type { Entry } from '../../client/index.ts';
-import type { Divergence, LostRecord } from '../../server/inspection/lost-state.ts';
+import type { Divergence, LostRecord } from '../../server/restore/inspection/lost-state.ts';
 
 export type CurrentKey = Pick<Entry, 'keyBytes' | 'value' | 'modRevision' | 'remainingMs'>;
 

@@ -26,7 +26,7 @@ export interface PlacementFlags {
 }
 
 const POLL_INTERVAL_MS = 100;
-/** A replica that has just reconnected gets a vote only after this time (server/placement/steadiness.ts). */
+/** A replica that has just reconnected gets a vote only after this time (server/cluster/placement/steadiness.ts). */
 const STEADY_MS = 10_000;
 /** A leader hands over to a steady voter in a more preferred zone within about a second. */
 const LEADER_WAIT_MS = 3_000;

@@ -1,8 +1,13 @@
 /** Prints what `quorate recover` has found and done. As JSON it prints one object, at the end. */
 import { formatDuration } from '../../health/format.ts';
-import { type Absence, type Answer, type Assessment, hasData } from '../../server/recovery/assessment.ts';
-import type { RecoveryOptions, RecoveryResult } from '../../server/recovery/procedure.ts';
-import type { Outlook } from '../../server/recovery/steps.ts';
+import {
+  type Absence,
+  type Answer,
+  type Assessment,
+  hasData,
+} from '../../server/restore/recovery/assessment.ts';
+import type { RecoveryOptions, RecoveryResult } from '../../server/restore/recovery/procedure.ts';
+import type { Outlook } from '../../server/restore/recovery/steps.ts';
 import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
 import type { Output } from '../terminal/output.ts';
 

@@ -7,9 +7,9 @@ import {
   parseEndpoints,
   QuorateError,
 } from '../../server/cli-exports.ts';
-import type { Assessment } from '../../server/recovery/assessment.ts';
-import { recover, type RecoveryOptions } from '../../server/recovery/procedure.ts';
-import type { RecoveryRequest, SurvivorReport } from '../../server/recovery/steps.ts';
+import type { Assessment } from '../../server/restore/recovery/assessment.ts';
+import { recover, type RecoveryOptions } from '../../server/restore/recovery/procedure.ts';
+import type { RecoveryRequest, SurvivorReport } from '../../server/restore/recovery/steps.ts';
 import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';

@@ -4,8 +4,8 @@ import {
   type ArchiverEvent,
   LogArchiver,
   type LogArchiverOptions,
-} from '../../server/archive/log-archiver.ts';
-import { LOG_FILE_LIMITS } from '../../server/archive/log-writer.ts';
+} from '../../server/restore/archive/log-archiver.ts';
+import { LOG_FILE_LIMITS } from '../../server/restore/archive/log-writer.ts';
 import { keptAlive } from '../cluster/http-request.ts';
 import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
 import { download, type DownloadOptions } from './download.ts';

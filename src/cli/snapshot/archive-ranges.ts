@@ -2,10 +2,15 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
-import { type ArchiveRange, damageError, findRanges, readCatalog } from '../../server/archive/catalog.ts';
-import { LocalArchiveFolder } from '../../server/archive/local-folder.ts';
-import { loadRestorePoint, type RestoreTarget } from '../../server/archive/restore-point.ts';
-import type { BackupSource } from '../../server/backups/new-cluster.ts';
+import {
+  type ArchiveRange,
+  damageError,
+  findRanges,
+  readCatalog,
+} from '../../server/restore/archive/catalog.ts';
+import { LocalArchiveFolder } from '../../server/restore/archive/local-folder.ts';
+import { loadRestorePoint, type RestoreTarget } from '../../server/restore/archive/restore-point.ts';
+import type { BackupSource } from '../../server/restore/backups/new-cluster.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 

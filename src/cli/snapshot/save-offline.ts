@@ -6,18 +6,18 @@ import { realpath } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
-import { encodeStateAsBackup } from '../../server/backups/backup-of-state.ts';
-import { openLatestData } from '../../server/inspection/offline-directory.ts';
-import { salvageState } from '../../server/inspection/salvage.ts';
-import type { SalvagedState } from '../../server/inspection/salvage.ts';
-import { offlineStateOptions, withScratchFile } from '../../server/inspection/offline-state.ts';
+import { encodeStateAsBackup } from '../../server/restore/backups/backup-of-state.ts';
+import { openLatestData } from '../../server/restore/inspection/offline-directory.ts';
+import { salvageState } from '../../server/restore/inspection/salvage.ts';
+import type { SalvagedState } from '../../server/restore/inspection/salvage.ts';
+import { offlineStateOptions, withScratchFile } from '../../server/restore/inspection/offline-state.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import type { ErrorCode } from '../../server/cli-exports.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { createSnapshotFile, invalidTargetError, saveAtomically, writeAllAndSync } from './atomic-save.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
-import type { StateOptions } from '../../server/snapshots/chunks.ts';
+import type { StateOptions } from '../../server/maintenance/snapshots/chunks.ts';
 
 export interface OfflineSaveOptions {
   readonly file: string;

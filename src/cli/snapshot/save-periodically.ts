@@ -1,12 +1,12 @@
 /** `snapshot save --every`: saves snapshots in a folder at an interval, and with `--log` the log, until interrupted. */
 import path from 'node:path';
 import type { Writable } from 'node:stream';
-import { archiveFileName, filesOfKind, timeOfFile } from '../../server/archive/archive-folder.ts';
-import { LocalArchiveFolder } from '../../server/archive/local-folder.ts';
-import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/archive/catalog.ts';
-import { RestorableCheck } from '../../server/archive/restorable-check.ts';
-import { deleteOldFiles } from '../../server/archive/retention.ts';
-import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
+import { archiveFileName, filesOfKind, timeOfFile } from '../../server/restore/archive/archive-folder.ts';
+import { LocalArchiveFolder } from '../../server/restore/archive/local-folder.ts';
+import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/restore/archive/catalog.ts';
+import { RestorableCheck } from '../../server/restore/archive/restorable-check.ts';
+import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
+import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { ClusterFollower } from '../cluster/follow-cluster.ts';
 import { keptAlive } from '../cluster/http-request.ts';

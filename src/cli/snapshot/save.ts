@@ -1,5 +1,5 @@
 /** `snapshot save`: downloads a snapshot from one of the nodes. */
-import type { SnapshotManifest } from '../../server/backups/new-cluster.ts';
+import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { type ErrorCode, QuorateError } from '../../server/cli-exports.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { requestJson } from '../cluster/json-request.ts';

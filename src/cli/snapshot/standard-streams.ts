@@ -1,9 +1,13 @@
 /** Writes a snapshot to standard output and reads one from standard input, for a FILE of `-`. */
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
-import { streamSource } from '../../server/backups/byte-source.ts';
-import { type BackupSource, decodeBackup, type LoadedSnapshot } from '../../server/backups/new-cluster.ts';
-import { readBackup } from '../../server/backups/read-backup.ts';
+import { streamSource } from '../../server/restore/backups/byte-source.ts';
+import {
+  type BackupSource,
+  decodeBackup,
+  type LoadedSnapshot,
+} from '../../server/restore/backups/new-cluster.ts';
+import { readBackup } from '../../server/restore/backups/read-backup.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';

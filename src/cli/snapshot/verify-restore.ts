@@ -1,18 +1,18 @@
 /** `snapshot verify` and `snapshot restore`, which use only files and need no cluster. */
 import { stat } from 'node:fs/promises';
 import { formatDuration } from '../../health/format.ts';
-import type { RestoreTarget } from '../../server/archive/restore-point.ts';
+import type { RestoreTarget } from '../../server/restore/archive/restore-point.ts';
 import type { Output, OutputFormat } from '../terminal/output.ts';
 import type { Io } from '../terminal/io.ts';
-import { restoreNewCluster, loadBackupState } from '../../server/backups/new-cluster.ts';
+import { restoreNewCluster, loadBackupState } from '../../server/restore/backups/new-cluster.ts';
 import type {
   BackupSource,
   LoadedSnapshot,
   NewCluster,
   SnapshotManifest,
-} from '../../server/backups/new-cluster.ts';
-import { openBackup } from '../../server/backups/read-backup.ts';
-import { WITHOUT_VALUES } from '../../server/inspection/offline-state.ts';
+} from '../../server/restore/backups/new-cluster.ts';
+import { openBackup } from '../../server/restore/backups/read-backup.ts';
+import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
 import { nodeNameOf, QuorateError } from '../../server/cli-exports.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';

@@ -1,7 +1,7 @@
 /**
  * Builds error hints with recovery commands, for a node that cannot start because its data or certificates are missing.
  */
-import { CERTS_HINT } from '../../server/access/tls-files.ts';
+import { CERTS_HINT } from '../../server/access/certificates/tls-files.ts';
 import path from 'node:path';
 import type { Command } from 'commander';
 import type { NodeSettings } from '../../server/config/settings.ts';

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import type { Logger } from 'pino';
 import type { RunningNode } from '../../server/node/node.ts';
-import { createLogger } from '../../server/host/json-logger.ts';
+import { createLogger } from '../../server/runtime/host/json-logger.ts';
 import { divideMemory } from '../../server/config/memory-shares.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { resolveForMachine } from '../../server/config/machine-memory.ts';

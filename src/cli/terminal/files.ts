@@ -5,7 +5,7 @@ import { mkdtemp, realpath, rename, rm, stat, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { deleteAtExit } from '../../server/backups/delete-at-exit.ts';
+import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import type { Io } from './io.ts';
 

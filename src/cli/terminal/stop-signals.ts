@@ -1,4 +1,4 @@
-import { Deferred } from '../../server/host/deferred.ts';
+import { Deferred } from '../../server/runtime/host/deferred.ts';
 import { EXIT } from './exit-codes.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;

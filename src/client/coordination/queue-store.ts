@@ -15,7 +15,7 @@
  *
  * A running job without a claim is abandoned: its worker's lease has ended. Every move is conditional on the state key
  * that it has read, so any number of workers may try the same move. A full store accepts a move only in the form that
- * server/space/job-moves.ts describes.
+ * server/maintenance/space/job-moves.ts describes.
  */
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';

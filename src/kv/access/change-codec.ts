@@ -10,7 +10,7 @@ type Check = (value: unknown) => boolean;
 
 /** A name is shorter than the longest principal, so a principal that was truncated matches no user. */
 const NAME = /^(?=.{1,790}$)(?:[!$&-)+-~]|%[0-9A-F]{2})+$/u;
-/** A hash of server/logins/passwords.ts, or one of bcrypt that takes at most about a second to verify. */
+/** A hash of server/access/authentication/passwords.ts, or one of bcrypt that takes at most about a second to verify. */
 const PASSWORD_HASH = /^(?:scrypt1\$[\w-]{22}\$[\w-]{43}|\$2[aby]\$(?:0[4-9]|1[0-4])\$[./A-Za-z0-9]{53})$/u;
 
 export function isAccessName(value: unknown): value is string {

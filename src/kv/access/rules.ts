@@ -16,7 +16,7 @@ export type Role = Iterable<[string, Grant]> &
   Pick<ReadonlyMap<string, Grant>, 'size' | 'get' | 'has' | 'values'>;
 
 export interface User {
-  /** The hash of the password (server/logins/passwords.ts); null if the user has none. */
+  /** The hash of the password (server/access/authentication/passwords.ts); null if the user has none. */
   readonly passwordHash: string | null;
   readonly roles: readonly string[];
 }

@@ -1,6 +1,6 @@
 /**
  * Carries cluster time from one leader to the next without a write to disk. The caller counts the time while this node
- * leads (server/leader/cluster-clock.ts). Every append carries the leader's newest reading, followers keep it in
+ * leads (server/loop/leader/cluster-clock.ts). Every append carries the leader's newest reading, followers keep it in
  * memory, and voters pass theirs to the candidate. No decision of Raft depends on it.
  *
  * A lease must not end early. So for every entry in its log, a leader's clock must keep this bound:

@@ -2,7 +2,7 @@
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
-import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
+import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import type { NodeSettings } from '../config/settings.ts';
 
 /**

@@ -16,26 +16,26 @@ import type {
   Standing,
 } from '../../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
-import { type Fork, ForkDetector } from './fork-detector.ts';
-import { BootstrapRunner } from './bootstrap-runner.ts';
-import type { CertifiedPeer } from '../host/listening.ts';
-import type { HostClock, NodeDirectory, NodeHost } from '../host/node-host.ts';
-import { createDecisionLogger } from '../host/logger.ts';
-import type { LoopEvent } from '../loop/loop-types.ts';
-import { PeerMetrics, type PeerTraffic } from '../metrics/peer-metrics.ts';
-import { Canvasser, type CanvasserOptions } from './canvasser.ts';
-import { ClusterMembers } from './cluster-members.ts';
-import { CopyDetector, type NodeCopy } from './copy-detector.ts';
-import { isAddress, notAMemberMessage } from './membership-plans.ts';
-import { JoinScheduler } from './join-scheduler.ts';
-import { SupportedLevels } from './supported-levels.ts';
-import type { RunningCore } from '../loop/running-core.ts';
+import { type Fork, ForkDetector } from './divergence/fork-detector.ts';
+import { BootstrapRunner } from './founding/bootstrap-runner.ts';
+import type { CertifiedPeer } from '../runtime/host/listening.ts';
+import type { HostClock, NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import { createDecisionLogger } from '../runtime/host/logger.ts';
+import type { LoopEvent } from '../runtime/core/loop-types.ts';
+import { PeerMetrics, type PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
+import { Canvasser, type CanvasserOptions } from './members/canvasser.ts';
+import { ClusterMembers } from './members/cluster-members.ts';
+import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
+import { isAddress, notAMemberMessage } from './members/membership-plans.ts';
+import { JoinScheduler } from './members/join-scheduler.ts';
+import { SupportedLevels } from './members/supported-levels.ts';
+import type { RunningCore } from '../runtime/core/running-core.ts';
 import { isName } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { RecentEvents } from '../events/recent-events.ts';
-import { linkOptions, ownPeerAddress } from './link-options.ts';
-import { clusterIdOf, isSuccessorOf, lineageOf, newestGenesisOf } from './genesis-members.ts';
-import { type MemberChangeNode, MemberChangeRequests } from './member-change-requests.ts';
+import type { RecentEvents } from '../runtime/events/recent-events.ts';
+import { linkOptions, ownPeerAddress } from './members/link-options.ts';
+import { clusterIdOf, isSuccessorOf, lineageOf, newestGenesisOf } from './members/genesis-members.ts';
+import { type MemberChangeNode, MemberChangeRequests } from './members/member-change-requests.ts';
 
 /**
  * How often a node without a leader asks the other nodes for the current membership, in election timeouts. The first

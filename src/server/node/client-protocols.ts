@@ -1,20 +1,20 @@
 /** Connects the protocols of the client port (WebSocket, HTTP and etcd's) and their authentication to a node. */
 import type { OpenConnection } from '../../api/connection.ts';
-import { AuthFailureLog } from '../access/auth-failures.ts';
-import { Authenticator } from '../access/authenticator.ts';
-import type { NodeAccess } from '../access/node-access.ts';
-import { serveWebSocket } from '../clients/websocket-adapter.ts';
+import { AuthFailureLog } from '../access/authentication/auth-failures.ts';
+import { Authenticator } from '../access/authentication/authenticator.ts';
+import type { NodeAccess } from '../access/authentication/node-access.ts';
+import { serveWebSocket } from '../protocols/websocket/websocket-adapter.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { NodeHandlers } from '../host/listening.ts';
-import type { Logger } from '../host/logger.ts';
-import type { NodeHost } from '../host/node-host.ts';
-import type { HttpBackend } from '../http/backend.ts';
-import { serveHttp } from '../http/routes.ts';
-import { changeAccess } from '../http/serve-access.ts';
+import type { NodeHandlers } from '../runtime/host/listening.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+import type { NodeHost } from '../runtime/host/node-host.ts';
+import type { HttpBackend } from '../admin/backend.ts';
+import { serveHttp } from '../protocols/http/routes.ts';
+import { changeAccess } from '../protocols/http/serve-access.ts';
 import type { ClientServices } from './client-services.ts';
-import { EtcdPort, isGatewayRequest } from './etcd-port.ts';
+import { EtcdPort, isGatewayRequest } from '../protocols/etcd/etcd-port.ts';
 import type { NodeCore } from './node-core.ts';
-import type { ClusterMembers } from '../cluster/cluster-members.ts';
+import type { ClusterMembers } from '../cluster/members/cluster-members.ts';
 
 /** How long the node waits for a change of the access rules that it makes itself. */
 const OWN_CHANGE_TIMEOUT_MS = 5_000;

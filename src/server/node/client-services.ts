@@ -1,12 +1,12 @@
 /** Connects the parts of a node that all clients share. They outlast each `NodeCore`. */
 import { maxClientFrameBytes } from '../../wire/defaults.ts';
-import { ClientMemory } from '../clients/client-memory.ts';
-import { ClientPort } from '../clients/client-port.ts';
-import { FrameIntake } from '../clients/frame-intake.ts';
+import { ClientMemory } from '../loop/clients/client-memory.ts';
+import { ClientPort } from '../loop/clients/client-port.ts';
+import { FrameIntake } from '../protocols/websocket/frame-intake.ts';
 import { maxUnsentBytes } from '../config/memory-limits.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { NodeHost } from '../host/node-host.ts';
-import type { LoopEvent } from '../loop/loop-types.ts';
+import type { NodeHost } from '../runtime/host/node-host.ts';
+import type { LoopEvent } from '../runtime/core/loop-types.ts';
 import { Scheduler } from '../scheduling/scheduler.ts';
 
 export interface ClientServices {

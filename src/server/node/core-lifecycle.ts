@@ -12,18 +12,18 @@ import { isDataLoss } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
-import type { Logger } from '../host/logger.ts';
-import type { LoopEvent } from '../loop/loop-types.ts';
-import { genesisMembership } from '../cluster/genesis-members.ts';
+import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+import type { LoopEvent } from '../runtime/core/loop-types.ts';
+import { genesisMembership } from '../cluster/members/genesis-members.ts';
 import type { CoreEffects } from './core-types.ts';
 import { NodeCore } from './node-core.ts';
-import { rejectForwardedWrites } from './peer-messages.ts';
-import { type ComparisonStatus, StateGuard } from '../integrity/state-guard.ts';
-import { RollbackDetector } from '../cluster/rollback-detector.ts';
+import { rejectForwardedWrites } from '../loop/peer-messages.ts';
+import { type ComparisonStatus, StateGuard } from '../maintenance/integrity/state-guard.ts';
+import { RollbackDetector } from '../cluster/divergence/rollback-detector.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { SnapshotInstaller } from '../snapshots/installer.ts';
-import { type RestoredState, restoreState, stateOptions } from '../snapshots/restore.ts';
+import { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
+import { type RestoredState, restoreState, stateOptions } from '../maintenance/snapshots/restore.ts';
 
 export interface CoreLifecycleEffects
   extends Omit<

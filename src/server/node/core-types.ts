@@ -3,9 +3,9 @@ import type { EffectiveMembership } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { LoopPorts } from '../loop/loop-types.ts';
-import type { SnapshotInstaller } from '../snapshots/installer.ts';
-import type { RestoredState } from '../snapshots/restore.ts';
+import type { LoopPorts } from '../runtime/core/loop-types.ts';
+import type { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
+import type { RestoredState } from '../maintenance/snapshots/restore.ts';
 
 export interface CoreEffects
   extends Omit<

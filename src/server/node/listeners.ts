@@ -12,8 +12,8 @@ import type {
 } from '../../transport/index.ts';
 import { maxClientFrameBytes, maxPeerFrameBytes } from '../../wire/defaults.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../wire/versions.ts';
-import { ClientGate } from '../access/client-gate.ts';
-import type { NodeCertificates } from '../access/node-certificates.ts';
+import { ClientGate } from '../protocols/client-gate.ts';
+import type { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { rejectExposedPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type {
@@ -21,7 +21,7 @@ import type {
   BoundListeners,
   AuthenticateCall,
   Authentication,
-} from '../host/listening.ts';
+} from '../runtime/host/listening.ts';
 
 /** How often the ports look for credentials that have expired. */
 const EXPIRY_CHECK_MS = 1_000;

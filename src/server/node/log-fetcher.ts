@@ -5,9 +5,9 @@
 import { entryBytes } from '../../raft/log/entry-tail.ts';
 import type { LogFetch } from '../../raft/contract/io.ts';
 import type { LogStore } from '../../storage/index.ts';
-import type { BackgroundRateLimiter } from '../snapshots/background-rate-limiter.ts';
-import type { HostClock } from '../host/node-host.ts';
-import type { LoopEvent } from '../loop/loop-types.ts';
+import type { BackgroundRateLimiter } from '../maintenance/snapshots/background-rate-limiter.ts';
+import type { HostClock } from '../runtime/host/node-host.ts';
+import type { LoopEvent } from '../runtime/core/loop-types.ts';
 
 export interface LogFetcherOptions {
   readonly log: Pick<LogStore, 'read'>;

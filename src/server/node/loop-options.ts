@@ -4,10 +4,10 @@ import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { KeyRangeSet } from '../../kv/access/key-ranges.ts';
 import { parseKeyRange } from '../config/key-patterns.ts';
 import { coreTuning } from '../config/core-tuning.ts';
-import type { NodeHost } from '../host/node-host.ts';
+import type { NodeHost } from '../runtime/host/node-host.ts';
 import type { CoreStores } from './core-types.ts';
-import type { NodeLoopOptions } from '../loop/loop-types.ts';
-import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { NodeLoopOptions } from '../runtime/core/loop-types.ts';
+import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import type { NodeSettings } from '../config/settings.ts';
 
 /** Builds the options of `NodeLoop` from the settings and from the data on disk. */

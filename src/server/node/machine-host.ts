@@ -7,11 +7,11 @@ import { clearImmediate, setImmediate } from 'node:timers';
 import { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from '../../kv/rows/memory-options.ts';
 import { openDataDirectory, readAccessFile, ScratchFile } from '../../storage/index.ts';
 import { dialWebSocket, systemClock } from '../../transport/index.ts';
-import type { NodeCertificates } from '../access/node-certificates.ts';
-import type { HostClock, NodeHost } from '../host/node-host.ts';
-import { freeDiskBytes } from '../space/free-bytes.ts';
-import { V8HeapMeter } from '../space/heap-meter.ts';
-import { maxOpenFiles } from '../space/open-file-limit.ts';
+import type { NodeCertificates } from '../access/certificates/node-certificates.ts';
+import type { HostClock, NodeHost } from '../runtime/host/node-host.ts';
+import { freeDiskBytes } from '../maintenance/space/free-bytes.ts';
+import { V8HeapMeter } from '../maintenance/space/heap-meter.ts';
+import { maxOpenFiles } from '../maintenance/space/open-file-limit.ts';
 import { bindPorts } from './listeners.ts';
 
 /**

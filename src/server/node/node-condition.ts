@@ -2,7 +2,7 @@
 import type { IdentityRecord, KeptFolder } from '../../storage/index.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { describeRetirement } from '../recovery/survivor.ts';
+import { describeRetirement } from '../restore/recovery/survivor.ts';
 import type { NodeCondition } from '../status/node-status.ts';
 import type { CoreLifecycle } from './core-lifecycle.ts';
 

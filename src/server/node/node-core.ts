@@ -16,31 +16,31 @@ import {
   BackgroundRateLimiter,
   CATCH_UP_RATE,
   SNAPSHOT_WRITE_RATE,
-} from '../snapshots/background-rate-limiter.ts';
+} from '../maintenance/snapshots/background-rate-limiter.ts';
 import { coreTuning, stallTimeoutMs } from '../config/core-tuning.ts';
-import type { ClientUsage } from '../clients/client-usage.ts';
-import type { RevisionAge } from '../http/http-node.ts';
-import type { RunningCore } from '../loop/running-core.ts';
-import { Deferred } from '../host/deferred.ts';
+import type { ClientUsage } from '../loop/clients/client-usage.ts';
+import type { RevisionAge } from '../admin/http-node.ts';
+import type { RunningCore } from '../runtime/core/running-core.ts';
+import { Deferred } from '../runtime/host/deferred.ts';
 import { toLoopError, createBugLogger } from './node-errors.ts';
-import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../host/node-host.ts';
-import { createDecisionLogger, type Logger } from '../host/logger.ts';
-import type { LoopEvent, LoopPorts } from '../loop/loop-types.ts';
-import { SCRUB_SCHEDULE, Scrubber } from '../integrity/scrubber.ts';
-import { NodeMetrics } from '../metrics/node-metrics.ts';
-import { RecentLoad } from '../metrics/recent-load.ts';
-import type { AppliedLogState } from '../snapshots/maker.ts';
-import type { PinnedSnapshot } from '../snapshots/on-demand.ts';
-import { Snapshots } from '../snapshots/snapshots.ts';
-import { isDiskLow, maxSnapshotBytes } from '../space/disk-thresholds.ts';
-import type { CommittedEntries } from '../http/http-node.ts';
+import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
+import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
+import type { LoopEvent, LoopPorts } from '../runtime/core/loop-types.ts';
+import { SCRUB_SCHEDULE, Scrubber } from '../maintenance/integrity/scrubber.ts';
+import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
+import { RecentLoad } from '../runtime/metrics/recent-load.ts';
+import type { AppliedLogState } from '../maintenance/snapshots/maker.ts';
+import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
+import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
+import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';
+import type { CommittedEntries } from '../admin/http-node.ts';
 import { readCommittedEntries } from './committed-log.ts';
 import type { CoreEffects, CoreStores } from './core-types.ts';
-import { EventDriver } from './event-driver.ts';
+import { EventDriver } from '../loop/event-driver.ts';
 import { LogFetcher } from './log-fetcher.ts';
 import { buildLoopOptions } from './loop-options.ts';
-import { traceResponse, tracePeerMessage, traceReceived } from './debug-log.ts';
-import { NodeLoop } from './node-loop.ts';
+import { traceResponse, tracePeerMessage, traceReceived } from '../loop/debug-log.ts';
+import { NodeLoop } from '../loop/node-loop.ts';
 
 /** With more open client requests than this, the scrubber (the background check for damaged files) slows down. */
 const BUSY_REQUESTS = 64;

@@ -1,7 +1,7 @@
 /** Builds the error that a node reports to the program that started it, when the node stops because of a failure. */
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import type { Logger } from '../host/logger.ts';
+import type { Logger } from '../runtime/host/logger.ts';
 
 /** Returns the reason for a failure as a QuorateError. */
 export function asQuorateError(cause: unknown): QuorateError {

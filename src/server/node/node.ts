@@ -4,8 +4,8 @@
  *   starting ── cluster's founding record durable, log open ──► serving ── stop() ──► stopping ──► stopped
  *
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. If it has
- * another history than its cluster, it keeps its data and only tells its peers so (cluster/fork-detector.ts). A
- * recovery retires the node, and then makes it the founder or a new member of a successor (server/recovery). The node
+ * another history than its cluster, it keeps its data and only tells its peers so (divergence/fork-detector.ts). A
+ * recovery retires the node, and then makes it the founder or a new member of a successor (server/restore/recovery). The node
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
 import type { OpenConnection } from '../../api/connection.ts';
@@ -13,31 +13,31 @@ import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { logIdOf } from '../../storage/index.ts';
-import { DAMAGED_RULES, NodeAccess } from '../access/node-access.ts';
-import { StoredAccess } from '../access/stored-access.ts';
-import { encodeFirstRules } from '../authorization/first-rules.ts';
-import { ReconnectDelays } from '../clients/reconnect-delays.ts';
+import { DAMAGED_RULES, NodeAccess } from '../access/authentication/node-access.ts';
+import { StoredAccess } from '../access/authentication/stored-access.ts';
+import { encodeFirstRules } from '../access/authorization/first-rules.ts';
+import { ReconnectDelays } from '../loop/clients/reconnect-delays.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
-import { type InitOptions, InitRequests, type InitResult } from '../cluster/init-requests.ts';
+import { type InitOptions, InitRequests, type InitResult } from '../cluster/founding/init-requests.ts';
 import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
 import { withBoundPorts } from '../config/bound-ports.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { Deferred } from '../host/deferred.ts';
+import { Deferred } from '../runtime/host/deferred.ts';
 import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
-import type { NodeDirectory, NodeHost } from '../host/node-host.ts';
-import { type BoundListeners, closePorts, hasLimits, type NodeHandlers } from '../host/listening.ts';
-import type { Logger } from '../host/logger.ts';
-import type { LoopEvent } from '../loop/loop-types.ts';
-import { RecentEvents } from '../events/recent-events.ts';
-import { HttpBodies } from '../http/bodies.ts';
-import { HttpBackend } from '../http/backend.ts';
-import { FailoverRecorder } from '../leader/failover-recorder.ts';
-import { describeRetirement, Survivor } from '../recovery/survivor.ts';
-import type { RecoveryRequest, SurvivorReport } from '../recovery/steps.ts';
-import { DescriptorMonitor } from '../space/descriptor-monitor.ts';
-import { DiskMonitor } from '../space/disk-monitor.ts';
-import { HeapMonitor } from '../space/heap-monitor.ts';
+import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import { type BoundListeners, closePorts, hasLimits, type NodeHandlers } from '../runtime/host/listening.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+import type { LoopEvent } from '../runtime/core/loop-types.ts';
+import { RecentEvents } from '../runtime/events/recent-events.ts';
+import { HttpBodies } from '../protocols/http/bodies.ts';
+import { HttpBackend } from '../admin/backend.ts';
+import { FailoverRecorder } from '../runtime/events/failover-recorder.ts';
+import { describeRetirement, Survivor } from '../restore/recovery/survivor.ts';
+import type { RecoveryRequest, SurvivorReport } from '../restore/recovery/steps.ts';
+import { DescriptorMonitor } from '../maintenance/space/descriptor-monitor.ts';
+import { DiskMonitor } from '../maintenance/space/disk-monitor.ts';
+import { HeapMonitor } from '../maintenance/space/heap-monitor.ts';
 import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
 import { type ClientProtocols, createClientProtocols } from './client-protocols.ts';
 import { type ClientServices, createClientServices } from './client-services.ts';

@@ -1,8 +1,8 @@
-import { NodeCertificates } from '../access/node-certificates.ts';
-import { openAuditTrail } from '../audit/trail.ts';
-import { withFaults } from '../drills/faults.ts';
-import { type NodeHost } from '../host/node-host.ts';
-import type { Logger } from '../host/logger.ts';
+import { NodeCertificates } from '../access/certificates/node-certificates.ts';
+import { openAuditTrail } from '../access/audit/trail.ts';
+import { withFaults } from '../admin/faults.ts';
+import { type NodeHost } from '../runtime/host/node-host.ts';
+import type { Logger } from '../runtime/host/logger.ts';
 import { RunningNode } from './node.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { createTlsHost, machineHost } from './machine-host.ts';

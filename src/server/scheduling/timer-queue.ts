@@ -14,7 +14,7 @@ export const AT_ONCE: Millis = Number.NEGATIVE_INFINITY;
 /** The time of a timer that is not set. */
 export const NEVER: Millis = Number.POSITIVE_INFINITY;
 
-/** `pausedMs` is how long the process was paused since the last turn (node/pause-detector.ts). */
+/** `pausedMs` is how long the process was paused since the last turn (loop/pause-detector.ts). */
 export type TimerTask = (now: Millis, pausedMs: Millis) => void;
 
 export class Timer {

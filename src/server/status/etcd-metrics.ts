@@ -1,9 +1,9 @@
 /** The metrics that etcd's usual alerts and dashboards use. They show the node's own counters under etcd's names. */
 import { ETCD_VERSION } from '../../etcd/contract/version.ts';
-import { histogramSamples, type Labels, type MetricSample } from '../metrics/exposition.ts';
-import type { MethodMetrics } from '../metrics/grpc-metrics.ts';
-import type { PeerTraffic } from '../metrics/peer-metrics.ts';
-import { SHORTAGE_START_SHARE } from '../space/heap-monitor.ts';
+import { histogramSamples, type Labels, type MetricSample } from '../runtime/metrics/exposition.ts';
+import type { MethodMetrics } from '../runtime/metrics/grpc-metrics.ts';
+import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
+import { SHORTAGE_START_SHARE } from '../maintenance/space/heap-monitor.ts';
 import type { MetricDefinition, MetricSources } from './metric-types.ts';
 import type { NodeStatus } from './node-status.ts';
 

@@ -1,8 +1,8 @@
 /** The table of all metrics of a node. docs/metrics.md is generated from it. Metric names must stay stable. */
 import type { TableOccupancy } from '../../kv/tables/principal-quotas.ts';
 import type { NodeStatus } from './node-status.ts';
-import { type MetricFamily, histogramSamples, type MetricSample } from '../metrics/exposition.ts';
-import { STAGES } from '../metrics/stage-timer.ts';
+import { type MetricFamily, histogramSamples, type MetricSample } from '../runtime/metrics/exposition.ts';
+import { STAGES } from '../runtime/metrics/stage-timer.ts';
 import { etcdMetricsFrom } from './etcd-metrics.ts';
 import type { MetricDefinition, MetricSources } from './metric-types.ts';
 

@@ -5,14 +5,14 @@ import type { Placement, Registration } from '../../raft/contract/membership.ts'
 import type { KeptFolder } from '../../storage/index.ts';
 import type { NamedAddress } from '../../wire/messages/peer-protocol.ts';
 import type { RejectedPeer } from '../../transport/index.ts';
-import { type ScrubStatus } from '../integrity/scrubber.ts';
-import type { ComparisonStatus } from '../integrity/state-guard.ts';
-import type { LeaderChange } from '../events/leader-change-log.ts';
-import { type MemberInfo } from '../cluster/member-list.ts';
-import type { NodeCopy } from '../cluster/copy-detector.ts';
-import type { Fork } from '../cluster/fork-detector.ts';
-import type { DurationSummary } from '../metrics/recent-durations.ts';
-import type { HeapStatus } from '../space/heap-monitor.ts';
+import { type ScrubStatus } from '../maintenance/integrity/scrubber.ts';
+import type { ComparisonStatus } from '../maintenance/integrity/state-guard.ts';
+import type { LeaderChange } from '../runtime/events/leader-change-log.ts';
+import { type MemberInfo } from '../cluster/members/member-list.ts';
+import type { NodeCopy } from '../cluster/divergence/copy-detector.ts';
+import type { Fork } from '../cluster/divergence/fork-detector.ts';
+import type { DurationSummary } from '../runtime/metrics/recent-durations.ts';
+import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
 
 export type NodeCondition = Pick<NodeStatus, 'phase' | 'waitingFor'>;
 

@@ -5,8 +5,8 @@
 import type { ResponseMessage } from '../../client/engine/state/request.ts';
 import { tokenIdOf } from '../../kv/access/credentials.ts';
 import type { LogIndex } from '../../raft/index.ts';
-import { hashToken } from '../../server/access/tokens.ts';
-import type { Authentication, Caller } from '../../server/host/listening.ts';
+import { hashToken } from '../../server/access/authentication/tokens.ts';
+import type { Authentication, Caller } from '../../server/runtime/host/listening.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';

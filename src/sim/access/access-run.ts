@@ -8,7 +8,7 @@ import { tokenIdOf } from '../../kv/access/credentials.ts';
 import { ROOT } from '../../kv/access/rules.ts';
 import type { Operation } from '../../kv/contract/operation-and-query-types.ts';
 import { toLatin1Range } from '../../kv/tables/key-text.ts';
-import { hashToken } from '../../server/access/tokens.ts';
+import { hashToken } from '../../server/access/authentication/tokens.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { Observation } from '../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../node/scenario.ts';

@@ -1,5 +1,9 @@
 /** An archive folder in memory, whose writes can be torn. */
-import type { ArchivedSnapshot, ArchiveFolder, FileStamp } from '../../server/archive/archive-folder.ts';
+import type {
+  ArchivedSnapshot,
+  ArchiveFolder,
+  FileStamp,
+} from '../../server/restore/archive/archive-folder.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 

@@ -1,5 +1,5 @@
 import type { ClientPrincipal } from '../../kv/contract/principal.ts';
-import type { Authentication, Caller } from '../../server/host/listening.ts';
+import type { Authentication, Caller } from '../../server/runtime/host/listening.ts';
 import type { HostName } from './network-conditions.ts';
 
 /** A node or client process on a simulated host. Sockets and timers deliver their events to it through `run`. */

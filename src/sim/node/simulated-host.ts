@@ -4,7 +4,12 @@ import type { StateLimits } from '../../kv/cost/limits.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import type { CoreTuning } from '../../server/config/core-tuning.ts';
-import type { LoopObserver, NodeDirectory, NodeHost, ScrubSchedule } from '../../server/host/node-host.ts';
+import type {
+  LoopObserver,
+  NodeDirectory,
+  NodeHost,
+  ScrubSchedule,
+} from '../../server/runtime/host/node-host.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { openDataDirectory } from '../../storage/index.ts';
 import { addressPrincipal } from '../../wire/names/principals.ts';
@@ -17,7 +22,12 @@ import type { Network } from '../network/network.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
 import type { SimulatedProcess } from './simulated-process.ts';
 import { observedLog, readRecoveredEntries } from './observed-log.ts';
-import type { Authentication, BoundListeners, Caller, NodeHandlers } from '../../server/host/listening.ts';
+import type {
+  Authentication,
+  BoundListeners,
+  Caller,
+  NodeHandlers,
+} from '../../server/runtime/host/listening.ts';
 
 /** Limits and settings that replace the production defaults in a simulated node. */
 export interface NodeTuning {

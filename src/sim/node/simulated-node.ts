@@ -2,12 +2,12 @@
  * One node of a simulated cluster: its settings, its disk, and the process that currently runs on it, if any. Each
  * process runs the production class `RunningNode` on simulated hardware.
  */
-import { describeMemberChange } from '../../server/cluster/member-change-plans.ts';
+import { describeMemberChange } from '../../server/cluster/members/member-change-plans.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
-import type { InitOptions } from '../../server/cluster/init-requests.ts';
+import type { InitOptions } from '../../server/cluster/founding/init-requests.ts';
 import { isCoreReady } from '../../server/node/describe-node.ts';
 import { RunningNode } from '../../server/node/node.ts';
-import type { Logger } from '../../server/host/logger.ts';
+import type { Logger } from '../../server/runtime/host/logger.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -22,7 +22,7 @@ import type { Network } from '../network/network.ts';
 import { SimulatedProcess } from './simulated-process.ts';
 import { incarnationAt, createLoopObserver, simulatedHost } from './simulated-host.ts';
 import type { NodeTuning } from './simulated-host.ts';
-import type { Authentication, NodeHandlers } from '../../server/host/listening.ts';
+import type { Authentication, NodeHandlers } from '../../server/runtime/host/listening.ts';
 
 const MEMBER_CHANGE_TIMEOUT_MS = 1_000;
 

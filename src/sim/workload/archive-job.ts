@@ -4,12 +4,12 @@
  */
 import { EventEmitter } from 'node:events';
 import type { LogIndex } from '../../raft/index.ts';
-import { archiveFileName } from '../../server/archive/archive-folder.ts';
-import { LogArchiver } from '../../server/archive/log-archiver.ts';
-import { encodeLogPage, type LogPage } from '../../server/archive/log-page.ts';
-import { deleteOldFiles } from '../../server/archive/retention.ts';
-import { BARRIER } from '../../server/http/backend.ts';
-import { readLogPage } from '../../server/http/serve-log.ts';
+import { archiveFileName } from '../../server/restore/archive/archive-folder.ts';
+import { LogArchiver } from '../../server/restore/archive/log-archiver.ts';
+import { encodeLogPage, type LogPage } from '../../server/restore/archive/log-page.ts';
+import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
+import { BARRIER } from '../../server/admin/backend.ts';
+import { readLogPage } from '../../server/protocols/http/serve-log.ts';
 import type { NodeCore } from '../../server/node/node-core.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';

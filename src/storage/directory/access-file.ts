@@ -1,5 +1,5 @@
 /**
- * A copy of the newest access rules that the node has applied (server/access/stored-access.ts). The file stays in place
+ * A copy of the newest access rules that the node has applied (server/access/authentication/stored-access.ts). The file stays in place
  * when the data moves to `lost/`. Its body is a line of JSON with the version, and then one line for each page.
  */
 import {

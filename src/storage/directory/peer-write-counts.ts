@@ -1,6 +1,6 @@
 /**
  * Stores how many durable writes each peer has reported, in a small checksummed file. If a peer later reports a lower
- * count, it is running on an older copy of its data directory (server/cluster/rollback-detector.ts). The file lets this
+ * count, it is running on an older copy of its data directory (server/cluster/divergence/rollback-detector.ts). The file lets this
  * node detect that even after its own restart.
  */
 import { parseChecksummedJson, encodeChecksummedJson } from '../contract/checksummed-json.ts';

@@ -1,6 +1,6 @@
 /**
  * Repeats a file operation while the process or the system has no free file descriptor. Such a lack usually passes: the
- * node closes connections of clients within a second (server/space/descriptor-monitor.ts).
+ * node closes connections of clients within a second (server/maintenance/space/descriptor-monitor.ts).
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorCodeOf } from '../directory/folder-inspection.ts';

@@ -98,7 +98,7 @@ export class Dialler {
   #dial(): void {
     const address = this.#addresses[this.#attempts % this.#addresses.length];
     // If the peer's address is unknown, retry later. The address becomes known when the peer reports it
-    // (server/cluster/moved-members.ts).
+    // (server/cluster/members/moved-members.ts).
     if (address === undefined) return this.#backOff();
     this.#attempts += 1;
     const { id, maxFrameBytes, tuning, clock } = this.#options;

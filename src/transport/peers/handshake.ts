@@ -23,7 +23,7 @@
  *   | the peer has a cluster id, and we have none                           | accept             |
  *
  * A peer that gets INCARNATION_FENCED must ask to join (join-requester.ts). A member without a cluster id has missed
- * the cluster's founding record, and is sent the record again (server/cluster/bootstrap.ts). In the last row the
+ * the cluster's founding record, and is sent the record again (server/cluster/founding/bootstrap.ts). In the last row the
  * decision is left to the peer, which refuses us if we are not a member of its cluster.
  *
  * The feature level is checked first, because it defines the meaning of all other fields of the hello.

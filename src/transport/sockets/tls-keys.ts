@@ -100,7 +100,7 @@ export type CertificateCheckResult =
 
 /**
  * Returns the certificate of the request's sender, as OpenSSL has judged it. OpenSSL does not tell which of the trusted
- * CAs has issued it; server/access/trust-store.ts finds that out.
+ * CAs has issued it; server/access/certificates/trust-store.ts finds that out.
  */
 export function certificateOf({ socket }: Pick<IncomingMessage, 'socket'>): CertificateCheckResult {
   // Check `destroyed` first: on a closed socket `getPeerCertificate` returns null, although its type says otherwise.

@@ -130,7 +130,7 @@ export type PeerMessage =
    */
   | { readonly type: 'arriving' };
 
-/** The messages with which empty nodes carry out `quorate init` (server/cluster/bootstrap.ts). */
+/** The messages with which empty nodes carry out `quorate init` (server/cluster/founding/bootstrap.ts). */
 export type ClusterInitMessage =
   /** Asks whether the receiver objects to a new cluster. It must object if it has run for less than `minUptimeMs`. */
   | { readonly type: 'initPoll'; readonly round: number; readonly minUptimeMs: number }
@@ -154,7 +154,7 @@ export interface ClusterInitObjection {
   readonly nodes: readonly string[];
 }
 
-/** What a member tells about its history (server/cluster/fork-detector.ts). Both messages also answer `joinRequest`. */
+/** What a member tells about its history (server/cluster/divergence/fork-detector.ts). Both messages also answer `joinRequest`. */
 export type LogHistoryMessage =
   /** Precedes the first message of the sender's Raft core, and the first one after each change of its log's terms. */
   | { readonly type: 'outline'; readonly outline: LogOutline }
@@ -187,7 +187,7 @@ export interface JoinRequest {
 }
 
 /**
- * What a node says about itself to a node of any cluster (server/cluster/canvasser.ts). It is sent instead of `hello`.
+ * What a node says about itself to a node of any cluster (server/cluster/members/canvasser.ts). It is sent instead of `hello`.
  * The receiver answers with its own standing, and closes the connection.
  */
 export interface Standing {

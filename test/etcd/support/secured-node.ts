@@ -14,8 +14,8 @@ import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { tokenIdOf } from '../../../src/kv/access/credentials.ts';
 import { differenceOf } from '../../../src/kv/access/difference.ts';
 import { type AccessRules, NO_RULES } from '../../../src/kv/access/rules.ts';
-import { hashToken } from '../../../src/server/access/tokens.ts';
-import { parseRulesFile, rulesOfFile } from '../../../src/server/authorization/rules-parser.ts';
+import { hashToken } from '../../../src/server/access/authentication/tokens.ts';
+import { parseRulesFile, rulesOfFile } from '../../../src/server/access/authorization/rules-parser.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 
 /** The fields of a message by their numbers. Numbers and lengths are below 128, so each takes one byte. */

@@ -14,7 +14,7 @@ import {
   type RaftResult,
   type LogWrite,
 } from '../../../src/raft/index.ts';
-import { PauseDetector } from '../../../src/server/node/pause-detector.ts';
+import { PauseDetector } from '../../../src/server/loop/pause-detector.ts';
 import type { Observation } from '../../../src/sim/invariants/model/invariant.ts';
 import type { Disk, Snapshot } from './disk.ts';
 import type { EventQueue } from './event-queue.ts';

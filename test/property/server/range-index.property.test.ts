@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { inRange, type TextRange } from '../../../src/kv/tables/key-text.ts';
-import { RangeIndex } from '../../../src/server/watches/range-index.ts';
+import { RangeIndex } from '../../../src/server/loop/watches/range-index.ts';
 
 const anyText = fc
   .array(fc.constantFrom('\0', 'a', 'b', 'c', '\xfe', '\xff'), { maxLength: 4 })

@@ -5,8 +5,12 @@ import { applyChanges } from '../../../src/kv/access/rules-draft.ts';
 import { differenceOf } from '../../../src/kv/access/difference.ts';
 import { type AccessRules, type Grant, NO_RULES } from '../../../src/kv/access/rules.ts';
 import { prefixTextRange } from '../../../src/kv/tables/key-text.ts';
-import { parseGrants, parseRulesFile, rulesOfFile } from '../../../src/server/authorization/rules-parser.ts';
-import { formatRules } from '../../../src/server/authorization/rules-printer.ts';
+import {
+  parseGrants,
+  parseRulesFile,
+  rulesOfFile,
+} from '../../../src/server/access/authorization/rules-parser.ts';
+import { formatRules } from '../../../src/server/access/authorization/rules-printer.ts';
 import { percentEncode } from '../../../src/wire/names/principals.ts';
 
 const name = fc

@@ -31,7 +31,7 @@ const paces = [
   { pieces: {}, budgets: {} },
 ];
 const costs = vi.hoisted(() => ({ pace: {} }));
-vi.mock(import('../../../src/server/watches/costs.ts'), async (importOriginal) => {
+vi.mock(import('../../../src/server/loop/watches/costs.ts'), async (importOriginal) => {
   const usual = await importOriginal();
   return new Proxy(usual, { get: (_, name) => Reflect.get({ ...usual, ...costs.pace }, name) });
 });

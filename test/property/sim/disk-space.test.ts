@@ -1,6 +1,6 @@
 /** Complete nodes that run out of disk space while clients write, and that must recover without an operator. */
 import { describe, expect, test } from 'vitest';
-import { mayGrowStore } from '../../../src/server/space/shortage-tracker.ts';
+import { mayGrowStore } from '../../../src/server/maintenance/space/shortage-tracker.ts';
 import type { ClientOperation } from '../../../src/sim/linearizability/index.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { DISK_RESERVE_BYTES } from '../../../src/sim/swarm/plan/heavy-load.ts';

@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { MAX_LATE_MS } from '../../../src/sim/invariants/service/lease-expiry.ts';
-import { TIME_CHECKPOINT_INTERVAL_MS } from '../../../src/server/leader/expirer.ts';
+import { TIME_CHECKPOINT_INTERVAL_MS } from '../../../src/server/loop/leader/expirer.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { allLinks, link } from '../../support/connectivity.ts';
 import { LinkedCluster, TIMING } from './connectivity/linked-cluster.ts';

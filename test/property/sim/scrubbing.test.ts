@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Damage } from '../../../src/sim/disk/damage.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
-import type { ScrubSchedule } from '../../../src/server/host/node-host.ts';
+import type { ScrubSchedule } from '../../../src/server/runtime/host/node-host.ts';
 
 /** Checks a small disk completely within a moment, and repeatedly. */
 const SCRUB_PACE: ScrubSchedule = {

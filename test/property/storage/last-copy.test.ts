@@ -1,9 +1,9 @@
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
 
-import { openOfflineDirectory } from '../../../src/server/inspection/offline-directory.ts';
-import { salvageState } from '../../../src/server/inspection/salvage.ts';
-import { offlineStateOptions } from '../../../src/server/inspection/offline-state.ts';
+import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
+import { salvageState } from '../../../src/server/restore/inspection/salvage.ts';
+import { offlineStateOptions } from '../../../src/server/restore/inspection/offline-state.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { LAST, survivor } from '../../unit/server/inspection/survivor.ts';
 import { DAMAGES, damagedCopies, fingerprint } from './damaged-files.ts';

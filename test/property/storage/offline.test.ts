@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 
-import { openOfflineDirectory, checkNodeCanStart } from '../../../src/server/inspection/offline-directory.ts';
-import { listLog } from '../../../src/server/inspection/log-listing.ts';
+import {
+  openOfflineDirectory,
+  checkNodeCanStart,
+} from '../../../src/server/restore/inspection/offline-directory.ts';
+import { listLog } from '../../../src/server/restore/inspection/log-listing.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
 import { closedFolder, DAMAGES, damagedCopies, fingerprint } from './damaged-files.ts';

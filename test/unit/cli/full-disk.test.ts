@@ -4,8 +4,8 @@ import { expect, test, vi } from 'vitest';
 import { prepareDataFolder } from '../../../src/cli/demo/data-folder.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { writeAllAndSync } from '../../../src/cli/snapshot/atomic-save.ts';
-import { encodeStateAsBackup } from '../../../src/server/backups/backup-of-state.ts';
-import { restoreNewCluster } from '../../../src/server/backups/new-cluster.ts';
+import { encodeStateAsBackup } from '../../../src/server/restore/backups/backup-of-state.ts';
+import { restoreNewCluster } from '../../../src/server/restore/backups/new-cluster.ts';
 import { nonessentialWriteError } from '../../../src/storage/contract/errors.ts';
 import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
@@ -13,8 +13,8 @@ import { survivor } from '../server/inspection/survivor.ts';
 import { temporaryFolder } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 
-vi.mock(import('../../../src/server/backups/backup-of-state.ts'), { spy: true });
-vi.mock(import('../../../src/server/backups/new-cluster.ts'), { spy: true });
+vi.mock(import('../../../src/server/restore/backups/backup-of-state.ts'), { spy: true });
+vi.mock(import('../../../src/server/restore/backups/new-cluster.ts'), { spy: true });
 vi.mock(import('node:fs/promises'), { spy: true });
 
 test('a demo without enough disk space leaves no folder behind', async () => {

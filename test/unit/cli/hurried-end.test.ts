@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 import { createOutput } from '../../../src/cli/command/client-flags.ts';
 import { saveAtomically } from '../../../src/cli/snapshot/atomic-save.ts';
-import { StagingFolder } from '../../../src/server/backups/staging-folder.ts';
+import { StagingFolder } from '../../../src/server/restore/backups/staging-folder.ts';
 import { temporaryFolder } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { createLogger } from '../../../src/server/host/json-logger.ts';
+import { createLogger } from '../../../src/server/runtime/host/json-logger.ts';
 
 test('a log that is not read keeps a limited number of lines, and later says how many it dropped', async () => {
   const server = createServer().listen(0, '127.0.0.1');

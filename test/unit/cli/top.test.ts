@@ -8,8 +8,8 @@ import {
   formatMetrics,
   type MetricFamily,
   histogramSamples,
-} from '../../../src/server/metrics/exposition.ts';
-import { Histogram } from '../../../src/server/metrics/histogram.ts';
+} from '../../../src/server/runtime/metrics/exposition.ts';
+import { Histogram } from '../../../src/server/runtime/metrics/histogram.ts';
 import { type Change, clusterOf, GONE, IDS, partsOf } from './doctor-cases.ts';
 import { fakeIo } from './fake-io.ts';
 

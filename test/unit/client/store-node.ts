@@ -1,10 +1,10 @@
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
-import { LeaderView } from '../../../src/server/loop/leader-view.ts';
-import { checkQuery, checkWriteRequest } from '../../../src/server/authorization/request-checks.ts';
-import { Watches } from '../../../src/server/watches/watches.ts';
-import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
+import { LeaderView } from '../../../src/server/runtime/core/leader-view.ts';
+import { checkQuery, checkWriteRequest } from '../../../src/server/access/authorization/request-checks.ts';
+import { Watches } from '../../../src/server/loop/watches/watches.ts';
+import { toInternalRequest } from '../../../src/server/loop/writes/write-batches.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope, type EncodedRequest } from '../../../src/wire/log/envelope.ts';

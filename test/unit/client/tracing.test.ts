@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../../src/client/index.ts';
-import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
+import { NodeMetrics } from '../../../src/server/runtime/metrics/node-metrics.ts';
 import { readText } from '../../tidy/repository.ts';
 import { MAX_WAITING } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { ScriptedNode } from './scripted-node.ts';

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 
 import { buildProgram } from '../../../src/cli/program.ts';
-import { OPEN_PATHS } from '../../../src/server/access/client-gate.ts';
-import { ROUTE_LIST } from '../../../src/server/http/route-list.ts';
+import { OPEN_PATHS } from '../../../src/server/protocols/client-gate.ts';
+import { ROUTE_LIST } from '../../../src/server/protocols/http/route-list.ts';
 import { paths, readText, textFiles } from '../../tidy/repository.ts';
 import { fakeIo } from '../cli/fake-io.ts';
 import { untiedFigures, withPresentFigures } from './figures.ts';
@@ -23,7 +23,7 @@ test('docs/http.md has every route, parameter and status', async () => {
 
 test('the list of routes has the paths that routes.ts serves, and says which need no login', () => {
   const served: readonly string[] =
-    readText('src/server/http/routes.ts').match(/(?<=')\/[\w/]+(?=')/gu) ?? [];
+    readText('src/server/protocols/http/routes.ts').match(/(?<=')\/[\w/]+(?=')/gu) ?? [];
   const routes = ROUTE_LIST.map(({ request, right }) => ({
     path: request.replace(/^\w+ /u, '').replace('KEY', '').replace('CHECK', 'linearizable_read'),
     right,

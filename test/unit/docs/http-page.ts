@@ -1,7 +1,7 @@
-import { FAULT_MS, FAULTS } from '../../../src/server/host/faults.ts';
-import { MAX_TIMEOUT_MS } from '../../../src/server/http/params.ts';
-import { HTTP_STATUS } from '../../../src/server/http/responses.ts';
-import { ROUTE_LIST, type RouteDescription } from '../../../src/server/http/route-list.ts';
+import { FAULT_MS, FAULTS } from '../../../src/server/runtime/host/faults.ts';
+import { MAX_TIMEOUT_MS } from '../../../src/server/protocols/http/params.ts';
+import { HTTP_STATUS } from '../../../src/server/protocols/http/responses.ts';
+import { ROUTE_LIST, type RouteDescription } from '../../../src/server/protocols/http/route-list.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../src/wire/defaults.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 
@@ -67,7 +67,7 @@ The column "right" names what it needs under [access rules](access.md#write-the-
 Transactions, watches, leases and locks have no route here. Use [the SDK](sdk.md), [its protocol](protocol.md), or the JSON gateway of
 [etcd's API](etcd.md#connect) at \`/v3/\`.
 
-The tables are generated from \`src/server/http/route-list.ts\`, and a test compares them. To update them: \`npx vitest run test/unit/docs -u\`.
+The tables are generated from \`src/server/protocols/http/route-list.ts\`, and a test compares them. To update them: \`npx vitest run test/unit/docs -u\`.
 `;
 
 const GROUPS: Readonly<Record<RouteDescription['group'], string>> = {

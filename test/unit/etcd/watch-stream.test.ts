@@ -8,7 +8,7 @@ import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
-import { Deferred } from '../../../src/server/host/deferred.ts';
+import { Deferred } from '../../../src/server/runtime/host/deferred.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientPort } from '../../support/client-port.ts';
 

@@ -6,7 +6,7 @@ import { withConnectionFlags } from '../../../src/cli/cluster/format-findings.ts
 import { diagnose } from '../../../src/health/diagnose.ts';
 import type { Finding } from '../../../src/health/finding-causes.ts';
 import { clusterReportOf, NO_RESPONSE } from '../../../src/health/report.ts';
-import { CopyDetector } from '../../../src/server/cluster/copy-detector.ts';
+import { CopyDetector } from '../../../src/server/cluster/divergence/copy-detector.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { knownStatus } from '../../support/known-status.ts';
 import { type Change, clusterOf, GONE, IDS, withoutLinksTo } from '../cli/doctor-cases.ts';

@@ -5,7 +5,7 @@ import { IdleMapLimiter } from '../../../src/kv/tables/idle-map-limiter.ts';
 import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { SessionTable } from '../../../src/kv/sessions/session-table.ts';
-import { RequestTable, toReadRequest } from '../../../src/server/requests/request-table.ts';
+import { RequestTable, toReadRequest } from '../../../src/server/loop/requests/request-table.ts';
 import { Meter } from '../../../src/kv/cost/meter.ts';
 
 setFlagsFromString('--expose-gc');

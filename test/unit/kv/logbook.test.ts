@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { MAX_LOGBOOK_RECORDS } from '../../../src/kv/logbook/logbook-table.ts';
 import { StateRestorer } from '../../../src/kv/restore.ts';
 import type { LogbookKind } from '../../../src/ops/logbook.ts';
-import { logbookWriteOf } from '../../../src/server/events/logbook.ts';
+import { logbookWriteOf } from '../../../src/server/runtime/events/logbook.ts';
 import { Store, text } from './store.ts';
 
 function write(store: Store, kind: LogbookKind, atMs: number, more: object = {}): unknown {

@@ -14,7 +14,7 @@ import {
   type RaftOptions,
   type LogWrite,
 } from '../../../src/raft/index.ts';
-import { PauseDetector } from '../../../src/server/node/pause-detector.ts';
+import { PauseDetector } from '../../../src/server/loop/pause-detector.ts';
 import { Disk } from '../../property/raft/disk.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 

@@ -11,11 +11,11 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
-import type { Authenticator } from '../../../src/server/access/authenticator.ts';
-import { NodeCertificates } from '../../../src/server/access/node-certificates.ts';
-import { newToken } from '../../../src/server/access/tokens.ts';
+import type { Authenticator } from '../../../src/server/access/authentication/authenticator.ts';
+import { NodeCertificates } from '../../../src/server/access/certificates/node-certificates.ts';
+import { newToken } from '../../../src/server/access/authentication/tokens.ts';
 import { bindPorts } from '../../../src/server/node/listeners.ts';
-import type { Logger } from '../../../src/server/host/logger.ts';
+import type { Logger } from '../../../src/server/runtime/host/logger.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import { type TlsKeys, createPeerTlsContext } from '../../../src/transport/sockets/tls-keys.ts';
 import { TlsDialler } from '../../../src/transport/sockets/tls-dialler.ts';

@@ -12,11 +12,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 
 import { connect } from '../../../src/client/index.ts';
-import type { AuditRecord } from '../../../src/server/host/audit.ts';
-import { ClientGate } from '../../../src/server/access/client-gate.ts';
-import { NodeCertificates } from '../../../src/server/access/node-certificates.ts';
-import { ExpiryWarnings } from '../../../src/server/access/expiry-warnings.ts';
-import { newToken } from '../../../src/server/access/tokens.ts';
+import type { AuditRecord } from '../../../src/server/runtime/host/audit.ts';
+import { ClientGate } from '../../../src/server/protocols/client-gate.ts';
+import { NodeCertificates } from '../../../src/server/access/certificates/node-certificates.ts';
+import { ExpiryWarnings } from '../../../src/server/access/certificates/expiry-warnings.ts';
+import { newToken } from '../../../src/server/access/authentication/tokens.ts';
 import { bindPorts } from '../../../src/server/node/listeners.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import { type TlsKeys, createPeerTlsContext } from '../../../src/transport/sockets/tls-keys.ts';
@@ -30,7 +30,7 @@ import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
 import { ScriptedNode } from '../client/scripted-node.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 import { until } from '../transport/test-node.ts';
-import type { BoundListeners } from '../../../src/server/host/listening.ts';
+import type { BoundListeners } from '../../../src/server/runtime/host/listening.ts';
 
 const SILENT = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
 

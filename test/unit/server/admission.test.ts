@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { AdmissionControl } from '../../../src/server/clients/admission.ts';
+import { AdmissionControl } from '../../../src/server/loop/clients/admission.ts';
 import { CORE_LIMITS } from '../../../src/server/config/core-tuning.ts';
-import { toReadRequest, RequestTable } from '../../../src/server/requests/request-table.ts';
+import { toReadRequest, RequestTable } from '../../../src/server/loop/requests/request-table.ts';
 import { DEFAULT_MAX_LEASES } from '../../../src/ops/leases.ts';
 import type { ReadTxn } from '../../../src/kv/contract/operation-and-query-types.ts';
-import type { ReadRequest, WriteRequest } from '../../../src/server/requests/request-table.ts';
+import type { ReadRequest, WriteRequest } from '../../../src/server/loop/requests/request-table.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { from } from './sender.ts';
 

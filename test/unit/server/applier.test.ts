@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import type { Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { Applier } from '../../../src/server/writes/applier.ts';
-import { AppendedWrites } from '../../../src/server/writes/appended-writes.ts';
-import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
+import { Applier } from '../../../src/server/loop/writes/applier.ts';
+import { AppendedWrites } from '../../../src/server/loop/writes/appended-writes.ts';
+import { toInternalRequest } from '../../../src/server/loop/writes/write-batches.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { newScheduler } from '../../support/scheduler.ts';
 import { ALL, put, remove, Store } from '../kv/store.ts';

@@ -6,9 +6,9 @@ import {
   EVENTS_PER_TURN,
   AutoCompactor,
   type CompactionPolicy,
-} from '../../../src/server/leader/auto-compactor.ts';
-import { LeaderView } from '../../../src/server/loop/leader-view.ts';
-import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
+} from '../../../src/server/loop/leader/auto-compactor.ts';
+import { LeaderView } from '../../../src/server/runtime/core/leader-view.ts';
+import { toInternalRequest } from '../../../src/server/loop/writes/write-batches.ts';
 import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { Bench, increment, N1, N2 } from './loop-bench.ts';

@@ -3,7 +3,7 @@ import {
   BackgroundRateLimiter,
   CATCH_UP_RATE,
   SNAPSHOT_WRITE_RATE,
-} from '../../../src/server/snapshots/background-rate-limiter.ts';
+} from '../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
 
 const MIB = 1024 * 1024;
 const PART_BYTES = 64 * 1024;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { LogbookRecord } from '../../../src/kv/logbook/logbook-table.ts';
-import { scheduleAfter, scheduleOf } from '../../../src/server/events/backup-schedule.ts';
+import { scheduleAfter, scheduleOf } from '../../../src/server/runtime/events/backup-schedule.ts';
 
 const HOUR_MS = 3_600_000;
 

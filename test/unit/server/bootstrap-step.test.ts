@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 
-import { bootstrapStep, NOT_STARTED } from '../../../src/server/cluster/bootstrap.ts';
+import { bootstrapStep, NOT_STARTED } from '../../../src/server/cluster/founding/bootstrap.ts';
 import type {
   BootstrapState,
   BootstrapAction,
   BootstrapInput,
-} from '../../../src/server/cluster/bootstrap.ts';
+} from '../../../src/server/cluster/founding/bootstrap.ts';
 import type {
   Genesis,
   ClusterInitMessage,

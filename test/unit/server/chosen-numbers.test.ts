@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { ApplyProgress } from '../../../src/kv/entry/apply-progress.ts';
 import { createStateMachine, type Operation } from '../../../src/kv/index.ts';
-import { WatchTable } from '../../../src/server/watches/watch-table.ts';
+import { WatchTable } from '../../../src/server/loop/watches/watch-table.ts';
 import { request } from '../kv/store.ts';
 
 const COUNT = 6_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ClientMemory, type Reservation } from '../../../src/server/clients/client-memory.ts';
+import { ClientMemory, type Reservation } from '../../../src/server/loop/clients/client-memory.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 
 const MAX_BYTES = 100;

@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { ClientPort } from '../../../src/server/clients/client-port.ts';
+import { ClientPort } from '../../../src/server/loop/clients/client-port.ts';
 import type { Principal } from '../../../src/kv/contract/principal.ts';
-import { FrameIntake } from '../../../src/server/clients/frame-intake.ts';
-import { ReconnectDelays } from '../../../src/server/clients/reconnect-delays.ts';
-import { serveWebSocket } from '../../../src/server/clients/websocket-adapter.ts';
+import { FrameIntake } from '../../../src/server/protocols/websocket/frame-intake.ts';
+import { ReconnectDelays } from '../../../src/server/loop/clients/reconnect-delays.ts';
+import { serveWebSocket } from '../../../src/server/protocols/websocket/websocket-adapter.ts';
 import { interruptionError } from '../../../src/server/node/node-errors.ts';
 import type { FrameSocket } from '../../../src/transport/index.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ClusterClock } from '../../../src/server/leader/cluster-clock.ts';
+import { ClusterClock } from '../../../src/server/loop/leader/cluster-clock.ts';
 
 test('a new leader continues cluster time from the highest timestamp in its log, and never turns it back', () => {
   const clock = new ClusterClock(5_000, 3);

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Drills } from '../../../src/server/drills/drills.ts';
-import { serveHttp } from '../../../src/server/http/routes.ts';
+import { Drills } from '../../../src/server/admin/drills.ts';
+import { serveHttp } from '../../../src/server/protocols/http/routes.ts';
 import type { NodeStatus } from '../../../src/server/status/node-status.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
-import type { HttpNode } from '../../../src/server/http/http-node.ts';
+import type { HttpNode } from '../../../src/server/admin/http-node.ts';
 
 const PAST = { uptimeMs: 9, events: [], load: [], bucketsMs: [1] };
 const nobody = (): never => {

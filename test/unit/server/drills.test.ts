@@ -5,11 +5,11 @@ import {
   type DrillTarget,
   Drills,
   checkDrillPreconditions,
-} from '../../../src/server/drills/drills.ts';
+} from '../../../src/server/admin/drills.ts';
 import { MAX_LOGBOOK_RECORDS } from '../../../src/kv/logbook/logbook-table.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { PAGE, Store, text } from '../kv/store.ts';
-import type { FaultInjector } from '../../../src/server/host/faults.ts';
+import type { FaultInjector } from '../../../src/server/runtime/host/faults.ts';
 import { machineClient } from '../../support/machine-client.ts';
 
 type Status = Parameters<typeof checkDrillPreconditions>[0];

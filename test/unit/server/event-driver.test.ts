@@ -1,7 +1,7 @@
 /** The driver detects pauses of the process, and tells the loop before the loop sees the time after them. */
 import { expect, test } from 'vitest';
-import { EventDriver } from '../../../src/server/node/event-driver.ts';
-import { PauseDetector } from '../../../src/server/node/pause-detector.ts';
+import { EventDriver } from '../../../src/server/loop/event-driver.ts';
+import { PauseDetector } from '../../../src/server/loop/pause-detector.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 import { Bench, increment, write } from './loop-bench.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { MAX_LOGBOOK_RECORDS } from '../../../src/kv/logbook/logbook-table.ts';
-import { detailsOf } from '../../../src/server/events/logbook.ts';
-import { FailoverRecorder, type ObservedCore } from '../../../src/server/leader/failover-recorder.ts';
-import { LeaderView } from '../../../src/server/loop/leader-view.ts';
+import { detailsOf } from '../../../src/server/runtime/events/logbook.ts';
+import { FailoverRecorder, type ObservedCore } from '../../../src/server/runtime/events/failover-recorder.ts';
+import { LeaderView } from '../../../src/server/runtime/core/leader-view.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { Store } from '../kv/store.ts';
 import { machineClient } from '../../support/machine-client.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { withFaults } from '../../../src/server/drills/faults.ts';
+import { withFaults } from '../../../src/server/admin/faults.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import type { FrameSocket } from '../../../src/transport/index.ts';
-import type { ListenerHandlers } from '../../../src/server/host/listening.ts';
+import type { ListenerHandlers } from '../../../src/server/runtime/host/listening.ts';
 import { machineHost } from '../../../src/server/node/machine-host.ts';
 import { authenticatorWith } from '../../support/authenticator.ts';
 

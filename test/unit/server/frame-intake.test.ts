@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Principal, PrincipalWeights } from '../../../src/kv/contract/principal.ts';
-import { FrameIntake, type FrameSource } from '../../../src/server/clients/frame-intake.ts';
+import { FrameIntake, type FrameSource } from '../../../src/server/protocols/websocket/frame-intake.ts';
 import { encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, Compare } from '../../../src/wire/messages/client-protocol.ts';
 import {

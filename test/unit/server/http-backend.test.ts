@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { NodeAccess } from '../../../src/server/access/node-access.ts';
-import { DashboardOrigins } from '../../../src/server/events/dashboard-origins.ts';
-import { HttpBackend } from '../../../src/server/http/backend.ts';
-import type { LoopEvent } from '../../../src/server/loop/loop-types.ts';
-import { NodeMetrics } from '../../../src/server/metrics/node-metrics.ts';
+import { NodeAccess } from '../../../src/server/access/authentication/node-access.ts';
+import { DashboardOrigins } from '../../../src/server/runtime/events/dashboard-origins.ts';
+import { HttpBackend } from '../../../src/server/admin/backend.ts';
+import type { LoopEvent } from '../../../src/server/runtime/core/loop-types.ts';
+import { NodeMetrics } from '../../../src/server/runtime/metrics/node-metrics.ts';
 import type { NodeStatus } from '../../../src/server/status/node-status.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { accessStateOf } from '../../support/access-rules.ts';

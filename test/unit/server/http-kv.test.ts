@@ -5,14 +5,14 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { Drills } from '../../../src/server/drills/drills.ts';
-import { serveHttp } from '../../../src/server/http/routes.ts';
-import { toInternalRequest } from '../../../src/server/writes/write-batches.ts';
+import { Drills } from '../../../src/server/admin/drills.ts';
+import { serveHttp } from '../../../src/server/protocols/http/routes.ts';
+import { toInternalRequest } from '../../../src/server/loop/writes/write-batches.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
-import type { HttpNode } from '../../../src/server/http/http-node.ts';
+import type { HttpNode } from '../../../src/server/admin/http-node.ts';
 import { machineClient } from '../../support/machine-client.ts';
 
 const machine = createStateMachine();

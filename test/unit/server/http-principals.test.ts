@@ -20,10 +20,10 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { freeAddresses } from '../../../scripts/support/free-ports.mjs';
-import { NodeCertificates } from '../../../src/server/access/node-certificates.ts';
-import { newToken } from '../../../src/server/access/tokens.ts';
-import { Drills } from '../../../src/server/drills/drills.ts';
-import { serveHttp } from '../../../src/server/http/routes.ts';
+import { NodeCertificates } from '../../../src/server/access/certificates/node-certificates.ts';
+import { newToken } from '../../../src/server/access/authentication/tokens.ts';
+import { Drills } from '../../../src/server/admin/drills.ts';
+import { serveHttp } from '../../../src/server/protocols/http/routes.ts';
 import { bindPorts } from '../../../src/server/node/listeners.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import type { NodeStatus } from '../../../src/server/status/node-status.ts';
@@ -32,8 +32,8 @@ import { QuorateError } from '../../../src/wire/errors.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
 import { authenticatorWith, tokenLines } from '../../support/authenticator.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
-import type { BoundListeners } from '../../../src/server/host/listening.ts';
-import type { HttpNode } from '../../../src/server/http/http-node.ts';
+import type { BoundListeners } from '../../../src/server/runtime/host/listening.ts';
+import type { HttpNode } from '../../../src/server/admin/http-node.ts';
 
 const READ = ['GET', 'HEAD'];
 const KEYS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
@@ -296,7 +296,7 @@ test('administrative requests are recorded in the audit trail with target and ou
 test('the route table of these tests contains every HTTP path that the node serves', async () => {
   const files = ['routes.ts', 'kv.ts', 'dashboard-files.ts'];
   const sources = files.map((file) =>
-    readFile(new URL(`../../../src/server/http/${file}`, import.meta.url), 'utf8'),
+    readFile(new URL(`../../../src/server/protocols/http/${file}`, import.meta.url), 'utf8'),
   );
   const known = [...(await Promise.all(sources)).join('\n').matchAll(/'(\/[^']*)'/gu)].map(
     ([, found]) => found,

@@ -1,6 +1,9 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { JoinScheduler, type JoinSchedulerOptions } from '../../../src/server/cluster/join-scheduler.ts';
+import {
+  JoinScheduler,
+  type JoinSchedulerOptions,
+} from '../../../src/server/cluster/members/join-scheduler.ts';
 import type { DialledSocket, PeerLinksOptions } from '../../../src/transport/index.ts';
 import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import type { PeerMessage, JoinRequest } from '../../../src/wire/messages/peer-protocol.ts';

@@ -1,20 +1,24 @@
 import { expect, test } from 'vitest';
 import { type AccessRules, NO_RULES } from '../../../src/kv/access/rules.ts';
-import type { LoginClient } from '../../../src/server/host/listening.ts';
-import { createLoginToken, LOGIN_TTL_MS, LoginTokens } from '../../../src/server/logins/login-tokens.ts';
+import type { LoginClient } from '../../../src/server/runtime/host/listening.ts';
+import {
+  createLoginToken,
+  LOGIN_TTL_MS,
+  LoginTokens,
+} from '../../../src/server/access/authentication/login-tokens.ts';
 import {
   ATTEMPT_EVERY_MS,
   MAX_ATTEMPTS,
   PasswordChecks,
-} from '../../../src/server/logins/password-checks.ts';
-import { derivePasswordKey } from '../../../src/server/logins/passwords.ts';
+} from '../../../src/server/access/authentication/password-checks.ts';
+import { derivePasswordKey } from '../../../src/server/access/authentication/passwords.ts';
 import {
   HashQueue,
   MAX_WAIT_MS,
   MAX_WAITING,
   MAX_WAITING_PER_ADDRESS,
-} from '../../../src/server/logins/hash-queue.ts';
-import { MAX_REMEMBERED } from '../../../src/server/logins/remember.ts';
+} from '../../../src/server/access/authentication/hash-queue.ts';
+import { MAX_REMEMBERED } from '../../../src/server/access/authentication/remember.ts';
 
 const [key, otherKey] = await Promise.all([derivePasswordKey('secret'), derivePasswordKey('secret')]);
 

@@ -5,12 +5,12 @@ import type {
   QueryResult,
   ReadTxn,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { LongReads } from '../../../src/server/reads/long-reads.ts';
+import { LongReads } from '../../../src/server/loop/reads/long-reads.ts';
 import {
   toReadRequest,
   type ReadMessage,
   type ReadRequest,
-} from '../../../src/server/requests/request-table.ts';
+} from '../../../src/server/loop/requests/request-table.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { newScheduler, stepBudgets } from '../../support/scheduler.ts';

@@ -6,12 +6,12 @@ import {
   planLevelUpgrade,
   planAddressChange,
   type MembershipContext,
-} from '../../../src/server/cluster/membership-plans.ts';
-import { SupportedLevels } from '../../../src/server/cluster/supported-levels.ts';
-import { nextMembership } from '../../../src/server/placement/choose-voters.ts';
+} from '../../../src/server/cluster/members/membership-plans.ts';
+import { SupportedLevels } from '../../../src/server/cluster/members/supported-levels.ts';
+import { nextMembership } from '../../../src/server/cluster/placement/choose-voters.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
-import { planMemberChange } from '../../../src/server/cluster/member-change-plans.ts';
+import { planMemberChange } from '../../../src/server/cluster/members/member-change-plans.ts';
 import type { MemberChange } from '../../../src/wire/messages/member-change.ts';
 import { decodeMembership, encodeMembership } from '../../../src/wire/log/membership-codec.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';

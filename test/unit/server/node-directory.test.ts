@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { genesisMembership } from '../../../src/server/cluster/genesis-members.ts';
-import type { NodeHost } from '../../../src/server/host/node-host.ts';
+import { genesisMembership } from '../../../src/server/cluster/members/genesis-members.ts';
+import type { NodeHost } from '../../../src/server/runtime/host/node-host.ts';
 import { openNodeDirectory } from '../../../src/server/cluster/node-directory.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import { newIdentity } from '../../../src/storage/directory/identity.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
-import type { LoopEvent } from '../../../src/server/loop/loop-types.ts';
+import type { LoopEvent } from '../../../src/server/runtime/core/loop-types.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { nodeId } from '../storage/log-calls.ts';

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 
 import { expect, test } from 'vitest';
-import { ClientGate } from '../../../src/server/access/client-gate.ts';
+import { ClientGate } from '../../../src/server/protocols/client-gate.ts';
 import { authenticatorWith, tokenLines } from '../../support/authenticator.ts';
 
 function socketFrom(remoteAddress: string): Socket {

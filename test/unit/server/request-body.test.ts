@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 
 import { expect, test } from 'vitest';
 
-import { readBody } from '../../../src/server/http/bodies.ts';
+import { readBody } from '../../../src/server/protocols/http/bodies.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
 
 test('large bodies that have arrived together are read in different turns, and small ones at once', async () => {

@@ -7,7 +7,7 @@ import type {
   ReadStep,
   ReadTxn,
 } from '../../../src/kv/contract/operation-and-query-types.ts';
-import { checkQuery, checkWriteRequest } from '../../../src/server/authorization/request-checks.ts';
+import { checkQuery, checkWriteRequest } from '../../../src/server/access/authorization/request-checks.ts';
 import { prependSessionAck } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';

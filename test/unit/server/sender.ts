@@ -1,4 +1,4 @@
-import type { RequestOrigin } from '../../../src/server/requests/request-table.ts';
+import type { RequestOrigin } from '../../../src/server/loop/requests/request-table.ts';
 
 /** Each connection has a different principal. */
 export function from(connection: number): RequestOrigin {

@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
-import { WriteForwarder } from '../../../src/server/writes/write-forwarder.ts';
+import { WriteForwarder } from '../../../src/server/loop/writes/write-forwarder.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
-import { LeaderView } from '../../../src/server/loop/leader-view.ts';
-import type { LoopPorts } from '../../../src/server/loop/loop-types.ts';
-import { rejectForwardedWrites } from '../../../src/server/node/peer-messages.ts';
-import { toWriteRequest, type WriteRequest } from '../../../src/server/requests/request-table.ts';
+import { LeaderView } from '../../../src/server/runtime/core/leader-view.ts';
+import type { LoopPorts } from '../../../src/server/runtime/core/loop-types.ts';
+import { rejectForwardedWrites } from '../../../src/server/loop/peer-messages.ts';
+import { toWriteRequest, type WriteRequest } from '../../../src/server/loop/requests/request-table.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../kv/store.ts';

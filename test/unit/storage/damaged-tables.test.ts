@@ -3,8 +3,11 @@ import { mkdir, readdir, readFile, rename, rmdir, symlink, writeFile } from 'nod
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
-import { Deferred } from '../../../src/server/host/deferred.ts';
-import { openOfflineDirectory, checkNodeCanStart } from '../../../src/server/inspection/offline-directory.ts';
+import { Deferred } from '../../../src/server/runtime/host/deferred.ts';
+import {
+  openOfflineDirectory,
+  checkNodeCanStart,
+} from '../../../src/server/restore/inspection/offline-directory.ts';
 import { findDatabaseDamage } from '../../../src/storage/level-files/read-database.ts';
 import { findTableDamage, readTable } from '../../../src/storage/level-files/table-file.ts';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';

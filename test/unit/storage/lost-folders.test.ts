@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { cp, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readLostState } from '../../../src/server/inspection/lost-state.ts';
+import { readLostState } from '../../../src/server/restore/inspection/lost-state.ts';
 import { type DataDirectory, openDataDirectory } from '../../../src/storage/index.ts';
 import { systemClock } from '../../../src/transport/index.ts';
 import type { Genesis, TakenOver } from '../../../src/wire/messages/peer-protocol.ts';

@@ -1,5 +1,5 @@
 /** The checks that hold however many histories a cluster has. They apply from the start to the end of every run. */
-import type { RestoredCluster } from '../../../server/backups/restored-directories.ts';
+import type { RestoredCluster } from '../../../server/restore/backups/restored-directories.ts';
 import { type ClusterCreationFacts, ClusterCreation } from '../../invariants/histories/cluster-creation.ts';
 import { MonotonicClientViews } from '../../invariants/histories/client-views.ts';
 import { CommittedEntriesKept } from '../../invariants/histories/committed-entries-kept.ts';

@@ -1,5 +1,5 @@
 /**
- * Saves backups and restores them with the product's code (server/backups/restored-directories.ts). A backup is the
+ * Saves backups and restores them with the product's code (server/restore/backups/restored-directories.ts). A backup is the
  * committed log up to some index; replaying it gives the state that `quorate snapshot save` would have written.
  */
 import { createStateMachine, type StateMachine } from '../../../kv/index.ts';
@@ -8,7 +8,7 @@ import type { Entry, Membership } from '../../../raft/index.ts';
 import {
   type RestoredCluster,
   restoreIntoDirectories,
-} from '../../../server/backups/restored-directories.ts';
+} from '../../../server/restore/backups/restored-directories.ts';
 import { type DataDirectory, openDataDirectory } from '../../../storage/index.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';

@@ -2,7 +2,7 @@
  * Saves copies of data directories, as a machine backup would, and follows the nodes that run on such a copy.
  *
  * A node cannot detect by itself that its directory is an older copy. A peer can, if it remembers a higher count of the
- * node's disk writes (server/cluster/rollback-detector.ts). It then ignores the node, which counts as one lost disk. A
+ * node's disk writes (server/cluster/divergence/rollback-detector.ts). It then ignores the node, which counts as one lost disk. A
  * peer that has missed those writes believes the node, and from then on the cluster can have two histories.
  */
 import type { MemberId, Message, Term } from '../../../raft/index.ts';

@@ -4,7 +4,7 @@
  */
 import { membersOf } from '../../../raft/members/quorum.ts';
 import type { Membership, Placement } from '../../../raft/contract/membership.ts';
-import { isChangeApplied } from '../../../server/cluster/member-change-plans.ts';
+import { isChangeApplied } from '../../../server/cluster/members/member-change-plans.ts';
 import type { MemberChange } from '../../../wire/messages/member-change.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { awaitsPromotion, unclaimedAt } from '../../../wire/names/registrations.ts';

@@ -1,8 +1,8 @@
 /** The laws of a recovery. They are checked against the nodes' logs and states, and against what clients were told. */
 import type { StateMachine } from '../../../kv/index.ts';
 import type { DurableState, Entry, LogIndex, MemberId, Term } from '../../../raft/index.ts';
-import type { FailoverRecord, RecoveryRecord } from '../../../server/leader/failover-recorder.ts';
-import type { SurvivorReport } from '../../../server/recovery/steps.ts';
+import type { FailoverRecord, RecoveryRecord } from '../../../server/runtime/events/failover-recorder.ts';
+import type { SurvivorReport } from '../../../server/restore/recovery/steps.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import { RestoreInvariants, REVISIONS_ABOVE_OLD } from '../../invariants/histories/restored-clusters.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';

@@ -8,8 +8,8 @@ import type {
   Operation,
   OperationResponse,
 } from '../../../kv/contract/operation-and-query-types.ts';
-import { handleKeyRequest, type KeyResponse } from '../../../server/http/kv.ts';
-import { HttpTarget } from '../../../server/http/request-target.ts';
+import { handleKeyRequest, type KeyResponse } from '../../../server/protocols/http/kv.ts';
+import { HttpTarget } from '../../../server/protocols/http/request-target.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
 import { bytes } from '../requests/keys.ts';

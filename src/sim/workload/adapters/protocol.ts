@@ -1,6 +1,6 @@
 import type { ResponseMessage } from '../../../client/engine/state/request.ts';
 import type { AnyQueryResult, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
-import type { Authentication, Caller, NodeHandlers } from '../../../server/host/listening.ts';
+import type { Authentication, Caller, NodeHandlers } from '../../../server/runtime/host/listening.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { WorkloadRequest } from '../requests/operations.ts';
 

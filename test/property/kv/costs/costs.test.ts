@@ -14,7 +14,7 @@ import {
 } from '../../../../src/kv/index.ts';
 import { SPECS } from '../../../../src/ops/index.ts';
 import { responseBytes } from '../../../../src/ops/response-size.ts';
-import { encodeChunks } from '../../../../src/server/snapshots/chunks.ts';
+import { encodeChunks } from '../../../../src/server/maintenance/snapshots/chunks.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { encodeServerMessages } from '../../../../src/wire/messages/client-codec.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';

@@ -13,7 +13,7 @@ import type {
   TxnStep,
 } from '../../../../src/kv/index.ts';
 import { type FieldTypes, isWrite, SPECS } from '../../../../src/ops/index.ts';
-import { checkQuery, checkWriteRequest } from '../../../../src/server/authorization/request-checks.ts';
+import { checkQuery, checkWriteRequest } from '../../../../src/server/access/authorization/request-checks.ts';
 import { DEFAULT_LIMITS, MAX_TTL_MS } from '../../../../src/wire/defaults.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';

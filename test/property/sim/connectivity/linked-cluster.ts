@@ -28,7 +28,7 @@ import { QuorateError } from '../../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { allLinks, link } from '../../../support/connectivity.ts';
 import type { Links } from '../../../support/connectivity.ts';
-import type { ScrubSchedule } from '../../../../src/server/host/node-host.ts';
+import type { ScrubSchedule } from '../../../../src/server/runtime/host/node-host.ts';
 
 export const E_MS = 300;
 export const TIMING: RaftTiming = {

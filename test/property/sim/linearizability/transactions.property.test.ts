@@ -11,7 +11,7 @@ import type {
   OperationResponse,
   StepResult,
 } from '../../../../src/kv/contract/operation-and-query-types.ts';
-import { toInternalRequest } from '../../../../src/server/writes/write-batches.ts';
+import { toInternalRequest } from '../../../../src/server/loop/writes/write-batches.ts';
 import {
   checkBlackBox,
   describeOperation,

@@ -4,7 +4,7 @@ import { expect, expectTypeOf, test } from 'vitest';
 import { backoffAfter } from '../../../../src/client/coordination/queue-options.ts';
 import { connect, type Db, type Job, json, type Queue } from '../../../../src/client/index.ts';
 import { MAX_FIRST_REVISION } from '../../../../src/kv/state/new-cluster.ts';
-import { mayGrowStore } from '../../../../src/server/space/shortage-tracker.ts';
+import { mayGrowStore } from '../../../../src/server/maintenance/space/shortage-tracker.ts';
 import { standing, traces } from '../../../support/wait-queues.ts';
 import { LIMITS } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';

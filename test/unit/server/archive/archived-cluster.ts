@@ -1,13 +1,16 @@
 /** A log with its state machine, and the real archiver, which copies that log to a folder in memory. */
 import { ALL_IN_MEMORY, createStateMachine, type Operation } from '../../../../src/kv/index.ts';
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
-import { archiveFileName, filesOfKind } from '../../../../src/server/archive/archive-folder.ts';
-import { findRanges, readCatalog } from '../../../../src/server/archive/catalog.ts';
-import { type ArchiverEvent, LogArchiver } from '../../../../src/server/archive/log-archiver.ts';
-import { encodeLogPage, endOfPage } from '../../../../src/server/archive/log-page.ts';
-import { loadRestorePoint, type RestoreTarget } from '../../../../src/server/archive/restore-point.ts';
-import { applyEntry } from '../../../../src/server/snapshots/restore.ts';
-import { encodeChunks } from '../../../../src/server/snapshots/chunks.ts';
+import { archiveFileName, filesOfKind } from '../../../../src/server/restore/archive/archive-folder.ts';
+import { findRanges, readCatalog } from '../../../../src/server/restore/archive/catalog.ts';
+import { type ArchiverEvent, LogArchiver } from '../../../../src/server/restore/archive/log-archiver.ts';
+import { encodeLogPage, endOfPage } from '../../../../src/server/restore/archive/log-page.ts';
+import {
+  loadRestorePoint,
+  type RestoreTarget,
+} from '../../../../src/server/restore/archive/restore-point.ts';
+import { applyEntry } from '../../../../src/server/maintenance/snapshots/restore.ts';
+import { encodeChunks } from '../../../../src/server/maintenance/snapshots/chunks.ts';
 import { MemoryArchiveFolder } from '../../../../src/sim/disk/memory-archive-folder.ts';
 import type { SnapshotManifest } from '../../../../src/storage/index.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';

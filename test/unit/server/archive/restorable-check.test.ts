@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RestorableCheck } from '../../../../src/server/archive/restorable-check.ts';
+import { RestorableCheck } from '../../../../src/server/restore/archive/restorable-check.ts';
 import { ArchivedCluster } from './archived-cluster.ts';
 
 function newestOf({ folder }: ArchivedCluster): string {

@@ -4,8 +4,8 @@ import {
   INTERVAL_MS,
   MAX_RECORDED,
   RejectionRateLimiter,
-} from '../../../../src/server/audit/rejection-rate-limiter.ts';
-import type { AuditRecord } from '../../../../src/server/host/audit.ts';
+} from '../../../../src/server/access/audit/rejection-rate-limiter.ts';
+import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 
 function rejection(principal: ClientPrincipal, operation = 'put'): AuditRecord {

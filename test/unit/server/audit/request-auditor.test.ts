@@ -4,7 +4,7 @@ import type { ClientPrincipal } from '../../../../src/kv/contract/principal.ts';
 import type { Operation, TxnStep } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { KeyRangeSet } from '../../../../src/kv/access/key-ranges.ts';
 import { parseKeyRange } from '../../../../src/server/config/key-patterns.ts';
-import type { AuditRecord } from '../../../../src/server/host/audit.ts';
+import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { between, bytes, compact, put } from '../../kv/store.ts';
 import { Bench, write } from '../loop-bench.ts';

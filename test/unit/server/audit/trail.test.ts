@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { MAX_RECORDED } from '../../../../src/server/audit/rejection-rate-limiter.ts';
-import { openAuditTrail } from '../../../../src/server/audit/trail.ts';
-import type { AuditRecord } from '../../../../src/server/host/audit.ts';
+import { MAX_RECORDED } from '../../../../src/server/access/audit/rejection-rate-limiter.ts';
+import { openAuditTrail } from '../../../../src/server/access/audit/trail.ts';
+import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 
 const REJECTED: AuditRecord = {

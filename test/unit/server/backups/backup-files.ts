@@ -1,5 +1,5 @@
 import type { StateMachine } from '../../../../src/kv/index.ts';
-import { encodeStateAsBackup } from '../../../../src/server/backups/backup-of-state.ts';
+import { encodeStateAsBackup } from '../../../../src/server/restore/backups/backup-of-state.ts';
 import { MEMBERS } from '../../storage/log-calls.ts';
 
 export async function backupOf(machine: StateMachine, stateAtMs?: number): Promise<Buffer> {

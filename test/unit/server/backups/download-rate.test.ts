@@ -4,9 +4,9 @@ import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { expect, test, vi } from 'vitest';
-import { enforceMinRate, serveBackup } from '../../../../src/server/http/serve-backup.ts';
-import { HttpTarget } from '../../../../src/server/http/request-target.ts';
-import type { HttpNode } from '../../../../src/server/http/http-node.ts';
+import { enforceMinRate, serveBackup } from '../../../../src/server/protocols/http/serve-backup.ts';
+import { HttpTarget } from '../../../../src/server/protocols/http/request-target.ts';
+import type { HttpNode } from '../../../../src/server/admin/http-node.ts';
 
 const PIECE = Buffer.alloc(64 * 1024);
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { SnapshotsOnDemand } from '../../../../src/server/snapshots/on-demand.ts';
+import { SnapshotsOnDemand } from '../../../../src/server/maintenance/snapshots/on-demand.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../../../src/storage/index.ts';
 import { factsAt, idAt } from '../../storage/snapshot-calls.ts';
 import { SnapshotNodes } from '../snapshots/snapshot-nodes.ts';

@@ -5,11 +5,14 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { loadBackupState } from '../../../../src/server/backups/new-cluster.ts';
-import { openOfflineDirectory } from '../../../../src/server/inspection/offline-directory.ts';
-import { salvageState } from '../../../../src/server/inspection/salvage.ts';
-import { replay } from '../../../../src/server/inspection/replay.ts';
-import { offlineStateOptions, WITHOUT_VALUES } from '../../../../src/server/inspection/offline-state.ts';
+import { loadBackupState } from '../../../../src/server/restore/backups/new-cluster.ts';
+import { openOfflineDirectory } from '../../../../src/server/restore/inspection/offline-directory.ts';
+import { salvageState } from '../../../../src/server/restore/inspection/salvage.ts';
+import { replay } from '../../../../src/server/restore/inspection/replay.ts';
+import {
+  offlineStateOptions,
+  WITHOUT_VALUES,
+} from '../../../../src/server/restore/inspection/offline-state.ts';
 import { backupOf } from '../backups/backup-files.ts';
 import { put, Store } from '../../kv/store.ts';
 import { openFolder, temporaryFolder } from '../../storage/fixtures.ts';

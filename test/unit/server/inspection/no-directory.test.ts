@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
-import { openOfflineDirectory } from '../../../../src/server/inspection/offline-directory.ts';
+import { openOfflineDirectory } from '../../../../src/server/restore/inspection/offline-directory.ts';
 
 vi.mock(import('node:fs/promises'), { spy: true });
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import {
   openOfflineDirectory,
   checkNodeCanStart,
-} from '../../../../src/server/inspection/offline-directory.ts';
+} from '../../../../src/server/restore/inspection/offline-directory.ts';
 import { openFolder } from '../../storage/fixtures.ts';
 import { survivor } from './survivor.ts';
 

@@ -4,11 +4,14 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { openOfflineDirectory, openLatestData } from '../../../../src/server/inspection/offline-directory.ts';
-import { type SalvagedState, salvageState } from '../../../../src/server/inspection/salvage.ts';
-import { replay } from '../../../../src/server/inspection/replay.ts';
-import { offlineStateOptions } from '../../../../src/server/inspection/offline-state.ts';
-import { encodeChunks } from '../../../../src/server/snapshots/chunks.ts';
+import {
+  openOfflineDirectory,
+  openLatestData,
+} from '../../../../src/server/restore/inspection/offline-directory.ts';
+import { type SalvagedState, salvageState } from '../../../../src/server/restore/inspection/salvage.ts';
+import { replay } from '../../../../src/server/restore/inspection/replay.ts';
+import { offlineStateOptions } from '../../../../src/server/restore/inspection/offline-state.ts';
+import { encodeChunks } from '../../../../src/server/maintenance/snapshots/chunks.ts';
 import type { DataDirectory } from '../../../../src/storage/index.ts';
 import { WATERMARK_FILE } from '../../../../src/storage/log/watermark-slots.ts';
 import { Store } from '../../kv/store.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { STATE_DIGEST_FORMAT } from '../../../../src/kv/index.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
-import { StateComparison } from '../../../../src/server/integrity/state-comparison.ts';
+import { StateComparison } from '../../../../src/server/maintenance/integrity/state-comparison.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { nodeId } from '../../storage/log-calls.ts';
 

@@ -3,13 +3,13 @@ import {
   formatMetrics,
   type MetricFamily,
   histogramSamples,
-} from '../../../../src/server/metrics/exposition.ts';
+} from '../../../../src/server/runtime/metrics/exposition.ts';
 import { quotaBytes } from '../../../../src/server/status/etcd-metrics.ts';
 import { OWN_METRICS } from '../../../../src/server/status/metric-definitions.ts';
-import { Histogram } from '../../../../src/server/metrics/histogram.ts';
-import { NodeMetrics } from '../../../../src/server/metrics/node-metrics.ts';
-import { RecentDurations } from '../../../../src/server/metrics/recent-durations.ts';
-import { STAGES, StageTimer } from '../../../../src/server/metrics/stage-timer.ts';
+import { Histogram } from '../../../../src/server/runtime/metrics/histogram.ts';
+import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
+import { RecentDurations } from '../../../../src/server/runtime/metrics/recent-durations.ts';
+import { STAGES, StageTimer } from '../../../../src/server/runtime/metrics/stage-timer.ts';
 import { metricsPage } from './metrics-page.ts';
 
 function exposed(samples: MetricFamily['samples'], type: MetricFamily['type'] = 'gauge'): readonly string[] {

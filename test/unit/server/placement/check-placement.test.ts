@@ -3,7 +3,7 @@ import {
   checkPlacement,
   checkRemoval,
   parsePlacement,
-} from '../../../../src/server/placement/check-placement.ts';
+} from '../../../../src/server/cluster/placement/check-placement.ts';
 
 const placementOf = (voters: string) => parsePlacement({ voters, leader: null, replaceAfter: null });
 

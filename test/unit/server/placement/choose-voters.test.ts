@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
-import { parsePlacement } from '../../../../src/server/placement/check-placement.ts';
-import { type MemberCondition, nextMembership } from '../../../../src/server/placement/choose-voters.ts';
+import { parsePlacement } from '../../../../src/server/cluster/placement/check-placement.ts';
+import {
+  type MemberCondition,
+  nextMembership,
+} from '../../../../src/server/cluster/placement/choose-voters.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 
 const HEALTHY: MemberCondition = { isConnected: true, isCaughtUp: true, isAbsent: false, isFit: true };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Membership } from '../../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
-import { Steadiness } from '../../../../src/server/placement/steadiness.ts';
+import { Steadiness } from '../../../../src/server/cluster/placement/steadiness.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 
 const A = asMemberId('a');

@@ -1,8 +1,12 @@
 /** What a node concludes from the standings of its peers. Names are single letters, and so are the ids of clusters. */
 import { expect, test } from 'vitest';
 
-import { Canvasser } from '../../../../src/server/cluster/canvasser.ts';
-import { mayReturn, obstacleToRecovery, rivalryOf } from '../../../../src/server/cluster/standings.ts';
+import { Canvasser } from '../../../../src/server/cluster/members/canvasser.ts';
+import {
+  mayReturn,
+  obstacleToRecovery,
+  rivalryOf,
+} from '../../../../src/server/cluster/members/standings.ts';
 import { newIdentity } from '../../../../src/storage/directory/identity.ts';
 import type { Standing } from '../../../../src/wire/messages/peer-protocol.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';

@@ -1,9 +1,9 @@
 /** The decisions of `quorate recover`, with scripted reports. The simulator runs the procedure against real nodes. */
 import { expect, test } from 'vitest';
 
-import { type Answer, assess } from '../../../../src/server/recovery/assessment.ts';
-import { recover, type RecoveryOptions } from '../../../../src/server/recovery/procedure.ts';
-import { type LogSummary, parseRecoveryRequest } from '../../../../src/server/recovery/steps.ts';
+import { type Answer, assess } from '../../../../src/server/restore/recovery/assessment.ts';
+import { recover, type RecoveryOptions } from '../../../../src/server/restore/recovery/procedure.ts';
+import { type LogSummary, parseRecoveryRequest } from '../../../../src/server/restore/recovery/steps.ts';
 
 const CLUSTER = 'c'.repeat(32);
 const NOW_MS = Date.UTC(2026, 6, 1);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { PARTS_IN_CHUNK } from '../../../../src/server/snapshots/transfer-parts.ts';
+import { PARTS_IN_CHUNK } from '../../../../src/server/maintenance/snapshots/transfer-parts.ts';
 import { atLastChunk, leaderAndNewcomer, type Pair } from './snapshot-nodes.ts';
 import { nodeId } from '../../storage/log-calls.ts';
 import { CHUNK_BYTES } from '../../storage/memory-log.ts';

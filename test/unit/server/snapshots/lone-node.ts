@@ -3,7 +3,7 @@ import { machineHost } from '../../../../src/server/node/machine-host.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import { CoreLifecycle } from '../../../../src/server/node/core-lifecycle.ts';
-import { type HostClock, type NodeHost } from '../../../../src/server/host/node-host.ts';
+import { type HostClock, type NodeHost } from '../../../../src/server/runtime/host/node-host.ts';
 import type { NodeCore } from '../../../../src/server/node/node-core.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
 import {

@@ -5,12 +5,12 @@ import {
   BackgroundRateLimiter,
   CATCH_UP_RATE,
   SNAPSHOT_WRITE_RATE,
-} from '../../../../src/server/snapshots/background-rate-limiter.ts';
-import type { HostClock } from '../../../../src/server/host/node-host.ts';
-import { SnapshotInstaller } from '../../../../src/server/snapshots/installer.ts';
-import type { RestoredState } from '../../../../src/server/snapshots/restore.ts';
-import { StageTimer } from '../../../../src/server/metrics/stage-timer.ts';
-import { Snapshots } from '../../../../src/server/snapshots/snapshots.ts';
+} from '../../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
+import type { HostClock } from '../../../../src/server/runtime/host/node-host.ts';
+import { SnapshotInstaller } from '../../../../src/server/maintenance/snapshots/installer.ts';
+import type { RestoredState } from '../../../../src/server/maintenance/snapshots/restore.ts';
+import { StageTimer } from '../../../../src/server/runtime/metrics/stage-timer.ts';
+import { Snapshots } from '../../../../src/server/maintenance/snapshots/snapshots.ts';
 import type { SnapshotFiles } from '../../../../src/storage/snapshots/snapshot-files.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../../src/wire/messages/peer-protocol.ts';
 import { put, Store } from '../../kv/store.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { maxSnapshotBytes } from '../../../../src/server/space/disk-thresholds.ts';
+import { maxSnapshotBytes } from '../../../../src/server/maintenance/space/disk-thresholds.ts';
 
 const MIB = 1_024 * 1_024;
 const RESERVE = 256 * MIB;

@@ -2,7 +2,10 @@ import { describe, expect, test } from 'vitest';
 import type { Operation } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
-import { GONE_AFTER_MS, TRANSFER_RETRY_MS } from '../../../../src/server/space/shortage-tracker.ts';
+import {
+  GONE_AFTER_MS,
+  TRANSFER_RETRY_MS,
+} from '../../../../src/server/maintenance/space/shortage-tracker.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { OPERATIONS } from '../../wire/samples.ts';

@@ -6,8 +6,8 @@ import {
   MAX_SYNCED_CHANGES,
   RANGE_CHECK_US,
   MAX_SCANNED_PER_CHUNK,
-} from '../../../../src/server/watches/costs.ts';
-import { readHistoryChunk } from '../../../../src/server/watches/watch-groups.ts';
+} from '../../../../src/server/loop/watches/costs.ts';
+import { readHistoryChunk } from '../../../../src/server/loop/watches/watch-groups.ts';
 import { ALL, between, compact, one, put, remove } from '../../kv/store.ts';
 import { WatchBench } from './watcher.ts';
 

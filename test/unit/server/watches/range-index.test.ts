@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RangeIndex } from '../../../../src/server/watches/range-index.ts';
+import { RangeIndex } from '../../../../src/server/loop/watches/range-index.ts';
 
 const RANGES = 10_000;
 const text = (place: number): string => `job/${String(place).padStart(8, '0')}`;

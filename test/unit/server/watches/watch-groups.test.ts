@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { toLatin1Range } from '../../../../src/kv/tables/key-text.ts';
-import { groupKey } from '../../../../src/server/watches/watch-groups.ts';
+import { groupKey } from '../../../../src/server/loop/watches/watch-groups.ts';
 
 /** V8 hashes longer strings by their length alone (String::kMaxHashCalcLength). */
 const MAX_HASHED_LENGTH = 16_383;

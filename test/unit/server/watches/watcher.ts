@@ -1,9 +1,9 @@
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import type { Operation } from '../../../../src/kv/index.ts';
-import { LeaderView } from '../../../../src/server/loop/leader-view.ts';
+import { LeaderView } from '../../../../src/server/runtime/core/leader-view.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import type { NodeLimits } from '../../../../src/server/config/settings.ts';
-import { Watches } from '../../../../src/server/watches/watches.ts';
+import { Watches } from '../../../../src/server/loop/watches/watches.ts';
 import type { ClientMessage, ServerMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { decodeWatchEvents } from '../../../../src/wire/messages/watch-events.ts';

@@ -1,0 +1,86 @@
+/**
+ * The access rules as this node last applied them. They outlast its Raft core and its process (stored-access.ts), so that
+ * a node which replays its log, installs a snapshot or takes part in a recovery still knows its users.
+ */
+import type { AccessState } from '../../../kv/access/access-state.ts';
+import { isRootCertificate } from '../../../kv/access/credentials.ts';
+import type { AccessRight } from '../../../kv/access/required-rights.ts';
+import { needsLogin } from '../../../kv/access/rules.ts';
+import type { Sender } from '../../../kv/contract/principal.ts';
+import type { Cancel } from '../../../transport/index.ts';
+import { describeDenial, type RequestRejection } from '../authorization/rejections.ts';
+
+export const DAMAGED_RULES: string =
+  'the file quorate.access of this node is damaged, so it admits no client until it has the access rules from its log ' +
+  'or its cluster. If it cannot get them, keep untrusted clients away, delete that file and restart the node';
+
+const INIT_NEEDS_ROOT: RequestRejection = {
+  code: 'PERMISSION_DENIED',
+  message: "init needs the certificate root or a node's certificate",
+  details: { hint: 'use --tls with the folder root that quorate certs makes' },
+};
+
+type KnownRules =
+  | { readonly source: 'none' | 'damaged file'; readonly state: null }
+  | { readonly source: 'file' | 'core'; readonly state: AccessState };
+
+const NO_STATE: RequestRejection = {
+  code: 'PERMISSION_DENIED',
+  message:
+    "this node does not have the cluster's access rules, so it does this only for the certificate root",
+  details: {
+    hint: 'use --tls with the folder root that quorate certs makes, or wait until the node has caught up',
+  },
+};
+
+export class NodeAccess {
+  readonly hasTls: boolean;
+  readonly #listeners = new Set<() => void>();
+  #known: KnownRules = { source: 'none', state: null };
+
+  constructor({ hasTls }: { readonly hasTls: boolean }) {
+    this.hasTls = hasTls;
+  }
+
+  /** null if the node has neither stored rules, nor had the cluster's state in this process (`NodeLoop.access`). */
+  get state(): AccessState | null {
+    return this.#known.state;
+  }
+
+  get source(): KnownRules['source'] {
+    return this.#known.source;
+  }
+
+  get needsLogin(): boolean {
+    const { source, state } = this.#known;
+    return state === null ? this.hasTls || source === 'damaged file' : needsLogin(state.rules, this.hasTls);
+  }
+
+  /** Takes the rules of the data directory, before the ports open. */
+  restore(state: AccessState | 'damaged'): void {
+    this.#known = state === 'damaged' ? { source: 'damaged file', state: null } : { source: 'file', state };
+  }
+
+  update(state: AccessState): void {
+    if (state === this.state) return;
+    this.#known = { source: 'core', state };
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Calls `listener` after each change of the state, until the returned function is called. */
+  subscribe(listener: () => void): Cancel {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Judges a request that does not pass through the event loop. Returns null if it is allowed. */
+  check(sender: Sender, right: AccessRight, operation: string): RequestRejection | null {
+    const { source, state } = this.#known;
+    // Without TLS there is no certificate root, and anyone who reaches the node can also act as its peer.
+    const isTrusted = !this.hasTls || isRootCertificate(sender.credential ?? '');
+    // A node that has run a core belongs to a cluster, so `init` founds nothing there.
+    if (operation === 'init' && source !== 'core' && !isTrusted) return INIT_NEEDS_ROOT;
+    if (state !== null) return describeDenial(sender, state.rightsOf(sender)?.check([right]) ?? null);
+    return isTrusted || right.right === 'observe' || operation === 'survey' ? null : NO_STATE;
+  }
+}

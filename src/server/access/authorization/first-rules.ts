@@ -1,0 +1,27 @@
+/** The rules with which `quorate init --access` founds a cluster. */
+import { encodeChanges } from '../../../kv/access/change-codec.ts';
+import { applyChanges } from '../../../kv/access/rules-draft.ts';
+import { differenceOf } from '../../../kv/access/difference.ts';
+import { NO_RULES } from '../../../kv/access/rules.ts';
+import { MAX_FIRST_RULES_BYTES } from '../../../wire/defaults.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { parseRulesFile, rulesOfFile } from './rules-parser.ts';
+
+/**
+ * Returns the text of a rules file as `Genesis.firstRules`. Throws CONFIG_INVALID for an error in the text, and
+ * ACCESS_CHANGE_REJECTED if a cluster cannot have these rules.
+ */
+export function encodeFirstRules(text: string, { hasTls }: { readonly hasTls: boolean }): string {
+  const wanted = rulesOfFile(parseRulesFile(text, 'the rules'), { ...NO_RULES, usesTls: hasTls });
+  const changes = differenceOf(NO_RULES, wanted);
+  const result = applyChanges(NO_RULES, changes);
+  if ('reason' in result) {
+    const message = `no cluster was founded: ${result.reason}${result.subject === '' ? '' : ` (${result.subject})`}`;
+    throw new QuorateError('ACCESS_CHANGE_REJECTED', message, { details: { reason: result.reason } });
+  }
+  const bytes = encodeChanges(changes);
+  if (bytes.length <= MAX_FIRST_RULES_BYTES) return Buffer.from(bytes).toString('base64');
+  const message = `no cluster was founded: the rules take ${bytes.length} bytes, and init takes ${MAX_FIRST_RULES_BYTES}`;
+  const hint = 'give init only the administrators, and then run quorate access apply FILE';
+  throw new QuorateError('REQUEST_TOO_LARGE', message, { details: { hint } });
+}

@@ -1,0 +1,104 @@
+/**
+ * How rights are written. The rules hold only rights to ranges of keys, as etcd's do, so the words for locks and queues
+ * stand for rights to the keys that store them.
+ *
+ *   read KEYS        get, scan, watch, and compare
+ *   write KEYS       put and delete. Conditions, previous values and counters need `read`, too
+ *   readwrite KEYS   both
+ *   lock NAME        take the lock; NAME* is a prefix. `election`, `semaphore`, `barrier` and `queue` work alike
+ *   use KEYS         `readwrite`, and the locks, elections, semaphores, barriers and queues of these names
+ *   observe, snapshot, all
+ */
+import { isUtf8 } from 'node:buffer';
+import { type Grant, type KeyGrant, targetOf } from '../../../kv/access/rules.ts';
+import { keyToLatin1, prefixTextRange, type TextRange } from '../../../kv/tables/key-text.ts';
+import { WAIT_QUEUE_KINDS, type WaitQueueKind, waitQueuePrefix } from '../../../wire/keys/wait-queue-keys.ts';
+import { formatKeyRange, parseKeyRange, parsePattern } from '../../config/key-patterns.ts';
+
+/** The syntax of a right. `argument` describes its argument for error messages, and is null if it takes no argument. */
+type RightSyntax =
+  | { readonly argument: null; readonly grants: readonly Grant[] }
+  | { readonly argument: string; readonly grants: (text: string) => readonly Grant[] | null };
+
+const KEYS = 'a key such as config/db, or a prefix such as config/*';
+
+export const RIGHTS: ReadonlyMap<string, RightSyntax> = new Map<string, RightSyntax>([
+  ...(['read', 'write', 'readwrite'] as const).map(
+    (right) =>
+      [right, { argument: KEYS, grants: (text: string) => keyGrants(right, [parseKeyRange(text)]) }] as const,
+  ),
+  ['use', { argument: KEYS, grants: useGrants }],
+  ...WAIT_QUEUE_KINDS.map((kind) => [kind, waitQueueSyntax(kind)] as const),
+  ...(['observe', 'snapshot', 'all'] as const).map(
+    (right) => [right, { argument: null, grants: [{ right }] }] as const,
+  ),
+]);
+
+/** Returns null if one of the ranges is null. */
+function keyGrants(right: KeyGrant['right'], ranges: readonly (TextRange | null)[]): readonly Grant[] | null {
+  return ranges.every((keys) => keys !== null) ? ranges.map((keys) => ({ right, keys })) : null;
+}
+
+function useGrants(text: string): readonly Grant[] | null {
+  return keyGrants('readwrite', [
+    parseKeyRange(text),
+    ...WAIT_QUEUE_KINDS.map((kind) => waitQueueRange(kind, text)),
+  ]);
+}
+
+function waitQueueSyntax(kind: WaitQueueKind): RightSyntax {
+  return {
+    argument: `the name of a ${kind}, or the beginning of names such as jobs/*`,
+    grants: (text) => keyGrants('readwrite', [waitQueueRange(kind, text)]),
+  };
+}
+
+/** Returns the keys that store the locks (or elections, and so on) whose names the pattern matches. */
+function waitQueueRange(kind: WaitQueueKind, text: string): TextRange | null {
+  const pattern = parsePattern(text);
+  if (pattern === null || !isUtf8(pattern.key)) return null;
+  const name = Buffer.from(pattern.key).toString('utf8');
+  // A prefix of names may be empty, and its keys do not go on with `#`. So a placeholder is appended and cut off again.
+  const prefix = pattern.isPrefix
+    ? waitQueuePrefix(kind, `${name}.`).subarray(0, -2)
+    : waitQueuePrefix(kind, name);
+  return prefixTextRange(keyToLatin1(prefix));
+}
+
+/** Returns the shortest words for the grants of one role, such as `use app/*` and `observe`. */
+export function formatGrants(grants: readonly Grant[]): readonly string[] {
+  const writable = new Set(grants.flatMap((grant) => (grant.right === 'readwrite' ? targetOf(grant) : [])));
+  const uses = new Map<Grant, string>();
+  const implied = new Set<string>();
+  for (const grant of grants) {
+    if (grant.right !== 'readwrite') continue;
+    const keys = formatKeyRange(grant.keys, Infinity);
+    const queues = useGrants(keys)?.slice(1).map(targetOf);
+    if (queues?.every((target) => writable.has(target)) !== true) continue;
+    uses.set(grant, `use ${keys}`);
+    for (const target of queues) implied.add(target);
+  }
+  return grants.flatMap(
+    (grant) => uses.get(grant) ?? (implied.has(targetOf(grant)) ? [] : formatGrant(grant)),
+  );
+}
+
+function formatGrant(grant: Grant): string {
+  if (!('keys' in grant)) return grant.right;
+  const asWaitQueue = grant.right === 'readwrite' ? formatWaitQueue(grant.keys) : null;
+  return asWaitQueue ?? `${grant.right} ${formatKeyRange(grant.keys, Infinity)}`;
+}
+
+/** Returns words such as `lock nightly` if they stand for exactly these keys. */
+function formatWaitQueue(keys: TextRange): string | null {
+  const [, word, escaped = '', mark] = /^~(\w+)\/([^#]*)(#?)$/u.exec(keys.start) ?? [];
+  const kind = WAIT_QUEUE_KINDS.find((each) => each === word);
+  if (kind === undefined) return null;
+  const name = escaped.replaceAll('%23', '#').replaceAll('%25', '%');
+  const text = formatKeyRange(
+    mark === '' ? prefixTextRange(name) : { start: name, end: `${name}\0` },
+    Infinity,
+  );
+  const range = waitQueueRange(kind, text);
+  return range?.start === keys.start && range.end === keys.end ? `${kind} ${text}` : null;
+}

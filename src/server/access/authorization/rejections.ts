@@ -1,0 +1,76 @@
+/** Why a request is refused, and the words for a refusal by the access rules. */
+import type { AccessRight } from '../../../kv/access/required-rights.ts';
+import { codeOfDenial, type Denial } from '../../../kv/access/rights.ts';
+import { type Sender, userNameOf } from '../../../kv/contract/principal.ts';
+import { keyAfter, prefixTextRange, type TextRange } from '../../../kv/tables/key-text.ts';
+import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
+import { parseWaitQueue } from '../../../wire/keys/wait-queue-keys.ts';
+import { formatKeyRange } from '../../config/key-patterns.ts';
+
+export interface RequestRejection {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly details?: ErrorDetails;
+  /** With PERMISSION_DENIED, the right that the user lacks. Absent if the rules have no such user. */
+  readonly missing?: AccessRight;
+}
+
+export const DENIAL_DETAILS: ErrorDetails = {
+  hint: 'an administrator can change the rules with quorate access',
+};
+
+/** Returns null if `denial` is null. */
+export function describeDenial({ principal }: Sender, denial: Denial | null): RequestRejection | null {
+  if (denial === null) return null;
+  const [code, user] = [codeOfDenial(denial), userNameOf(principal)];
+  switch (denial.type) {
+    case 'anonymous':
+      return { code, message: 'this cluster needs a login' };
+    case 'revoked':
+      return { code, message: `this certificate, token or password of ${user} is no longer valid` };
+    case 'unknownUser':
+      return { code, message: `the access rules have no user ${user}`, details: DENIAL_DETAILS };
+    case 'missing': {
+      const { missing } = denial;
+      const message = `the access rules do not allow ${user} to ${describeRight(missing)}`;
+      return { code, message, details: DENIAL_DETAILS, missing };
+    }
+  }
+}
+
+/** Names the missing right as it is written in the rules. */
+function describeRight(needed: AccessRight): string {
+  if (!('keys' in needed)) return RIGHT_DESCRIPTIONS[needed.right];
+  return (
+    describeWaitQueueRight(needed.keys) ??
+    describeListRight(needed) ??
+    `${needed.right} ${formatKeyRange(needed.keys)}`
+  );
+}
+
+/** Names the right to a lock, election, semaphore, barrier or queue. Returns null unless all `keys` belong to one. */
+function describeWaitQueueRight({ start, end }: TextRange): string | null {
+  const found = parseWaitQueue(start);
+  if (found === null || end === null || !end.startsWith(start.slice(0, start.indexOf('#')))) return null;
+  const name = formatKeyRange({ start: found.name, end: keyAfter(found.name) });
+  return `use the ${found.kind} (right: ${found.kind} ${name})`;
+}
+
+/** Names the right for `listLocks` or `listQueues`, which read up to a prefix of names that the byte FF follows. */
+function describeListRight({
+  right,
+  keys: { start, end },
+}: Extract<AccessRight, { keys: TextRange }>): string | null {
+  if (right !== 'read' || end === null || !start.startsWith(end.slice(0, -1))) return null;
+  const found = parseWaitQueue(`${end}#`);
+  if (found === null || !found.name.endsWith('\u00FF')) return null;
+  const names = formatKeyRange(prefixTextRange(found.name.slice(0, -1)));
+  return `list these ${found.kind}s (right: ${found.kind} ${names})`;
+}
+
+const RIGHT_DESCRIPTIONS = {
+  someWrite: 'have leases or sessions (right: write, for any key)',
+  observe: 'observe the cluster (right: observe)',
+  snapshot: 'save snapshots (right: snapshot)',
+  all: 'administer the cluster (right: all)',
+} as const satisfies Record<Exclude<AccessRight['right'], 'read' | 'write'>, string>;

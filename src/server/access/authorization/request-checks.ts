@@ -1,0 +1,218 @@
+import type {
+  AnyQuery,
+  AnyQueryResult,
+  Bytes,
+  Compare,
+  KeyRange,
+  Operation,
+  ReadStep,
+  ReadTxn,
+} from '../../../kv/contract/operation-and-query-types.ts';
+import { MAX_SESSION_TTL_MS } from '../../../kv/sessions/session-table.ts';
+import { type FieldTypes, featureLevelOf, SPECS } from '../../../ops/index.ts';
+import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
+import { checkValueSize } from '../../../wire/operations/decode-result.ts';
+import { MAX_KEYS_IN_READ } from '../../../wire/defaults.ts';
+import { checkTxn, checkTxnSize } from '../../../wire/operations/txn-check.ts';
+import { releaseOfLevel } from '../../../wire/versions.ts';
+import type { AccessState } from '../../../kv/access/access-state.ts';
+import { decodeChanges } from '../../../kv/access/change-codec.ts';
+import { requiredRights } from '../../../kv/access/required-rights.ts';
+import { mayUseLease } from '../../../kv/leases/lease-rights.ts';
+import { keyToLatin1 } from '../../../kv/tables/key-text.ts';
+import type { Sender } from '../../../kv/contract/principal.ts';
+import { describeDenial, type RequestRejection } from './rejections.ts';
+import type { NodeLimits } from '../../config/settings.ts';
+import { isLeaseQuery } from '../../../kv/contract/query-kinds.ts';
+import { isSessionQuery } from '../../../kv/contract/query-kinds.ts';
+
+/** A write from a client, possibly forwarded by another node. `session` is 0n if the write has no client session. */
+export interface UncheckedWrite {
+  readonly session: bigint;
+  readonly sequence: number;
+  /** The operation, as the client encoded it. */
+  readonly operation: Bytes;
+}
+
+/**
+ * The maximum number of leases or sessions that one request may renew. Each renewal costs the state machine about as
+ * much as a write.
+ */
+const MAX_RENEWALS = 1_024;
+
+/**
+ * The minimum length of a fenced prefix (a key prefix under which writes need a fencing token). The requirement applies
+ * to all clients. With one-byte prefixes, one client could block writes to every key by fencing just 256 prefixes. Two
+ * bytes still allow a namespace such as `k/`.
+ */
+const MIN_FENCED_BYTES = 2;
+
+/**
+ * Returns why the request is refused, or null if it is valid. Every request is checked here before it enters the log.
+ * `level` is the feature level of the cluster. With `judge`, a write is also refused if its sender lacks a right. That
+ * only keeps it out of the log: the state machine judges every write.
+ */
+export function checkWriteRequest(
+  request: UncheckedWrite,
+  limits: NodeLimits,
+  level: number,
+  judge: { readonly access: AccessState; readonly sender: Sender } | null = null,
+): RequestRejection | null {
+  const decoded = decodeOperationWithAck(request.operation, limits);
+  if (!decoded.ok) return decoded;
+  if (request.session !== 0n && request.sequence < 1)
+    return invalidArgument('sequences of a session start at 1');
+  const { operation } = decoded.value;
+  const rights = judge?.access.rightsOf(judge.sender) ?? null;
+  const denial = rights === null ? null : rights.check(requiredRights(operation));
+  return judge === null || denial === null
+    ? checkOperation(operation, limits, level)
+    : describeDenial(judge.sender, denial);
+}
+
+function checkOperation(operation: Operation, limits: NodeLimits, level: number): RequestRejection | null {
+  if (SPECS[operation.type].permission === 'leader')
+    return invalidArgument(`${operation.type} is proposed by the leader alone`);
+  const needed = featureLevelOf(operation);
+  if (needed > level) return featureLevelRejection(operation, needed, level);
+  if (operation.type === 'txn') return checkTxn(operation, limits.maxTxnOps);
+  if (operation.type === 'accessChange') return checkAccessChanges(operation.changes);
+  for (const [name, type] of LIMITED_FIELDS.get(operation.type) ?? []) {
+    const rejection = checkField(type, Reflect.get(operation, name));
+    if (rejection !== null) return rejection;
+  }
+  return null;
+}
+
+function checkAccessChanges(bytes: Bytes): RequestRejection | null {
+  const changes = decodeChanges(bytes);
+  if (changes === null) return invalidArgument('the changes of access are malformed');
+  const isInternal = changes.some(({ type }) => type === 'requireTls');
+  return isInternal ? invalidArgument('requireTls is proposed by the leader alone') : null;
+}
+
+/** A member of an older version could not decode the entry, and would stop. */
+function featureLevelRejection({ type }: Operation, needed: number, level: number): RequestRejection {
+  return {
+    code: 'PROTOCOL_MISMATCH',
+    message: `this ${type} needs feature level ${releaseOfLevel(needed)}, and the cluster has ${releaseOfLevel(level)}; run Quorate ${releaseOfLevel(needed)} or later on all members`,
+  };
+}
+
+/** The limits that apply to a client's request, but not to an entry that is read from the log. */
+const FIELD_LIMITS: { readonly [T in keyof FieldTypes]?: (value: FieldTypes[T]) => RequestRejection | null } =
+  {
+    renewedIds: ({ length }) =>
+      length <= MAX_RENEWALS
+        ? null
+        : { code: 'TOO_MANY_OPERATIONS', message: `${length} renewals in one; the limit is ${MAX_RENEWALS}` },
+    sessionTtlMs: (ttlMs) =>
+      ttlMs <= MAX_SESSION_TTL_MS
+        ? null
+        : invalidArgument(`a session of ${ttlMs} ms; the limit is ${MAX_SESSION_TTL_MS} ms between renewals`),
+    fencedPrefix: ({ length }) =>
+      length >= MIN_FENCED_BYTES
+        ? null
+        : invalidArgument(
+            `a fenced prefix has at least ${MIN_FENCED_BYTES} bytes, since it binds every principal`,
+          ),
+  };
+
+/** The fields of each operation that `FIELD_LIMITS` has a row for. Most operations, such as a put, have none. */
+const LIMITED_FIELDS = new Map(
+  Object.entries(SPECS).map(([name, { request }]) => [
+    name,
+    Object.entries(request).filter(([, type]) => type in FIELD_LIMITS),
+  ]),
+);
+
+function checkField<T extends keyof FieldTypes>(type: T, value: FieldTypes[T]): RequestRejection | null {
+  return FIELD_LIMITS[type]?.(value) ?? null;
+}
+
+function invalidArgument(message: string): RequestRejection {
+  return { code: 'INVALID_ARGUMENT', message };
+}
+
+/** Returns why a query is refused, or null if it is valid. Its rights are checked when it is executed. */
+export function checkQuery(query: AnyQuery, limits: NodeLimits): RequestRejection | null {
+  if (isLeaseQuery(query) || isSessionQuery(query) || query.type === 'fenceList') return null;
+  if (query.type === 'keyHistory') return checkKey(query.key, limits);
+  if (query.type === 'fenceVerify') return checkKey(query.waitQueue, limits);
+  if (query.type === 'historical') return checkQuery(query.read, limits);
+  if (query.type === 'txn') return checkTxnSize(query, limits.maxTxnOps) ?? checkReadTxn(query, limits);
+  if (query.type === 'scan') return query.range.end === null ? checkKeys([query.range.start], limits) : null;
+  const { keys } = query;
+  if (keys.length > limits.maxPageRecords) {
+    const count = keys.length > MAX_KEYS_IN_READ ? `more than ${MAX_KEYS_IN_READ}` : keys.length;
+    const message = `${count} keys in one read; the limit is ${limits.maxPageRecords}`;
+    return { code: 'REQUEST_TOO_LARGE', message };
+  }
+  return checkKeys(keys, limits);
+}
+
+function checkReadTxn({ when, do: first, otherwise }: ReadTxn, limits: NodeLimits): RequestRejection | null {
+  return (
+    firstRejection(when, (compare) => checkCompare(compare, limits)) ??
+    firstRejection([...first, ...otherwise], (step) => checkReadStep(step, limits))
+  );
+}
+
+function checkCompare({ target, operand }: Compare, limits: NodeLimits): RequestRejection | null {
+  return (
+    checkRange(target, limits) ?? (operand.type === 'value' ? checkValueSize(operand.value, limits) : null)
+  );
+}
+
+function checkReadStep(step: ReadStep, limits: NodeLimits): RequestRejection | null {
+  if (step.type === 'txn') return checkReadTxn(step, limits);
+  const read = step.type === 'historical' ? step.read : step;
+  return read.type === 'get' ? checkKeys(read.keys, limits) : checkRange(read.range, limits);
+}
+
+/** Checks the bounds of a range. They have the same size limit as keys, but may be empty. */
+export function checkRange({ start, end }: KeyRange, limits: NodeLimits): RequestRejection | null {
+  return checkKeys(end === null ? [start] : [start, end].filter(({ length }) => length > 0), limits);
+}
+
+function firstRejection<T>(
+  items: readonly T[],
+  check: (item: T) => RequestRejection | null,
+): RequestRejection | null {
+  for (const item of items) {
+    const rejection = check(item);
+    if (rejection !== null) return rejection;
+  }
+  return null;
+}
+
+function checkKeys(keys: readonly Bytes[], limits: NodeLimits): RequestRejection | null {
+  return firstRejection(keys, (key) => checkKey(key, limits));
+}
+
+function checkKey({ length }: Bytes, { maxKeyBytes }: NodeLimits): RequestRejection | null {
+  if (length === 0) return invalidArgument('a key cannot be empty');
+  if (length <= maxKeyBytes) return null;
+  return { code: 'KEY_TOO_LARGE', message: `a key of ${length} bytes; the limit is ${maxKeyBytes}` };
+}
+
+/**
+ * Returns the result of a read, or "no such lease" if it describes a lease that the sender may not see. Only the lease's
+ * owner and principals with all rights may see a lease, because the result lists its keys. The check runs after the
+ * read, because only the read reveals the owner.
+ */
+export function withoutHiddenLease(
+  found: AnyQueryResult,
+  sender: Sender,
+  access: AccessState,
+): AnyQueryResult {
+  if (found.type !== 'leaseInspect' || found.lease === null) return found;
+  const rights = access.rightsOf(sender);
+  if (rights === null) return found;
+  const { principal: owner, keyCount } = found.lease;
+  const maySee = mayUseLease(
+    { principal: sender.principal, rights },
+    { owner, keyCount, keys: found.keys.map(keyToLatin1) },
+  );
+  return maySee ? found : { type: 'leaseInspect', lease: null, keys: [] };
+}

@@ -1,0 +1,179 @@
+/**
+ * Provides this node's certificate, and checks those of peers and clients against the CA. The files are read again while
+ * the ports are open, so a certificate is renewed by replacing its file. A peer needs a node certificate that is not
+ * revoked, and may act only as the node that the certificate names.
+ */
+import type { X509Certificate } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import path from 'node:path';
+import type { SecureContext } from 'node:tls';
+import type { SerialSet } from '../../../kv/access/rules.ts';
+import { createPeerTlsContext, TlsDialler } from '../../../transport/index.ts';
+import type { Clock, DialPeer, TlsKeys, CertificateCheckResult } from '../../../transport/index.ts';
+import { TLS_FILES } from '../../../wire/defaults.ts';
+import type { CertifiedPeer } from '../../runtime/host/listening.ts';
+import type { Logger } from '../../runtime/host/logger.ts';
+import { describeCertificateProblem } from '../authentication/authenticator.ts';
+import { ExpiryWarnings } from './expiry-warnings.ts';
+import { PolledFile, FilePoller } from './polled-files.ts';
+import { parseNodeKeys, type TlsFileContents, type NodeKeys, readTlsFiles } from './tls-files.ts';
+import type { ChainCheck } from './trust-store.ts';
+
+interface LoadedKeys extends NodeKeys {
+  readonly context: SecureContext;
+}
+
+type TlsRequest = Pick<IncomingMessage, 'socket'>;
+
+export class NodeCertificates {
+  readonly #folder: string;
+  readonly #log: Logger;
+  readonly #expiryWarnings: ExpiryWarnings;
+  readonly #dials: TlsDialler;
+  readonly #keyFiles: PolledFile<TlsFileContents, LoadedKeys>;
+  readonly #poller: FilePoller;
+  #revokedSerials: SerialSet = new Set();
+
+  private constructor(folder: string, log: Logger, keyFiles: PolledFile<TlsFileContents, LoadedKeys>) {
+    this.#folder = folder;
+    this.#log = log;
+    this.#expiryWarnings = new ExpiryWarnings(log);
+    this.#keyFiles = keyFiles;
+    this.#poller = new FilePoller([keyFiles]);
+    this.#dials = new TlsDialler({
+      context: () => this.#keys.context,
+      verifyChain: (chain) => this.#faultOfPeerChain(chain),
+    });
+    this.#warnIfKeyIsWorldReadable();
+  }
+
+  /** Reads the files of node `id` in the folder `tls`. Rejects with RESOURCE_UNAVAILABLE or CONFIG_INVALID. */
+  static async open(
+    { id, tls }: { readonly id: string; readonly tls: string },
+    log: Logger,
+  ): Promise<NodeCertificates> {
+    const keyFiles = await PolledFile.open(
+      {
+        what: 'the certificates',
+        read: async () => await readTlsFiles(tls),
+        textOf: ({ cert, key, ca, clientCa }) =>
+          [cert, key, ca, ...(clientCa === null ? [] : [clientCa])].join('\n'),
+        parse: (texts) => {
+          const keys = parseNodeKeys(texts, tls, id, Date.now());
+          return { ...keys, context: createPeerTlsContext(keys) };
+        },
+      },
+      log,
+    );
+    return new NodeCertificates(tls, log, keyFiles);
+  }
+
+  get #keys(): LoadedKeys {
+    return this.#keyFiles.value;
+  }
+
+  /** Returns the keys of a port. Only the client port trusts the CA for clients. */
+  keysOf(port: 'client' | 'peer'): TlsKeys {
+    const { cert, key, ca, clientCa } = this.#keys;
+    return { cert, key, ca: port === 'client' && clientCa !== null ? `${ca}\n${clientCa}` : ca };
+  }
+
+  /** See `NodeKeys.fingerprints`. */
+  readonly fingerprints = (): Readonly<Record<string, string>> => this.#keys.fingerprints;
+
+  get dialPeer(): DialPeer {
+    return this.#dials.dial;
+  }
+
+  /** Returns the milliseconds until the node's certificate or its CA expires. */
+  readonly validMs = (): number => Math.max(0, this.#keys.endsAt - Date.now());
+
+  /** Returns true if `host` is one of the host names in this node's certificate. */
+  isOwnHost(host: string): boolean {
+    return this.#keys.own.checkHost(host, { subject: 'never' }) !== undefined;
+  }
+
+  /** Takes the revocations of the access rules, and closes the dialled connections that they concern. */
+  setRevokedSerials(serials: SerialSet): void {
+    const hasChanged = serials.size > 0 || this.#revokedSerials.size > 0;
+    this.#revokedSerials = serials;
+    if (hasChanged) this.#dials.recheckCertificates();
+  }
+
+  #isRevoked({ serials }: { readonly serials: readonly string[] }): boolean {
+    return serials.some((serial) => this.#revokedSerials.has(serial));
+  }
+
+  #faultOfPeerChain(chain: readonly X509Certificate[]): string | null {
+    const checked: ChainCheck = this.#keys.trust.verifyChain(chain);
+    if ('fault' in checked) return checked.fault;
+    if (!checked.isFromPeerCa) return 'CLIENT_CA_ONLY';
+    return this.#isRevoked(checked) ? 'CERT_REVOKED' : null;
+  }
+
+  /**
+   * Returns the node that the sender's certificate names, or why the sender is no peer. An expired certificate stays
+   * accepted until its connection closes, so that the cluster keeps working.
+   */
+  identifyPeer(request: TlsRequest): CertifiedPeer | { readonly problem: string } {
+    const certificate = this.#unrevokedCertificateOf(request);
+    if (certificate.kind !== 'valid') return { problem: describeCertificateProblem(certificate) };
+    if (certificate.node === null) return { problem: 'a client certificate was sent' };
+    return { name: certificate.node, isMarkedAsNode: certificate.isMarkedAsNode === true };
+  }
+
+  /** Returns why the sender has no certificate that counts for `requireClientCertificate`, or null. */
+  problemOfClient(request: TlsRequest): string | null {
+    const certificate = this.#unrevokedCertificateOf(request);
+    return certificate.kind === 'valid' ? null : describeCertificateProblem(certificate);
+  }
+
+  #unrevokedCertificateOf(request: TlsRequest): CertificateCheckResult {
+    const certificate = this.#keys.trust.certificateOf(request);
+    const isRevoked = certificate.kind === 'valid' && this.#isRevoked(certificate);
+    return isRevoked ? { kind: 'rejected', fault: 'CERT_REVOKED' } : certificate;
+  }
+
+  /** Returns the sender's certificate. The caller checks whether it has expired or been revoked since. */
+  clientCertificateOf(request: TlsRequest): CertificateCheckResult {
+    const certificate = this.#keys.trust.certificateOf(request);
+    if (certificate.kind === 'valid' && certificate.name !== null && certificate.isMarkedAsNode !== true)
+      this.#expiryWarnings.warnIfExpiring(`the client ${certificate.name}`, certificate.endsAt, Date.now());
+    return certificate;
+  }
+
+  /** Polls the files until `stop` is called. Calls `renewed` when they have changed. */
+  watch(clock: Pick<Clock, 'schedule'>, renewed: () => void): void {
+    this.#warnIfExpiring();
+    this.#poller.start(clock, (changed) => {
+      if (changed.size > 0) {
+        this.#dials.recheckCertificates();
+        this.#warnIfKeyIsWorldReadable();
+        this.#log.info({ validUntil: new Date(this.#keys.endsAt).toISOString() }, 'certificates reloaded');
+        renewed();
+      }
+      this.#warnIfExpiring();
+    });
+  }
+
+  stop(): void {
+    this.#poller.stop();
+  }
+
+  #warnIfExpiring(): void {
+    this.#expiryWarnings.warnIfExpiring('this node or its CA', this.#keys.endsAt, Date.now());
+  }
+
+  /**
+   * Logs a warning if every user of the machine can read the private key. This is only a warning, because Kubernetes
+   * mounts secrets world-readable, and the container has no other users.
+   */
+  #warnIfKeyIsWorldReadable(): void {
+    if (!this.#keys.isKeyWorldReadable) return;
+    const file = path.join(this.#folder, TLS_FILES.key);
+    this.#log.warn(
+      { file },
+      'every user of this machine can read the private key of this node: run chmod 600 on it',
+    );
+  }
+}

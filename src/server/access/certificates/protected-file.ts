@@ -1,0 +1,48 @@
+/**
+ * Reads files that control access, such as keys and tokens. A world-writable file is refused, because any user of the
+ * machine could edit it to gain access.
+ */
+import { constants } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { QuorateError } from '../../../wire/errors.ts';
+import { messageOf } from '../../../wire/thrown.ts';
+import { decodeTextFile } from '../../config/decode-text-file.ts';
+
+const OTHERS_WRITE = 0o002;
+const OTHERS_READ = 0o004;
+
+export interface ProtectedFile {
+  readonly text: string;
+  /** Every user of this machine can read the file. */
+  readonly isWorldReadable: boolean;
+}
+
+/**
+ * Reads a file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, and with CONFIG_INVALID if it is world-writable
+ * or not a regular file. `what` describes the file in the error message, and `hint` is added to that error.
+ */
+export async function readProtectedFile(file: string, what: string, hint?: string): Promise<ProtectedFile> {
+  try {
+    // Without O_NONBLOCK, opening a named pipe would block a thread of Node.js until the pipe has a writer.
+    await using opened = await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
+    const found = await opened.stat();
+    if (!found.isFile()) {
+      const details = { hint: 'the node reads this file again every second, so it cannot be a pipe' };
+      throw new QuorateError('CONFIG_INVALID', `${file} is not a regular file`, { details });
+    }
+    // Skip the check on Windows, which has no Unix permission bits: Node.js reports every file as world-writable.
+    const rights = process.platform === 'win32' ? 0 : found.mode & 0o777;
+    if ((rights & OTHERS_WRITE) !== 0) {
+      const message = `${file} can be written by every user of this machine (mode ${rights.toString(8)})`;
+      throw new QuorateError('CONFIG_INVALID', message, { details: { hint: `chmod o-w ${file}` } });
+    }
+    return { text: decodeTextFile(await opened.readFile()), isWorldReadable: (rights & OTHERS_READ) !== 0 };
+  } catch (cause) {
+    if (QuorateError.is(cause)) throw cause;
+    const why = messageOf(cause);
+    throw new QuorateError('RESOURCE_UNAVAILABLE', `${what} cannot be read: ${why}`, {
+      cause,
+      details: hint === undefined ? {} : { hint },
+    });
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * Reads the node's certificate, its private key and the CA certificates. Refuses a
+ * node certificate that the other nodes would refuse.
+ */
+import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
+import path from 'node:path';
+import { allowsClientAuth, type TlsKeys, nodeIdOfCertificate } from '../../../transport/index.ts';
+import { TLS_FILES } from '../../../wire/defaults.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { isError } from '../../../wire/thrown.ts';
+import { readProtectedFile } from './protected-file.ts';
+import { buildChain, earliestExpiryOf, isRootCa, TrustStore } from './trust-store.ts';
+
+/** The text of the files in the TLS folder. */
+export interface TlsFileContents extends TlsKeys {
+  /** null if the folder has no CA for clients. */
+  readonly clientCa: string | null;
+  readonly isKeyWorldReadable: boolean;
+}
+
+export interface NodeKeys extends TlsFileContents {
+  readonly own: X509Certificate;
+  /** Checks the certificates of other nodes and of clients. */
+  readonly trust: TrustStore;
+  /** For each of the two CA files, a digest of its certificates that does not depend on their order, or `none`. */
+  readonly fingerprints: Readonly<Record<string, string>>;
+  /** When the node's certificate or its CA expires, whichever is first, in milliseconds since 1970. */
+  readonly endsAt: number;
+}
+
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
+/**
+ * The hint in errors about TLS files. `quorate start` replaces it with the exact `quorate certs` command for its node
+ * (cli/start/recovery-hints.ts).
+ */
+export const CERTS_HINT = 'quorate certs makes all certificates of a cluster';
+
+/** Reads the files in the TLS folder. Rejects as `readProtectedFile` does. */
+export async function readTlsFiles(folder: string): Promise<TlsFileContents> {
+  const read = async (name: string): Promise<{ readonly text: string; readonly isWorldReadable: boolean }> =>
+    await readProtectedFile(path.join(folder, name), 'a file for TLS', CERTS_HINT);
+  // Read one file at a time. If the folder hangs, each read blocks one of the four threads that LevelDB also needs.
+  const cert = await read(TLS_FILES.cert);
+  const key = await read(TLS_FILES.key);
+  const ca = await read(TLS_FILES.ca);
+  const clientCa = await read(TLS_FILES.clientCa).catch(ignoreMissingFile);
+  return {
+    clientCa: clientCa?.text ?? null,
+    cert: cert.text,
+    key: key.text,
+    ca: ca.text,
+    isKeyWorldReadable: key.isWorldReadable,
+  };
+}
+
+function ignoreMissingFile(error: unknown): null {
+  const cause = isError(error) ? error.cause : null;
+  if (isError(cause) && 'code' in cause && cause.code === 'ENOENT') return null;
+  throw error;
+}
+
+/**
+ * Parses and validates the TLS files of node `id`. `now` is in milliseconds since 1970. Throws CONFIG_INVALID for the
+ * certificate of another node. Throws RESOURCE_UNAVAILABLE for faults that can pass by themselves: the files are being
+ * written or renewed, or the clock is not set yet.
+ */
+export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string, now: number): NodeKeys {
+  const files = {
+    cert: path.join(folder, TLS_FILES.cert),
+    key: path.join(folder, TLS_FILES.key),
+    ca: path.join(folder, TLS_FILES.ca),
+    clientCa: path.join(folder, TLS_FILES.clientCa),
+  };
+  const [own, ...intermediates] = parseCertificates(texts.cert, files.cert);
+  const authorities = parseCertificates(texts.ca, files.ca);
+  const clientAuthorities = texts.clientCa === null ? [] : parseCertificates(texts.clientCa, files.clientCa);
+  requireRoot(authorities, authorities, files.ca);
+  requireRoot(clientAuthorities, [...authorities, ...clientAuthorities], files.clientCa);
+  if (own === undefined) throw unusableFileError(files.cert, 'has no certificate');
+  if (!matchesPrivateKey(own, texts.key, files.key))
+    throw unusableFileError(files.key, `is not the key of ${files.cert}`);
+  const named = nodeIdOfCertificate(own.toLegacyObject());
+  if (named !== id) {
+    const message = `${files.cert} is the certificate of ${named ?? 'no node'}, not of ${id}`;
+    throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
+  }
+  if (!allowsClientAuth(own.toLegacyObject())) {
+    const message = `${files.cert} does not allow client auth, which a node needs to connect to its peers`;
+    throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
+  }
+  const trust = new TrustStore(authorities, clientAuthorities);
+  const chain = buildChain(own, intermediates, authorities);
+  if (chain === null) throw unusableFileError(files.cert, `is not signed by the CA in ${files.ca}`);
+  const endsAt = earliestExpiryOf(chain);
+  if (endsAt <= now)
+    throw unusableFileError(files.cert, `or its CA has expired, at ${new Date(endsAt).toISOString()}`);
+  if (Date.parse(own.validFrom) > now)
+    throw unusableFileError(files.cert, `is not valid before ${own.validFrom}`);
+  const checked = trust.verifyChain([own, ...intermediates]);
+  if ('isFromPeerCa' in checked && !checked.isFromPeerCa)
+    throw unusableFileError(files.cert, `is not signed by the CA for peers: list its own CA in ${files.ca}`);
+  rejectClientCaBelowPeerCa(clientAuthorities, authorities, files);
+  const fingerprints = {
+    [TLS_FILES.ca]: fingerprintOf(authorities),
+    [TLS_FILES.clientCa]: fingerprintOf(clientAuthorities),
+  };
+  return { ...texts, own, trust, fingerprints, endsAt };
+}
+
+/** A node that lacked the file would take such a CA for a CA for peers. */
+function rejectClientCaBelowPeerCa(
+  clientAuthorities: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+  files: { readonly ca: string; readonly clientCa: string },
+): void {
+  const withoutFile = new TrustStore(authorities);
+  for (const each of clientAuthorities) {
+    const checked = isRootCa(each) ? null : withoutFile.verifyChain([each, ...clientAuthorities]);
+    if (checked !== null && 'isFromPeerCa' in checked && checked.isFromPeerCa)
+      throw unusableFileError(
+        files.clientCa,
+        `is signed by the CA for peers: add the intermediate CA for peers to ${files.ca}`,
+      );
+  }
+}
+
+/** OpenSSL accepts a chain only if it ends at a root CA, so a file with nothing but orphaned intermediates is a mistake. */
+function requireRoot(
+  listed: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+  file: string,
+): void {
+  const roots = trusted.filter(isRootCa);
+  if (listed.length > 0 && listed.every((each) => buildChain(each, trusted, roots) === null))
+    throw unusableFileError(file, 'has no root CA: append the certificate of the CA that has signed these');
+}
+
+function fingerprintOf(authorities: readonly X509Certificate[]): string {
+  if (authorities.length === 0) return 'none';
+  const distinct = [...new Set(authorities.map(({ fingerprint256 }) => fingerprint256))];
+  return createHash('sha256').update(distinct.toSorted().join()).digest('hex').slice(0, 16);
+}
+
+function parseCertificates(text: string, file: string): readonly X509Certificate[] {
+  const found = text.match(PEM) ?? [];
+  if (found.length === 0) throw unusableFileError(file, 'has no certificate in PEM');
+  if (text.split('-----BEGIN CERTIFICATE').length - 1 > found.length)
+    throw unusableFileError(file, 'has an incomplete certificate');
+  try {
+    return found.map((each) => new X509Certificate(each));
+  } catch (cause) {
+    throw unusableFileError(file, 'has a certificate that cannot be read', cause);
+  }
+}
+
+function matchesPrivateKey(certificate: X509Certificate, key: string, file: string): boolean {
+  try {
+    return certificate.checkPrivateKey(createPrivateKey(key));
+  } catch (cause) {
+    throw unusableFileError(file, 'has no PEM private key, or the key is password-protected', cause);
+  }
+}
+
+function unusableFileError(file: string, what: string, cause?: unknown): QuorateError {
+  return new QuorateError('RESOURCE_UNAVAILABLE', `${file} ${what}`, {
+    cause,
+    details: { hint: CERTS_HINT },
+  });
+}

@@ -1,0 +1,189 @@
+/**
+ * Founds a cluster by running the pure state machine of bootstrap.ts with real connections and a real data directory.
+ * Calls `founded` once, when the genesis record (cluster id and first voters) is durable.
+ */
+import type { Millis } from '../../../raft/contract/types.ts';
+import type { Clock, PeerLinks } from '../../../transport/index.ts';
+import type {
+  Genesis,
+  ClusterInitObjection,
+  PeerHello,
+  PeerMessage,
+} from '../../../wire/messages/peer-protocol.ts';
+import { bootstrapStep, existingClusterMemberOf, NOT_STARTED, disconnectedVoters } from './bootstrap.ts';
+import type { BootstrapState, BootstrapAction, BootstrapInput, BootstrapSelf } from './bootstrap.ts';
+
+/** Why an attempt of `init` has not founded a cluster. `isFinal` is false if waiting may help. */
+export interface InitFailureReason {
+  readonly isFinal: boolean;
+  readonly message: string;
+}
+
+const EMPTY_NODE_ADVICE =
+  'this node is empty. For a new cluster, run quorate init once. ' +
+  'If this node has lost its data, do not run it: the node rejoins when it reaches the other members';
+
+export interface BootstrapEffects {
+  /** Returns why the connection to a peer has failed; null if the peer has not answered at all. */
+  linkFailureOf(peer: string): string | null;
+  /** Writes the genesis record to the data directory. Rejects if the record could not be made durable. */
+  store(genesis: Genesis): Promise<void>;
+  founded(genesis: Genesis): void;
+  /** Called if the genesis record could not be written to disk. */
+  failed(error: unknown): void;
+}
+
+interface BootstrapRunnerParts {
+  readonly self: BootstrapSelf;
+  readonly links: Pick<PeerLinks, 'send' | 'flush' | 'setGenesis'>;
+  readonly newClusterId: string;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly effects: BootstrapEffects;
+}
+
+export class BootstrapRunner {
+  readonly #self: BootstrapSelf;
+  readonly #links: Pick<PeerLinks, 'send' | 'flush' | 'setGenesis'>;
+  readonly #effects: BootstrapEffects;
+  /** The random cluster id that is used if this node founds the cluster. */
+  readonly #newClusterId: string;
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #startedAt: Millis;
+  #state: BootstrapState = NOT_STARTED;
+  /** The latest objection to the running `init`. */
+  #obstacle: InitFailureReason | null = null;
+
+  constructor({ self, links, newClusterId, clock, effects }: BootstrapRunnerParts) {
+    this.#clock = clock;
+    this.#startedAt = clock.now();
+    this.#self = self;
+    this.#links = links;
+    this.#newClusterId = newClusterId;
+    this.#effects = effects;
+  }
+
+  /** A status message that says what this node is waiting for before it can serve. */
+  get waitingFor(): string {
+    if (this.#state.phase !== 'fresh') return 'opening the log';
+    const member = existingClusterMemberOf(this.#state);
+    if (member !== null)
+      return `this node is empty and asks to join the existing cluster of ${member}; do not run quorate init`;
+    const missing = disconnectedVoters(this.#self, this.#state);
+    return missing.length === 0
+      ? EMPTY_NODE_ADVICE
+      : `${EMPTY_NODE_ADVICE}. Not connected: ${missing.join(', ')}`;
+  }
+
+  /** True while this node is empty and has heard of no cluster. */
+  get awaitsInit(): boolean {
+    return this.#state.phase === 'fresh' && existingClusterMemberOf(this.#state) === null;
+  }
+
+  get #uptimeMs(): Millis {
+    return this.#clock.now() - this.#startedAt;
+  }
+
+  /** True while this node has neither created nor received a genesis record (cluster id and first voters). */
+  get isFresh(): boolean {
+    return this.#state.phase === 'fresh';
+  }
+
+  start(stored: Genesis | null): void {
+    this.#step({ type: 'start', stored });
+  }
+
+  linkUp(hello: PeerHello): void {
+    this.#step({ type: 'linkUp', hello });
+  }
+
+  linkDown(peer: string): void {
+    this.#step({ type: 'linkDown', peer });
+  }
+
+  /** Handles a peer's message if it concerns the founding. */
+  receive(from: string, message: PeerMessage): void {
+    const { type } = message;
+    if (type === 'genesis') this.#step({ type, from, genesis: message.genesis });
+    if (type === 'initPoll' || type === 'initResponse' || type === 'initAgreed')
+      this.#step({ type: 'initMessage', from, message, uptimeMs: this.#uptimeMs });
+  }
+
+  /** Records that `member` belongs to an existing cluster, or did. This process then objects to every `init`. */
+  recordExistingCluster(member: string): void {
+    this.#step({ type: 'clusterExists', member });
+  }
+
+  /** Makes one attempt to found a cluster. Returns the latest objection, which may be one to an earlier attempt. */
+  attemptInit(minUptimeMs: Millis, firstRules: string | null = null): InitFailureReason | null {
+    this.#step({ type: 'init', minUptimeMs, firstRules, uptimeMs: this.#uptimeMs });
+    return this.isFresh ? this.#obstacle : null;
+  }
+
+  abandonInit(): void {
+    this.#obstacle = null;
+    this.#step({ type: 'initAbandoned' });
+  }
+
+  #step(input: BootstrapInput): void {
+    const { state, actions } = bootstrapStep(this.#self, this.#state, input, this.#newClusterId);
+    this.#state = state;
+    for (const action of actions) this.#execute(action);
+    this.#links.flush();
+  }
+
+  #explainObjection(by: string, { reason, nodes }: ClusterInitObjection): InitFailureReason {
+    const named = nodes.join(', ');
+    switch (reason) {
+      case 'cluster': {
+        const fact =
+          named === by
+            ? `${by} belongs to a cluster, or did until it lost its data`
+            : `${by} has heard from ${named}, which belongs to an existing cluster`;
+        return { isFinal: true, message: fact };
+      }
+      case 'unlinked': {
+        const failures = nodes.flatMap((id) =>
+          by === this.#self.nodeId ? (this.#effects.linkFailureOf(id) ?? []) : [],
+        );
+        return { isFinal: false, message: [`${by} is not connected to ${named}`, ...failures].join('; ') };
+      }
+      case 'young':
+        return {
+          isFinal: false,
+          message: `${by} has only just started, and an existing cluster may not have reached it yet`,
+        };
+    }
+  }
+
+  #execute(action: BootstrapAction): void {
+    switch (action.type) {
+      case 'announce':
+        this.#links.setGenesis(action.genesis);
+        break;
+      case 'store':
+        this.#effects.store(action.genesis).then(
+          () => this.#step({ type: 'stored' }),
+          (error: unknown) => this.#effects.failed(error),
+        );
+        break;
+      case 'send':
+        this.#links.send(action.peer, { type: 'genesis', genesis: action.genesis });
+        break;
+      case 'sendInit':
+        // From now on the cluster may be founded, so an earlier objection must not be reported as the result.
+        if (action.message.type === 'initAgreed') this.#obstacle = null;
+        this.#links.send(action.peer, action.message);
+        break;
+      case 'objected':
+        this.#obstacle = this.#explainObjection(action.by, action.objection);
+        break;
+      case 'founded':
+        this.#effects.founded(action.genesis);
+        break;
+      case 'reject':
+        // Nothing to do if a peer's genesis record (cluster id and first voters) was rejected. If the record does not
+        // list this node, the node gets into the cluster by sending join requests (join-scheduler.ts).
+        break;
+    }
+  }
+}

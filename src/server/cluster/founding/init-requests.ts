@@ -1,0 +1,185 @@
+/**
+ * The open requests to found a cluster (`quorate init`). Each request repeats its attempt (bootstrap.ts) until this
+ * node has a cluster, a node objects for good, or the time is over. A request is never stored, so it ends with the
+ * process.
+ */
+import type { Millis } from '../../../raft/contract/types.ts';
+import type { IdentityRecord } from '../../../storage/index.ts';
+import type { Cancel, Clock } from '../../../transport/index.ts';
+import { INIT_MIN_UPTIME_MS } from '../../../wire/defaults.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { Deferred } from '../../runtime/host/deferred.ts';
+import type { BootstrapRunner, InitFailureReason } from './bootstrap-runner.ts';
+
+export interface InitOptions {
+  /**
+   * How long to wait for nodes that are not connected yet.
+   * @default 30_000
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * How long every node must have run. The members of an existing cluster need about a second to reach an empty node
+   * that has just started, and only then can it object. Lower it only for nodes that are certainly new, as in a test.
+   * @default 3_000
+   */
+  readonly minUptimeMs?: number | undefined;
+  /**
+   * The rules with which the cluster begins, in the format of `quorate access apply`. If a cluster exists that was not
+   * founded with these rules, the request fails with INIT_REJECTED.
+   */
+  readonly access?: string | undefined;
+  /** Ends the request with ABORTED. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface InitResult {
+  readonly clusterId: string;
+  /** False if the cluster existed before, so that the request has changed nothing. */
+  readonly isNew: boolean;
+}
+
+/** What the requests need of the node. `identity` and `founding` are null while it opens its data directory. */
+export interface InitNode {
+  identity(): IdentityRecord | null;
+  founding(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit'> | null;
+  /** Returns the text of a rules file as `Genesis.firstRules`. Throws if a cluster cannot begin with these rules. */
+  encodeFirstRules(text: string): string;
+}
+
+const TIMEOUT_MS: Millis = 30_000;
+const ATTEMPT_EVERY_MS: Millis = 50;
+/**
+ * How long a request still waits after a node has reported an existing cluster. That cluster may be the one that an
+ * interrupted or concurrent `init` has founded, whose genesis record is on its way to this node.
+ */
+const GENESIS_GRACE_MS: Millis = 1_000;
+
+const REJECTED_HINT =
+  'an empty node rejoins its cluster by itself, and quorate status shows what it waits for. ' +
+  'Only if that cluster is given up: stop all its nodes, start all nodes of the new one with empty data directories, and repeat init';
+const NOT_FOUNDED_HINT = 'start every node of --peers, all with the same list, and repeat init';
+
+interface PendingInit {
+  readonly result: Deferred<InitResult>;
+  readonly minUptimeMs: Millis;
+  readonly firstRules: string | null;
+  readonly deadline: Millis;
+  /** When a node first reported an existing cluster; null if none has. */
+  rejectedAt: Millis | null;
+  /** True once the request has found the node without a cluster. */
+  wasEmpty: boolean;
+}
+
+export class InitRequests {
+  readonly #clock: Clock;
+  readonly #owner: InitNode;
+  readonly #open = new Set<PendingInit>();
+  #cancelAttempt: Cancel = () => {};
+  #isClosed = false;
+
+  constructor(clock: Clock, owner: InitNode) {
+    this.#clock = clock;
+    this.#owner = owner;
+  }
+
+  async init({
+    timeoutMs = TIMEOUT_MS,
+    minUptimeMs = INIT_MIN_UPTIME_MS,
+    access,
+    signal,
+  }: InitOptions): Promise<InitResult> {
+    if (![timeoutMs, minUptimeMs].every((ms) => Number.isSafeInteger(ms) && ms >= 0))
+      throw new QuorateError(
+        'INVALID_ARGUMENT',
+        'timeoutMs and minUptimeMs must be whole numbers of at least 0',
+      );
+    if (this.#isClosed) throw shuttingDownError();
+    if (signal?.aborted === true) throw abortedError();
+    const firstRules = access === undefined ? null : this.#owner.encodeFirstRules(access);
+    const result = new Deferred<InitResult>();
+    const deadline = this.#clock.now() + timeoutMs;
+    const request: PendingInit = {
+      result,
+      minUptimeMs,
+      firstRules,
+      deadline,
+      rejectedAt: null,
+      wasEmpty: false,
+    };
+    const abort = (): void => this.#settleRequest(request, abortedError());
+    signal?.addEventListener('abort', abort);
+    this.#open.add(request);
+    this.#attemptAllRequests();
+    try {
+      return await result.promise;
+    } finally {
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const request of this.#open) this.#settleRequest(request, shuttingDownError());
+  }
+
+  #attemptAllRequests(): void {
+    this.#cancelAttempt();
+    this.#cancelAttempt = this.#clock.schedule(ATTEMPT_EVERY_MS, () => this.#attemptAllRequests());
+    for (const request of this.#open) {
+      const outcome = this.#tryOnce(request);
+      if (outcome !== null) this.#settleRequest(request, outcome);
+    }
+  }
+
+  /** Makes one attempt. Returns the result of the request, or null if it goes on. */
+  #tryOnce(request: PendingInit): InitResult | QuorateError | null {
+    const identity = this.#owner.identity();
+    if (identity !== null && identity.genesis !== null) {
+      const { clusterId, voters, firstRules } = identity.genesis;
+      if (request.firstRules !== null && request.firstRules !== firstRules) return otherRulesError(clusterId);
+      // A node that has joined an older cluster meanwhile is not listed in the genesis record.
+      const isFounder = voters.some(({ incarnation }) => incarnation === identity.incarnation);
+      return { clusterId, isNew: request.wasEmpty && isFounder };
+    }
+    request.wasEmpty ||= identity !== null;
+    const obstacle = this.#owner.founding()?.attemptInit(request.minUptimeMs, request.firstRules) ?? null;
+    const now = this.#clock.now();
+    if (obstacle?.isFinal === true) request.rejectedAt ??= now;
+    const isRejected = obstacle?.isFinal === true && now - (request.rejectedAt ?? now) >= GENESIS_GRACE_MS;
+    return isRejected || now >= request.deadline ? initError(obstacle) : null;
+  }
+
+  #settleRequest(request: PendingInit, outcome: InitResult | QuorateError): void {
+    this.#open.delete(request);
+    if (QuorateError.is(outcome)) request.result.reject(outcome);
+    else request.result.resolve(outcome);
+    if (this.#open.size > 0) return;
+    this.#cancelAttempt();
+    this.#owner.founding()?.abandonInit();
+  }
+}
+
+function initError(obstacle: InitFailureReason | null): QuorateError {
+  if (obstacle === null) {
+    const details = { hint: 'repeat init: it finishes what has begun' };
+    return new QuorateError('TIMEOUT', 'init has not finished in time', { details });
+  }
+  const [code, hint] = obstacle.isFinal
+    ? (['INIT_REJECTED', REJECTED_HINT] as const)
+    : (['NOT_FOUNDED', NOT_FOUNDED_HINT] as const);
+  return new QuorateError(code, `no cluster was founded: ${obstacle.message}`, { details: { hint } });
+}
+
+function otherRulesError(clusterId: string): QuorateError {
+  const message = `nothing was changed: cluster ${clusterId} exists already, and was not founded with these rules`;
+  const hint = 'quorate access apply FILE shows the difference to its present rules, and changes them';
+  return new QuorateError('INIT_REJECTED', message, { details: { hint } });
+}
+
+function shuttingDownError(): QuorateError {
+  return new QuorateError('SHUTTING_DOWN', 'the node is stopping', { outcome: 'unknown' });
+}
+
+function abortedError(): QuorateError {
+  return new QuorateError('ABORTED', 'init was cancelled');
+}

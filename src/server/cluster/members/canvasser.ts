@@ -1,0 +1,177 @@
+/**
+ * Asks other nodes for their standing, without a link:
+ *
+ *   a survivor                 asks its peers before each step of a recovery that cannot be undone
+ *   a retired node             keeps asking them, and returns as a new member if its cluster serves without it
+ *   a member of a successor    keeps asking the members of the predecessors. If one runs in another cluster of the same
+ *                              origin, both raise an alarm. Neither stops, because each has writes that the other lacks
+ */
+import type { Millis } from '../../../raft/contract/types.ts';
+import type { IdentityRecord } from '../../../storage/index.ts';
+import type { Cancel, Clock, PeerEndpoint, StandingOutcome } from '../../../transport/index.ts';
+import type { LogTail, NamedAddress, Standing } from '../../../wire/messages/peer-protocol.ts';
+import { formatEndpoint } from '../../../wire/names/endpoints.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
+import type { Fork } from '../divergence/fork-detector.ts';
+import { type Canvass, leaderIn, mayReturn, rivalryOf } from './standings.ts';
+
+/** The pause between two periodic rounds. */
+const PAUSE_MS: Millis = 2_000;
+/** How long an alarm lasts after the last contact with the other cluster. */
+const ALARM_MS: Millis = 10_000;
+/** How long a replaced cluster may serve without an alarm. It usually meets its successor and stops within 2 s. */
+const OUTLIVED_MS: Millis = 5_000;
+
+export interface CanvasserOptions {
+  readonly clock: Clock;
+  readonly identity: IdentityRecord;
+  readonly own: () => Standing;
+  readonly exchange: (peer: PeerEndpoint, own: Standing, done: (outcome: StandingOutcome) => void) => Cancel;
+  /** Returns the addresses of all other known nodes. */
+  readonly others: () => readonly PeerEndpoint[];
+  /** Returns the addresses at which a node of another cluster of the same origin may run. */
+  readonly formerPeers: () => readonly PeerEndpoint[];
+  /** Called once for each new alarm. */
+  readonly alarm: (fork: Fork) => void;
+  /** Called when this retired node must join its old cluster as a new member. */
+  readonly returns: (reason: string, leaderLog: LogTail | null) => void;
+}
+
+interface Rival {
+  /** The times of the first and the latest contact. */
+  readonly since: Millis;
+  readonly lastContactAt: Millis;
+  /** Null until the alarm is raised. */
+  readonly fork: Fork | null;
+}
+
+export class Canvasser {
+  readonly #options: CanvasserOptions;
+  readonly #rivals = new Map<string, Rival>();
+  /** The function that aborts each open round. */
+  readonly #rounds = new Set<Cancel>();
+  #cancelPause: Cancel | null = null;
+  #couldReturn = false;
+  #lastHeard: readonly Standing[] = [];
+
+  constructor(options: CanvasserOptions) {
+    this.#options = options;
+  }
+
+  /** One alarm for each node that runs in another cluster of the same origin. */
+  get alarms(): readonly Fork[] {
+    this.#forgetSilentRivals();
+    return [...this.#rivals.values()].flatMap(({ fork }) => fork ?? []);
+  }
+
+  /** The old nodes that have not joined again, and keep writes that may be lost, with their client addresses. */
+  get oldNodesWithLostWrites(): readonly NamedAddress[] {
+    return this.#lastHeard
+      .filter(({ keepsLostWrites, lineage }) => keepsLostWrites && lineage.length === 0)
+      .map(({ member, client }) => ({ id: nodeNameOf(member), address: client }));
+  }
+
+  start(): void {
+    const { retired, genesis } = this.#options.identity;
+    if (retired !== null || genesis?.succession !== undefined) this.#scheduleRound();
+  }
+
+  stop(): void {
+    this.#cancelPause?.();
+    for (const abort of this.#rounds) abort();
+  }
+
+  /** Asks all other nodes now. Resolves with null if `stop` is called meanwhile. */
+  canvass(): Promise<Canvass | null> {
+    return new Promise((resolve) => this.#ask(this.#options.others(), resolve));
+  }
+
+  respond(other: Standing): Standing {
+    this.#compareWith(other);
+    return this.#options.own();
+  }
+
+  #scheduleRound(): void {
+    const { clock, identity, others, formerPeers } = this.#options;
+    this.#cancelPause = clock.schedule(PAUSE_MS, () =>
+      this.#ask(identity.retired === null ? formerPeers() : others(), (canvass) => {
+        if (canvass === null) return;
+        this.#lastHeard = canvass.heard;
+        this.#scheduleRound();
+        this.#considerReturn(canvass);
+      }),
+    );
+  }
+
+  /** Two rounds in a row must agree, because a leader takes a moment to notice that it has lost its majority. */
+  #considerReturn(canvass: Canvass): void {
+    const { retired, nodeId } = this.#options.identity;
+    const couldBefore = this.#couldReturn;
+    this.#couldReturn = retired?.kind === 'survivor' && mayReturn(canvass, retired.founder?.id ?? null);
+    if (couldBefore && this.#couldReturn)
+      this.#options.returns(
+        `quorate recover had retired ${nodeId}, but its cluster serves without it`,
+        leaderIn(canvass)?.log ?? null,
+      );
+  }
+
+  #ask(peers: readonly PeerEndpoint[], done: (canvass: Canvass | null) => void): void {
+    const { own, exchange } = this.#options;
+    const open = new Map(peers.map((peer) => [`${peer.id}=${formatEndpoint(peer.address)}`, peer]));
+    const heard: Standing[] = [];
+    const busy: string[] = [];
+    const finishIfComplete = (): void => {
+      if (open.size === 0 && this.#rounds.delete(abort)) done({ own: own(), heard, busy });
+    };
+    const cancels = [...open].map(([key, peer]) =>
+      exchange(peer, own(), (outcome) => {
+        open.delete(key);
+        if (outcome === 'busy') busy.push(peer.id);
+        else if (outcome !== 'silent') {
+          heard.push(outcome);
+          this.#compareWith(outcome);
+        }
+        finishIfComplete();
+      }),
+    );
+    const abort = (): void => {
+      this.#rounds.delete(abort);
+      for (const cancel of cancels) cancel();
+      done(null);
+    };
+    this.#rounds.add(abort);
+    finishIfComplete();
+  }
+
+  #compareWith(other: Standing): void {
+    const [own, now, peer] = [this.#options.own(), this.#options.clock.now(), nodeNameOf(other.member)];
+    const rivalry = rivalryOf(own, other);
+    this.#forgetSilentRivals();
+    if (rivalry === null) return void this.#rivals.delete(peer);
+    const known = this.#rivals.get(peer);
+    // Without TLS a sender can claim any name, so their number is limited.
+    if (known === undefined && this.#rivals.size >= MAX_MEMBERS) return;
+    const since = known?.since ?? now;
+    const index = (this.#options.identity.genesis?.succession?.lastIndex ?? 0) + 1;
+    const isDue = rivalry === 'siblings' || now - since >= OUTLIVED_MS;
+    const fork = isDue ? { peer, index, stopped: null, message: describeRivals(own, other) } : null;
+    this.#rivals.set(peer, { since, lastContactAt: now, fork });
+    if (fork !== null && fork.message !== known?.fork?.message) this.#options.alarm(fork);
+  }
+
+  #forgetSilentRivals(): void {
+    for (const [peer, { lastContactAt }] of this.#rivals)
+      if (this.#options.clock.now() - lastContactAt > ALARM_MS) this.#rivals.delete(peer);
+  }
+}
+
+function describeRivals(...rivals: readonly Standing[]): string {
+  const sides = rivals.map(
+    ({ member, client, lineage }) => `${nodeNameOf(member)} at ${client} runs in ${lineage[0]}`,
+  );
+  return (
+    `quorate recover has left two clusters of one origin: ${sides.join(', and ')}. Both can accept writes and grant ` +
+    'the same lock. Choose one, save the data of the other, and stop its nodes: see docs/recovery.md#choose-between-two-clusters'
+  );
+}

@@ -1,0 +1,498 @@
+/**
+ * Tracks the members of the cluster as this node knows them. They come from the genesis record (cluster id and first
+ * voters) until the first membership change, and from the log afterwards. This class also answers join requests
+ * (`joinRequest`), which other nodes send every second:
+ *
+ *   the asking node                   the response
+ *   is new, or has lost its data      the leader adds it as a learner, or says why it cannot yet. The response is
+ *                                     `admitted` once that change is committed
+ *   was replaced while it was away    `reject` with EPOCH_FENCED, based only on a committed membership
+ */
+import type { DecisionLogger, EffectiveMembership } from '../../../raft/contract/io.ts';
+import type { MemberRecord, Membership, MembershipAt } from '../../../raft/contract/membership.ts';
+import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
+import { assertFeatureLevel } from '../../../storage/index.ts';
+import type { KnownMembers, PeerEndpoint, PeerLinks } from '../../../transport/index.ts';
+import { formatEndpoint, parseEndpoint } from '../../../wire/names/endpoints.ts';
+import type { ErrorCode } from '../../../wire/errors.ts';
+import { memberRecord } from '../../../wire/log/membership-codec.ts';
+import { incarnationOf, memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
+import type { Genesis, PeerMessage, JoinRequest } from '../../../wire/messages/peer-protocol.ts';
+import {
+  INITIAL_FEATURE_LEVEL,
+  describeRequiredRelease,
+  releaseOfLevel,
+  type VersionRange,
+} from '../../../wire/versions.ts';
+import { genesisMembership } from './genesis-members.ts';
+import type { NodeDirectory } from '../../runtime/host/node-host.ts';
+import type { RunningCore } from '../../runtime/core/running-core.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
+import type { NodeSettings } from '../../config/settings.ts';
+import {
+  isAddress,
+  planJoin,
+  describeUnclaimed,
+  nodeNamesOf,
+  notAMemberMessage,
+  planLevelUpgrade,
+  planAddressChange,
+  planZoneUpdate,
+  type MembershipContext,
+} from './membership-plans.ts';
+import type { SupportedLevels } from './supported-levels.ts';
+import { MovedMembers } from './moved-members.ts';
+import type { MemberChange } from '../../../wire/messages/member-change.ts';
+import { unclaimedAt } from '../../../wire/names/registrations.ts';
+import { planMemberChange } from './member-change-plans.ts';
+import { configuredMembers, listMembers, type MemberList } from './member-list.ts';
+import { memberNumberOf, type Numbering } from './member-numbers.ts';
+
+export interface MembershipCore extends Pick<RunningCore, 'post'> {
+  readonly raft: { status(): MembershipContext['status'] };
+  readonly loop: { readonly view: Pick<LeaderView, 'isLeader' | 'linkIdOf'> };
+}
+
+type MembershipStore = Pick<NodeDirectory, 'identity' | 'saveMembership'>;
+type MemberLinks = Pick<PeerLinks, 'setMembers'>;
+
+export interface MembersEffects {
+  /** How long the member has not been connected. */
+  disconnectedMs(id: MemberId): Millis;
+  readonly isCaughtUp: MembershipContext['isCaughtUp'];
+  /** The range of feature levels (format and protocol versions) that this node supports. */
+  readonly levels: VersionRange;
+  failed(error: unknown): void;
+  readonly explain?: DecisionLogger | undefined;
+}
+
+export class ClusterMembers {
+  readonly #settings: NodeSettings;
+  readonly #directory: MembershipStore;
+  readonly #effects: MembersEffects;
+  /**
+   * The uncommitted membership at the end of this node's log; null if there is none. Usually the change is still in
+   * progress. It is also possible that a newer leader has discarded the change and this node does not know that yet.
+   */
+  #uncommitted: MembershipAt | null = null;
+  /**
+   * The newest committed membership, from the log, the data directory or another node. null means that the cluster's
+   * initial membership applies.
+   */
+  #latestCommitted: MembershipAt | null;
+  /** The membership of the genesis record, once there is one. Every write asks for its feature level. */
+  #founders: MembershipAt | null = null;
+  readonly #moved = new MovedMembers();
+  /** The addresses of the members that have greeted this node while it was empty, by name. */
+  readonly #greeters = new Map<string, string>();
+  /** The zone that each connected node has reported in its hello. */
+  readonly #reportedZones = new Map<MemberId, string | null>();
+  /** The voters under whose name a node without their data has asked to join, since they were last connected. */
+  readonly #withoutData = new Set<MemberId>();
+
+  constructor(settings: NodeSettings, directory: MembershipStore, effects: MembersEffects) {
+    this.#settings = settings;
+    this.#directory = directory;
+    this.#effects = effects;
+    this.#latestCommitted = directory.identity.membership;
+  }
+
+  get #genesis(): Genesis | null {
+    return this.#directory.identity.genesis;
+  }
+
+  /** The newest committed membership; null while this node is not a member of a cluster. */
+  get #committedMembership(): MembershipAt | null {
+    if (this.#latestCommitted !== null) return this.#latestCommitted;
+    this.#founders ??= this.#genesis === null ? null : genesisMembership(this.#genesis);
+    return this.#founders;
+  }
+
+  /** The newest membership, which may be uncommitted; null while this node is not a member of a cluster. */
+  get newest(): MembershipAt | null {
+    return this.#uncommitted ?? this.#committedMembership;
+  }
+
+  /** The log index of the newest committed membership. */
+  get index(): LogIndex {
+    return this.#committedMembership?.index ?? 0;
+  }
+
+  /** The voters of the newest committed membership. */
+  get voters(): readonly MemberId[] {
+    const committed = this.#committedMembership;
+    return committed === null ? [] : votersOf(committed.membership);
+  }
+
+  /**
+   * The feature level (format and protocol version) of the cluster. A raised level is used only once it is committed,
+   * because a new leader could still discard an uncommitted one.
+   */
+  get level(): number {
+    return this.#committedMembership?.membership.level ?? INITIAL_FEATURE_LEVEL;
+  }
+
+  /**
+   * Applies a membership change from the core: updates the peer connections, and stores the membership if it is
+   * committed. Throws FORMAT_UNSUPPORTED if this version does not support the membership's feature level.
+   */
+  onMembershipChanged({ membership, index, isCommitted }: EffectiveMembership, links: MemberLinks): void {
+    assertFeatureLevel(membership, this.#effects.levels, `cluster "${this.#settings.clusterName}"`);
+    const isNew = index > (this.#committedMembership?.index ?? 0);
+    this.#uncommitted = isNew && !isCommitted ? { membership, index } : null;
+    if (isNew && isCommitted) this.#latestCommitted = { membership, index };
+    this.#updateLinks(links);
+    // Store only committed memberships. Stored memberships are compared by log index. An uncommitted membership may be
+    // overwritten by one with a lower index, and would then wrongly appear to be the newer of the two.
+    if (!isCommitted || membership.roster === undefined) return;
+    if ((this.#directory.identity.membership?.index ?? 0) >= index) return;
+    this.#directory.saveMembership({ membership, index }).catch((error: unknown) => {
+      this.#effects.failed(error);
+    });
+  }
+
+  /**
+   * Adopts and stores `latest`, a committed membership that another node has sent. Does nothing unless `latest` is
+   * newer than this node's committed membership. An uncommitted membership is dropped unless its index is higher than
+   * `latest`'s.
+   */
+  async adoptMembership(latest: MembershipAt, links: MemberLinks): Promise<void> {
+    if (latest.index <= (this.#committedMembership?.index ?? 0)) return;
+    this.#latestCommitted = latest;
+    if (this.#uncommitted !== null && this.#uncommitted.index <= latest.index) this.#uncommitted = null;
+    this.#updateLinks(links);
+    await this.#directory.saveMembership(latest);
+  }
+
+  onLinkUp(peer: MemberId, zone: string | null): void {
+    this.#withoutData.delete(peer);
+    this.#reportedZones.set(peer, isName(zone) ? zone : null);
+  }
+
+  onLinkDown(peer: MemberId): void {
+    this.#reportedZones.delete(peer);
+  }
+
+  #updateLinks(links: MemberLinks): void {
+    this.#moved.keepOnly(new Set(this.#memberships.flatMap(membersOf)));
+    if (this.known !== null) links.setMembers(this.known);
+  }
+
+  /**
+   * The nodes to connect to: all members of the committed membership and of any uncommitted one. null while this node
+   * belongs to no cluster.
+   */
+  get known(): KnownMembers | null {
+    if (this.#committedMembership === null) return null;
+    const members = new Map<string, string[]>();
+    for (const id of new Set(this.#memberships.flatMap(membersOf)))
+      members.set(nodeNameOf(id), [...(members.get(nodeNameOf(id)) ?? []), incarnationOf(id)]);
+    const peers = [...members.keys()].flatMap((name) => this.#addressesOf(name));
+    return { peers, members, level: this.level };
+  }
+
+  /** Whether `name` is a member or is invited to become one. While this node is empty, `--peers` decides. */
+  hasName(name: string): boolean {
+    if (this.#committedMembership === null) return this.#settings.peers.some(({ id }) => id === name);
+    return this.#memberships.some(
+      (membership) => nodeNamesOf(membership).has(name) || membership.outgoing.map(nodeNameOf).includes(name),
+    );
+  }
+
+  get numbering(): Numbering {
+    const registrations = this.#committedMembership?.membership.registrations;
+    return { clusterId: this.#genesis?.clusterId ?? null, registrations };
+  }
+
+  /** Whether a member was added by this peer address, and no node has claimed it yet. */
+  expectsNodeAt(address: string): boolean {
+    return this.#memberships.some((membership) => unclaimedAt(membership, address) !== undefined);
+  }
+
+  /** Whether the log, the data directory or the settings name `name` as a present or a former node. */
+  hasHeardOf(name: string): boolean {
+    const listed = [
+      ...this.#settings.peers,
+      ...(this.#genesis?.voters ?? []),
+      ...(this.#genesis?.succession?.formerPeers ?? []),
+    ];
+    return (
+      this.hasName(name) ||
+      listed.some(({ id }) => id === name) ||
+      this.#memberRecords.some(({ id }) => nodeNameOf(id) === name)
+    );
+  }
+
+  /** The uncommitted membership, if there is one, followed by the committed membership. */
+  get #memberships(): readonly Membership[] {
+    return [this.#uncommitted, this.#committedMembership].flatMap((each) => each?.membership ?? []);
+  }
+
+  /**
+   * The addresses of all other known nodes, from the settings, the memberships and greetings. Join requests go to them.
+   */
+  get others(): readonly PeerEndpoint[] {
+    const { id: self, peers } = this.#settings;
+    const names = new Set([
+      ...peers.map(({ id }) => id),
+      ...this.#memberRecords.map(({ id }) => nodeNameOf(id)),
+      ...(this.known?.peers ?? []).map(({ id }) => id),
+      ...this.#greeters.keys(),
+    ]);
+    return [...names].filter((name) => name !== self).flatMap((name) => this.#addressesOf(name));
+  }
+
+  /**
+   * Handles the join request of another node while this node is empty. Returns true if the sender belongs to a cluster
+   * with this node's cluster name, or did. If it is a member, this node sends it join requests from now on.
+   */
+  recordJoinRequestWhileEmpty({
+    clusterName,
+    clusterId,
+    nodeId,
+    address,
+    memberSince,
+  }: JoinRequest): boolean {
+    const isValid = clusterName === this.#settings.clusterName && isName(nodeId) && isAddress(address);
+    if (this.#genesis !== null || clusterId === null || !isValid) return false;
+    // The number of addresses is limited, because any process that reaches the peer port can send a greeting.
+    const isBelowLimit = this.#greeters.has(nodeId) || this.#greeters.size < MAX_MEMBERS;
+    if (memberSince !== null && isBelowLimit) this.#greeters.set(nodeId, address);
+    return true;
+  }
+
+  /**
+   * Returns true if the change has begun, or false if nothing has to change. Throws the errors of `planMemberChange`.
+   */
+  change(change: MemberChange, core: MembershipCore | null): boolean {
+    if (core === null) return false;
+    const membership = planMemberChange(change, this.#membershipContext(core));
+    if (membership === null) return false;
+    core.post({ type: 'reconfigure', membership });
+    return true;
+  }
+
+  /**
+   * If this node leads: raises the feature level (format and protocol version) of the cluster if all members support a
+   * higher one, and writes the zones that the members report to the log.
+   */
+  updateLevelAndZones(core: MembershipCore | null, supported: SupportedLevels): void {
+    if (!isLeading(core)) return;
+    const context = this.#membershipContext(core);
+    proposeMembership(core, planLevelUpgrade(context, supported) ?? planZoneUpdate(context));
+  }
+
+  #membershipContext(core: MembershipCore): MembershipContext {
+    const status = core.raft.status();
+    const members = membersOf(status.membership);
+    return {
+      status,
+      roster: members.map((id) => memberRecord(id, this.#addressOf(id), this.#zoneOf(id))),
+      isUp: (id) => id === status.id || core.loop.view.linkIdOf(id) !== null,
+      disconnectedMs: (id) => this.#effects.disconnectedMs(id),
+      isCaughtUp: this.#effects.isCaughtUp,
+      numberOf: (name) => memberNumberOf(name, { clusterId: this.#genesis?.clusterId ?? null }),
+    };
+  }
+
+  /** Returns the newest committed membership for display. */
+  list(raft: Pick<Raft, 'status' | 'membershipAt'> | null): MemberList {
+    const latest = this.#committedMembership;
+    if (latest === null) return configuredMembers(this.#settings);
+    // The core reports only the last membership of its log. An earlier one may have been committed without a report.
+    const committed = raft?.status().committed ?? 0;
+    const membership =
+      raft !== null && committed > latest.index ? raft.membershipAt(committed).membership : latest.membership;
+    return listMembers(membership, (id) => ({ peer: this.#addressOf(id), zone: this.#zoneOf(id) }));
+  }
+
+  /**
+   * Answers a join request. `core` is null while this node's consensus core is not running. Only the leader adds nodes.
+   */
+  respondToJoin(request: JoinRequest, core: MembershipCore | null, links: MemberLinks): PeerMessage {
+    const response = this.#decideJoin(request, core);
+    const id = memberId(request.nodeId, request.incarnation);
+    if (response.type === 'reject')
+      this.#effects.explain?.({ about: 'members', peer: id }, `request to join refused: ${response.message}`);
+    if (response.type === 'admitted' && this.#moved.record(id, request, this.#addressOf(id)))
+      this.#updateLinks(links);
+    return response;
+  }
+
+  /**
+   * Handles a join request that another member has forwarded. Only the leader acts on it. If the request is from a new
+   * node, the leader adds the node. If it is from a member that has moved, the leader writes the new address to the
+   * log.
+   */
+  handleForwardedJoin(request: JoinRequest, core: MembershipCore | null): void {
+    if (!isLeading(core) || this.#decideJoin(request, core).type !== 'admitted') return;
+    // Only an existing member can change its address here. A new node's request (`memberSince` is null) is forwarded
+    // without any check that the node is reachable at that address.
+    if (request.memberSince === null) return;
+    const { nodeId, incarnation, address } = request;
+    proposeMembership(
+      core,
+      planAddressChange({ id: memberId(nodeId, incarnation), address }, this.#membershipContext(core)),
+    );
+  }
+
+  /**
+   * Returns the join requests of members that have moved: this node has reached them at a new address, but the log
+   * still has their old address.
+   */
+  movedMemberJoinRequests(reachedAt: (name: string) => string | null): readonly JoinRequest[] {
+    return this.#moved.confirmed(reachedAt, (id) => this.#addressOf(id));
+  }
+
+  /** Whether the log has this address for the member. */
+  isAddressOf(id: MemberId, address: string): boolean {
+    return this.#addressOf(id) === address;
+  }
+
+  #decideJoin(request: JoinRequest, core: MembershipCore | null): PeerMessage {
+    const { clusterName, clusterId, nodeId: name, incarnation, address, zone, memberSince } = request;
+    const { clusterName: own, id: self } = this.#settings;
+    const [genesis, committed] = [this.#genesis, this.#committedMembership];
+    // An empty node cannot know which of the two names is the mistyped one.
+    if (clusterName !== own)
+      return reject(
+        'WRONG_CLUSTER',
+        genesis === null
+          ? `${self} is empty and has another cluster name, "${own}": quorate doctor shows which node must change`
+          : `${self} belongs to cluster "${own}"; use that name`,
+      );
+    if (genesis === null || committed === null)
+      return reject(
+        'NOT_FOUNDED',
+        `${self} is empty, and its list of peers is ${this.#settings.peers.map(({ id }) => id).join(', ')}`,
+      );
+    if (clusterId !== null && clusterId !== genesis.clusterId)
+      return reject('WRONG_CLUSTER', `${self} belongs to another cluster with the name "${own}"`);
+    if (!isName(name) || !isAddress(address) || (zone !== null && !isName(zone)))
+      return reject('INVALID_ARGUMENT', 'the name, the address or the zone of the new member is not valid');
+    const needed = describeRequiredRelease(this.level, { min: request.minLevel, max: request.maxLevel });
+    if (needed !== null)
+      return reject(
+        'PROTOCOL_MISMATCH',
+        `cluster "${own}" has feature level ${releaseOfLevel(this.level)}, which ${name} does not support; run ${needed} there`,
+      );
+    const id = memberId(name, incarnation);
+    const present = membersOf(committed.membership).filter((each) => nodeNameOf(each) === name);
+    if (present.includes(id)) return { type: 'admitted', genesis, ...committed };
+    if (core !== null && present.some((each) => core.loop.view.linkIdOf(each) !== null))
+      return reject(
+        'INCARNATION_FENCED',
+        `${name} is already running as the member, using another data directory`,
+      );
+    if (memberSince !== null && committed.index > memberSince)
+      return reject('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);
+    if (memberSince === null) for (const former of present) this.#withoutData.add(former);
+    // Only the leader can add nodes, so a follower refers members and invited nodes to the leader. Any other node may
+    // lack the leader's address, so the follower itself replies with instructions for adding that node.
+    const isKnown =
+      memberSince !== null || nodeNamesOf(committed.membership).has(name) || this.expectsNodeAt(address);
+    const advice = notAMemberMessage(name) + describeUnclaimed(committed.membership, address);
+    if (!isLeading(core)) return isKnown ? this.#referToLeader(core) : reject('WRONG_NODE', advice);
+    const replaces = request.replaces === null ? null : memberId(name, request.replaces);
+    const next = planJoin({ ...memberRecord(id, address, zone), replaces }, this.#membershipContext(core));
+    if (typeof next === 'string') return reject('WRONG_NODE', next);
+    proposeMembership(core, next);
+    return reject('WRONG_NODE', `${name} is being added`);
+  }
+
+  /** Mentions `quorate recover` only if too many voters have come back without their data for any election to succeed. */
+  #referToLeader(core: MembershipCore | null): PeerMessage {
+    const leader = core?.raft.status().leader ?? null;
+    if (leader !== null) return reject('NO_QUORUM', `only the leader ${nodeNameOf(leader)} can add nodes`);
+    const { voters } = this;
+    const names = voters.map(nodeNameOf).join(', ');
+    if (2 * voters.filter((id) => !this.#withoutData.has(id)).length > voters.length)
+      return reject(
+        'UNAVAILABLE',
+        `${this.#settings.id} has no leader at the moment. This node joins by itself as soon as a majority of ${names} ` +
+          'has elected one. If that takes longer than a few seconds, quorate doctor shows the cause',
+      );
+    return reject(
+      'UNAVAILABLE',
+      `${this.#settings.id} has data but no leader: a majority of ${names} has to run with its former data. ` +
+        'If that data is lost, quorate recover --dry-run shows how the cluster can go on with what is left',
+    );
+  }
+
+  /**
+   * Returns all addresses to try for a node: from the log, from the settings, and from the node's own join request.
+   * After the node has moved, some of these addresses are outdated.
+   */
+  #addressesOf(name: string): readonly PeerEndpoint[] {
+    const records = this.#memberRecords
+      .filter(({ id }) => nodeNameOf(id) === name)
+      .map(({ address }) => address);
+    const settings = this.#settings.peers
+      .filter(({ id }) => id === name)
+      .map(({ address }) => formatEndpoint(address));
+    const found = new Set([
+      ...records,
+      ...settings,
+      ...this.#moved.addressesOf(name),
+      this.#greeters.get(name) ?? '',
+    ]);
+    found.delete('');
+    return [...found].map((address) => ({ id: name, address: parseEndpoint(address) }));
+  }
+
+  get #memberRecords(): readonly MemberRecord[] {
+    const { replaces, retired } = this.#directory.identity;
+    const founder = retired?.kind === 'survivor' && retired.founder !== null ? [retired.founder] : [];
+    return [
+      ...founder,
+      ...this.#memberships.flatMap(({ roster }) => roster ?? []),
+      ...(replaces?.roster ?? []),
+    ];
+  }
+
+  /**
+   * If `address` is that of a member according to the log, the data directory or the settings: all known members with
+   * their addresses. Otherwise null. Addresses that other nodes have reported do not count, since those nodes may run
+   * on copied disks, for a rehearsal.
+   */
+  rosterContaining(address: string): readonly MemberRecord[] | null {
+    const roster = this.#memberRecords;
+    const own = [
+      ...roster.map((each) => each.address),
+      ...this.#settings.peers.map((each) => formatEndpoint(each.address)),
+    ];
+    return own.includes(address) ? roster : null;
+  }
+
+  /** Returns the zone with which a member runs, or else its zone in the roster; null if it has none. */
+  #zoneOf(id: MemberId): string | null {
+    if (id === memberId(this.#settings.id, this.#directory.identity.incarnation))
+      return this.#settings.zone ?? null;
+    const reported = this.#reportedZones.get(id);
+    if (reported !== undefined) return reported;
+    return this.#memberRecords.find((each) => each.id === id)?.zone ?? null;
+  }
+
+  /** Returns a member's peer address from the roster, or else from the settings; '' if the address is unknown. */
+  #addressOf(id: MemberId): string {
+    const record = this.#memberRecords.find((each) => each.id === id);
+    if (record !== undefined) return record.address;
+    const settings = this.#settings.peers.find((each) => each.id === nodeNameOf(id));
+    return settings === undefined ? '' : formatEndpoint(settings.address);
+  }
+}
+
+function isLeading(core: MembershipCore | null): core is MembershipCore {
+  return core?.loop.view.isLeader === true;
+}
+
+function proposeMembership(core: MembershipCore, membership: Membership | null): void {
+  if (membership !== null) core.post({ type: 'reconfigure', membership });
+}
+
+function reject(code: ErrorCode, message: string): PeerMessage {
+  return { type: 'reject', code, message };
+}

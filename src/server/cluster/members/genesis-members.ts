@@ -1,0 +1,30 @@
+/** What follows from a genesis record: the first membership, and which clusters it replaces. */
+import type { MembershipAt } from '../../../raft/contract/membership.ts';
+import type { IdentityRecord } from '../../../storage/index.ts';
+import { memberId } from '../../../wire/names/member-id.ts';
+import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
+
+/** Returns the cluster's initial membership: the voters in the genesis record. It applies until the first change. */
+export function genesisMembership(genesis: Genesis): MembershipAt {
+  const voters = genesis.voters.map(({ id, incarnation }) => memberId(id, incarnation)).toSorted();
+  return { index: 0, membership: { voters, outgoing: [], learners: [] } };
+}
+
+/** Returns the id of a cluster, followed by those of its predecessors. */
+export function lineageOf(genesis: Genesis | null): readonly string[] {
+  return genesis === null ? [] : [genesis.clusterId, ...(genesis.succession?.predecessors ?? [])];
+}
+
+export function isSuccessorOf({ succession }: Genesis, clusterId: string | null): boolean {
+  return clusterId !== null && succession?.predecessors.includes(clusterId) === true;
+}
+
+/** Returns the id of the cluster that a node belongs to, or asks to join again; null if it knows of none. */
+export function clusterIdOf({ genesis, replaces }: IdentityRecord): string | null {
+  return genesis?.clusterId ?? replaces?.clusterId ?? null;
+}
+
+/** Returns the genesis record of a node's cluster, or of the successor for which it has given up its data. */
+export function newestGenesisOf({ genesis, replaces }: IdentityRecord): Genesis | null {
+  return genesis ?? replaces?.successor ?? null;
+}

@@ -1,0 +1,81 @@
+/** Judges the standings of nodes: whether a cluster works, whether a retired node may return, and which are rivals. */
+import type { MemberId } from '../../../raft/contract/types.ts';
+import type { Standing } from '../../../wire/messages/peer-protocol.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+
+/** What a node has learned by asking its peers once. */
+export interface Canvass {
+  readonly own: Standing;
+  readonly heard: readonly Standing[];
+  /** The names of the nodes that run, but have given no answer. */
+  readonly busy: readonly string[];
+}
+
+/** Returns why the cluster of the asking node must not be replaced; null if no node has given a reason. */
+export function obstacleToRecovery(canvass: Canvass): string | null {
+  const { own, heard } = canvass;
+  const successor = heard.find((each) => each.state === 'running' && succeeds(each, own));
+  if (successor !== undefined)
+    return `${nodeNameOf(successor.member)} runs in its successor ${successor.lineage[0]}`;
+  const leader = runningIn(canvass).find((each) => each.leader !== null)?.leader ?? null;
+  if (leader !== null) return `${nodeNameOf(leader)} leads it`;
+  const majority = runningMajority(canvass);
+  return majority === null ? null : `a majority of its voters runs (${majority.join(', ')})`;
+}
+
+/**
+ * Whether a retired node may give up its log and join its old cluster as a new member. That cluster must have a leader
+ * and a majority without it. If another node is on record as `founder`, a successor may exist that waits for this node.
+ * Then the founder must say that it is no longer chosen, or the cluster must have removed it.
+ */
+export function mayReturn(canvass: Canvass, founder: MemberId | null): boolean {
+  const { own, heard } = canvass;
+  const leader = leaderIn(canvass);
+  if (leader === undefined || runningMajority({ ...canvass, busy: [] }) === null) return false;
+  if (heard.some((each) => succeeds(each, own))) return false;
+  if (founder === null || founder === own.member) return true;
+  const withdrawn = heard.some(({ member, state }) => member === founder && state === 'idle');
+  return withdrawn || ![...leader.voterLists.flat(), ...leader.learners].includes(founder);
+}
+
+/**
+ * Returns how two running nodes in different clusters of one origin are related; null for any other pair.
+ *
+ *   siblings    neither cluster has replaced the other
+ *   outlived    one has replaced the other, which still has a leader
+ */
+export function rivalryOf(one: Standing, other: Standing): 'siblings' | 'outlived' | null {
+  if (one.state !== 'running' || other.state !== 'running' || one.lineage[0] === other.lineage[0])
+    return null;
+  if (succeeds(one, other)) return other.leader === null ? null : 'outlived';
+  if (succeeds(other, one)) return one.leader === null ? null : 'outlived';
+  return one.lineage.some((id) => other.lineage.includes(id)) ? 'siblings' : null;
+}
+
+/** Returns the standing of the node that leads the asking node's cluster, if it has answered. */
+export function leaderIn(canvass: Canvass): Standing | undefined {
+  return runningIn(canvass).find((each) => each.leader === each.member);
+}
+
+function succeeds(later: Standing, { lineage: [clusterId] }: Standing): boolean {
+  return clusterId !== undefined && later.lineage.includes(clusterId, 1);
+}
+
+function runningIn({ own, heard }: Canvass): readonly Standing[] {
+  return [own, ...heard].filter(({ state, lineage }) => state === 'running' && lineage[0] === own.lineage[0]);
+}
+
+/** Returns the names of the running voters if they are a majority. A node's own answer overrides a link to it. */
+function runningMajority(canvass: Canvass): readonly string[] | null {
+  const { own, heard, busy } = canvass;
+  const running = runningIn(canvass);
+  const answered = new Set([own, ...heard].map(({ member }) => nodeNameOf(member)));
+  const runs = (voter: MemberId): boolean =>
+    answered.has(nodeNameOf(voter))
+      ? running.some(({ member }) => member === voter)
+      : busy.includes(nodeNameOf(voter)) || running.some(({ linked }) => linked.includes(voter));
+  const { voterLists } = running.toSorted((a, b) => b.membershipIndex - a.membershipIndex)[0] ?? own;
+  if (voterLists.length === 0 || voterLists.some((voters) => 2 * voters.filter(runs).length <= voters.length))
+    return null;
+  return [...new Set(voterLists.flat().filter(runs).map(nodeNameOf))].toSorted();
+}

@@ -1,0 +1,48 @@
+/**
+ * Tracks the feature levels (format and protocol versions) that the members support (docs/storage.md#feature-levels). A
+ * member's level counts only after the member has been connected for ten seconds. So if a new version fails right after
+ * its start, the cluster's level has not been raised yet, and the node can still be downgraded.
+ */
+import type { MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+
+const CONNECTED_MS: Millis = 10_000;
+
+export class SupportedLevels {
+  readonly #clock: Pick<HostClock, 'now'>;
+  readonly #own: number;
+  readonly #startedAt: Millis;
+  readonly #peers = new Map<MemberId, { readonly level: number; readonly since: Millis }>();
+
+  /** `own` is the highest feature level (format and protocol version) that this node supports. */
+  constructor(clock: Pick<HostClock, 'now'>, own: number) {
+    this.#clock = clock;
+    this.#own = own;
+    this.#startedAt = clock.now();
+  }
+
+  linkUp(peer: MemberId, level: number): void {
+    this.#peers.set(peer, { level, since: this.#clock.now() });
+  }
+
+  linkDown(peer: MemberId): void {
+    this.#peers.delete(peer);
+  }
+
+  /**
+   * Returns the highest feature level (format and protocol version) that all `members` support. Returns null unless all
+   * of them have been connected for `CONNECTED_MS`.
+   */
+  highestCommonLevel(members: readonly MemberId[], self: MemberId): number | null {
+    const since = this.#clock.now() - CONNECTED_MS;
+    if (this.#startedAt > since) return null;
+    let common = this.#own;
+    for (const id of members) {
+      if (id === self) continue;
+      const peer = this.#peers.get(id);
+      if (peer === undefined || peer.since > since) return null;
+      common = Math.min(common, peer.level);
+    }
+    return common;
+  }
+}

@@ -1,0 +1,126 @@
+/** Parses the placement that an operator asks for, and checks it against the members. Pure functions. */
+import type { Placement, ZoneCount } from '../../../raft/contract/membership.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { DEFAULT_REPLACE_AFTER_MS } from '../../../wire/names/zones.ts';
+import { integer, isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
+import { type Candidate, chooseVoters } from './choose-voters.ts';
+
+/** A shorter silence than a second is normal under packet loss. */
+const REPLACE_AFTER = integer('ms', 1_000, 24 * 3_600_000);
+
+/** The parts of a placement as text: `a=2,b=2,c=1`, `a,b` and `30s`. A part that is null gets its default. */
+export interface PlacementText {
+  readonly voters: string;
+  readonly leader: string | null;
+  readonly replaceAfter: string | null;
+}
+
+export interface PlacedMember {
+  /** The node's name. */
+  readonly id: string;
+  readonly zone: string | null;
+  readonly isVoter: boolean;
+  readonly isConnected: boolean;
+}
+
+/** Throws INVALID_ARGUMENT if a part is malformed, or if the parts contradict each other. */
+export function parsePlacement(text: PlacementText): Placement {
+  const voters = splitList(text.voters).map(parseZoneCount);
+  const zones = voters.map(({ zone }) => zone);
+  const leaderZones = text.leader === null ? [] : splitList(text.leader);
+  const repeated = [zones, leaderZones].flatMap((list) => list.filter((zone, at) => list.indexOf(zone) < at));
+  if (repeated.length > 0) throw invalid(`zone "${repeated[0]}" is in the list twice`);
+  const voteless = leaderZones.find((zone) => !zones.includes(zone));
+  if (voteless !== undefined)
+    throw invalid(
+      `the leader cannot be in zone "${voteless}", which gets no voters; choose among ${zones.join(', ')}`,
+    );
+  const replaceAfter = REPLACE_AFTER.parse(text.replaceAfter ?? DEFAULT_REPLACE_AFTER_MS);
+  if (!replaceAfter.ok)
+    throw invalid(
+      `a voter cannot be replaced after "${text.replaceAfter}": give a time from 1s to 24h, such as 30s`,
+    );
+  return {
+    voters: voters.toSorted((a, b) => (a.zone < b.zone ? -1 : 1)),
+    leaderZones,
+    replaceAfterMs: replaceAfter.value,
+  };
+}
+
+function splitList(text: string): readonly string[] {
+  return text.split(',').map((part) => part.trim());
+}
+
+function parseZoneCount(text: string): ZoneCount {
+  const [, zone, digits] = /^(.*)=(\d+)$/u.exec(text) ?? [];
+  if (!isName(zone)) throw invalid(`"${text}" is not ZONE=NUMBER; the voters are given like a=2,b=2,c=1`);
+  const count = Number(digits);
+  if (count >= 1 && count <= MAX_MEMBERS) return { zone, count };
+  throw invalid(`"${text}": a zone has 1 to ${MAX_MEMBERS} voters; leave out a zone that has only replicas`);
+}
+
+/**
+ * Returns the voters that the placement gives once the connected replicas have caught up. Throws INVALID_ARGUMENT if a
+ * zone has too few members, and UNAVAILABLE if too few are connected: the placement would then wait, and move the votes
+ * at a moment that no operator has chosen.
+ */
+export function checkPlacement(
+  placement: Placement,
+  members: readonly PlacedMember[],
+  leader: string | null,
+): readonly string[] {
+  for (const { zone, count } of placement.voters) {
+    const present = members.filter((member) => member.zone === zone).length;
+    if (present >= count) continue;
+    const problem =
+      present === 0
+        ? `no member is in zone "${zone}"`
+        : `zone "${zone}" has too few members for ${count} voters`;
+    const hint = 'a node gets its zone from quorate start --zone; quorate member add ID adds a node';
+    throw new QuorateError('INVALID_ARGUMENT', `${problem} (${describeZones(members)})`, {
+      details: { hint },
+    });
+  }
+  const choice = chooseVoters(
+    placement,
+    members.flatMap((member) => candidateOf(member, leader) ?? []),
+  );
+  if (choice.type === 'chosen') return choice.voters;
+  const [problem, concerned] =
+    choice.type === 'unfilled'
+      ? [`zone "${choice.zone}" cannot be filled`, members.filter(({ zone }) => zone === choice.zone)]
+      : ['the new voters would have no majority', members.filter(({ id }) => choice.voters.includes(id))];
+  const missing = concerned.flatMap(({ id, isConnected }) => (isConnected ? [] : id)).join(', ');
+  throw new QuorateError('UNAVAILABLE', `${problem}: the leader is not connected to ${missing}`, {
+    outcome: 'not-applied',
+    details: { hint: 'start these nodes, or ask for fewer voters in their zone' },
+  });
+}
+
+function candidateOf(member: PlacedMember, leader: string | null): Candidate<string> | null {
+  if (member.id === leader) return { ...member, standing: 'leader' };
+  if (member.isVoter) return { ...member, standing: member.isConnected ? 'voter' : 'disconnected voter' };
+  return member.isConnected ? { ...member, standing: 'ready replica' } : null;
+}
+
+/** Throws INVALID_ARGUMENT if the node's zone would have fewer members than voters without it. */
+export function checkRemoval(name: string, placement: Placement, members: readonly PlacedMember[]): void {
+  const own = members.find(({ id }) => id === name)?.zone;
+  const { zone, count = 0 } = placement.voters.find((each) => each.zone === own) ?? {};
+  if (members.filter((member) => member.zone === zone && member.id !== name).length >= count) return;
+  const message = `without ${name}, zone "${zone}" would have too few members for the placement ${zone}=${count}`;
+  const hint = 'first add another node to that zone, or lower its number with quorate placement set';
+  throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+}
+
+/** Returns a text such as `a: n1, n2; no zone: n3`. */
+function describeZones(members: readonly PlacedMember[]): string {
+  const namesIn = (zone: string | null): string =>
+    members.flatMap((member) => (member.zone === zone ? member.id : [])).join(', ');
+  const zones = new Set(members.map(({ zone }) => zone));
+  return [...zones].map((zone) => `${zone ?? 'no zone'}: ${namesIn(zone)}`).join('; ');
+}
+
+function invalid(message: string): QuorateError {
+  return new QuorateError('INVALID_ARGUMENT', message);
+}

@@ -1,0 +1,129 @@
+/**
+ * Records the trouble that this node has seen each peer have, so that votes and leadership move only to peers that are
+ * likely to keep them. A voter is steady if, for its waiting time, it was connected, answered, did not lead and failed no
+ * transfer. The waiting time doubles with each further failure within an hour, as leader or as the target of a transfer:
+ *
+ *   failures        0 or 1    2       3       4       5        6        7 or more
+ *   waiting time    10 s      20 s    40 s    80 s    160 s    320 s    10 min
+ *
+ * Every node counts by itself, and forgets the counts when its Raft core restarts.
+ */
+import type { LeadershipStatus } from '../../../raft/contract/io.ts';
+import type { Membership } from '../../../raft/contract/membership.ts';
+import type { MemberId, Millis, Term } from '../../../raft/contract/types.ts';
+import { membersOf } from '../../../raft/members/quorum.ts';
+import { leaderRankOf } from '../../../wire/names/zones.ts';
+
+export const STEADY_MS: Millis = 10_000;
+const MAX_STEADY_MS: Millis = 600_000;
+const FAILURES_KEPT_MS: Millis = 3_600_000;
+/** More failures do not lengthen the waiting time. */
+const MAX_FAILURES = 7;
+
+const ALWAYS: Millis = Number.NEGATIVE_INFINITY;
+
+interface PeerRecord {
+  /** When the present connection began; null while there is none. */
+  connectedAt: Millis | null;
+  /** A connection that begins before this time counts as if it had always existed. */
+  graceUntil: Millis;
+  /** Whether the end of a connection leaves `graceUntil` as it is. A joining node reconnects once it is admitted. */
+  readonly isJoining: boolean;
+  troubleAt: Millis;
+  failedAt: readonly Millis[];
+}
+
+interface KnownLeader {
+  readonly id: MemberId;
+  readonly term: Term;
+  readonly since: Millis;
+  /** How this node first saw the leadership end; null if it has not. */
+  readonly end: 'lost' | 'transfer' | null;
+}
+
+export class Steadiness {
+  readonly #peers = new Map<MemberId, PeerRecord>();
+  #membership: Membership;
+  #leader: KnownLeader | null = null;
+
+  /** A node that has just started has seen no trouble, so its first connection to each member counts as an old one. */
+  constructor(membership: Membership, now: Millis) {
+    this.#membership = membership;
+    for (const id of membersOf(membership)) this.#peers.set(id, newRecord(now, { isJoining: false }));
+  }
+
+  onMembersChanged(membership: Membership, now: Millis): void {
+    this.#membership = membership;
+    const members = membersOf(membership);
+    for (const id of members) this.#recordOf(id, now);
+    for (const [id, { connectedAt }] of this.#peers)
+      if (connectedAt === null && !members.includes(id)) this.#peers.delete(id);
+  }
+
+  linkUp(id: MemberId, now: Millis): void {
+    const peer = this.#recordOf(id, now);
+    peer.connectedAt = now < peer.graceUntil ? ALWAYS : now;
+  }
+
+  linkDown(id: MemberId): void {
+    const peer = this.#peers.get(id);
+    if (peer === undefined) return;
+    peer.connectedAt = null;
+    if (!peer.isJoining) peer.graceUntil = ALWAYS;
+  }
+
+  /** Records that the peer does not answer this leader. */
+  recordSilence(id: MemberId, now: Millis): void {
+    const peer = this.#recordOf(id, now);
+    if (peer.connectedAt !== null) peer.troubleAt = now;
+  }
+
+  recordFailure(id: MemberId, now: Millis): void {
+    const peer = this.#recordOf(id, now);
+    peer.troubleAt = now;
+    peer.failedAt = [...peer.failedAt, now].slice(-MAX_FAILURES);
+  }
+
+  /**
+   * Judges the former leader when the next one is known. It has failed if it was lost, or if it soon gave the leadership
+   * to a less preferred zone, as a leader with a stalled disk does. A transfer to a more preferred zone is no trouble.
+   */
+  onLeadershipChanged({ leader, term, isTransfer }: LeadershipStatus, now: Millis): void {
+    const former = this.#leader;
+    if (leader === null) {
+      if (former !== null)
+        this.#leader = { ...former, end: former.end ?? (isTransfer ? 'transfer' : 'lost') };
+      return;
+    }
+    const isSame = former?.term === term;
+    this.#leader = { id: leader, term, since: isSame ? former.since : now, end: null };
+    if (former === null || isSame) return;
+    const descent = leaderRankOf(this.#membership, leader) - leaderRankOf(this.#membership, former.id);
+    if (former.end === 'lost' || (descent > 0 && now - former.since < STEADY_MS))
+      this.recordFailure(former.id, now);
+    else if (descent >= 0) this.#recordOf(former.id, now).troubleAt = now;
+  }
+
+  /** Whether the peer has been connected for long enough to get a vote. */
+  isLongConnected(id: MemberId, now: Millis): boolean {
+    return now - (this.#peers.get(id)?.connectedAt ?? now) >= STEADY_MS;
+  }
+
+  isSteady(id: MemberId, now: Millis): boolean {
+    const peer = this.#peers.get(id);
+    if (peer === undefined || peer.connectedAt === null) return false;
+    const failures = peer.failedAt.filter((at) => now - at < FAILURES_KEPT_MS).length;
+    const waitMs = Math.min(MAX_STEADY_MS, STEADY_MS * 2 ** Math.max(0, failures - 1));
+    return now - Math.max(peer.connectedAt, peer.troubleAt) >= waitMs;
+  }
+
+  #recordOf(id: MemberId, now: Millis): PeerRecord {
+    const peer = this.#peers.get(id) ?? newRecord(now, { isJoining: true });
+    this.#peers.set(id, peer);
+    return peer;
+  }
+}
+
+function newRecord(now: Millis, { isJoining }: Pick<PeerRecord, 'isJoining'>): PeerRecord {
+  return { connectedAt: null, graceUntil: now + STEADY_MS, isJoining, troubleAt: ALWAYS, failedAt: [] };
+}

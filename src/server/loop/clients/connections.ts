@@ -1,0 +1,503 @@
+/**
+ * Handles client connections inside the node's event loop: admission, limits and answers. A connection is only a
+ * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
+ */
+import type { AccessState } from '../../../kv/access/access-state.ts';
+import type { AnyQueryResult, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
+import type { TextRange } from '../../../kv/tables/key-text.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { Millis, Term } from '../../../raft/contract/types.ts';
+import type {
+  ClientMessage,
+  ReadLevel,
+  ReceivedMessage,
+  ServerMessage,
+} from '../../../wire/messages/client-protocol.ts';
+import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
+import { isLinearizable } from '../../../wire/messages/read-level.ts';
+import { nameOfOperation, peekOperationSpec } from '../../../wire/operations/header.ts';
+import { RequestAuditor } from './request-auditor.ts';
+import { requiredRightsForQuery, requiredRightsForWatch } from '../../../kv/access/required-rights.ts';
+import { AdmissionControl } from './admission.ts';
+import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
+import type { ClientUsage } from './client-usage.ts';
+import { respondToHello, notMemberRejection } from './handshake.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { ClientConnectionsParts } from './connections-parts.ts';
+import type { MemberDirectory } from './member-directory.ts';
+import type { NodeIdentity, ConnectionId, LoopEvent, LoopPorts } from '../../runtime/core/loop-types.ts';
+import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
+import {
+  DENIAL_DETAILS,
+  describeDenial,
+  type RequestRejection,
+} from '../../access/authorization/rejections.ts';
+import {
+  checkQuery,
+  checkWriteRequest,
+  withoutHiddenLease,
+} from '../../access/authorization/request-checks.ts';
+import { checkImportForQuery } from '../reads/import-check.ts';
+import type { ReadPath } from '../reads/read-path.ts';
+import { toReadRequest, RequestTable, toWriteRequest } from '../requests/request-table.ts';
+import type {
+  ClientRequest,
+  ReadMessage,
+  ReadRequest,
+  RequestOrigin,
+  WriteMessage,
+  WriteRequest,
+} from '../requests/request-table.ts';
+import type { NodeLimits } from '../../config/settings.ts';
+import type { Micros } from '../../scheduling/lane.ts';
+import { Watches } from '../watches/watches.ts';
+import type { WritePath } from '../writes/write-path.ts';
+import type { Timer } from '../../scheduling/timer-queue.ts';
+import { responseBytes } from '../../../ops/response-size.ts';
+
+/** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
+const IDLE_TIMEOUT_MS = 30_000;
+
+const AUDIT_BACKLOG_MESSAGE =
+  'too many administrative actions wait for the audit file of this node; try again, and check its disk if this lasts';
+
+interface ConnectedClient extends RequestOrigin {
+  lastReceivedAt: Millis;
+  isHandshakeDone: boolean;
+  name: string;
+  reads: number;
+  writes: number;
+  readonly address: string | undefined;
+  /** True for a client in the same process. It sends no `hello`, and is never disconnected for being idle. */
+  readonly isLocal: boolean;
+}
+
+export class ClientConnections {
+  readonly watches: Watches;
+  /** The members that clients are told about. Call `publishTopology` after changing them. */
+  readonly members: MemberDirectory;
+  readonly #view: LeaderView;
+  readonly #machine: StateMachine;
+  readonly #ports: LoopPorts;
+  readonly #writes: WritePath;
+  readonly #reads: ReadPath;
+  readonly #identity: NodeIdentity;
+  readonly #limits: NodeLimits;
+  readonly #meters: NodeMetrics;
+  readonly #requests: RequestTable;
+  readonly #audit: RequestAuditor | null;
+  readonly #admission: AdmissionControl;
+  readonly #clients = new Map<ConnectionId, ConnectedClient>();
+  readonly #deadlineTimer: Timer;
+  readonly #idleTimer: Timer;
+  #isDraining = false;
+  readonly #newestAccess: () => AccessState | null;
+  /** The rules by which the open watches were last judged. */
+  #watchAccess: AccessState;
+
+  constructor({
+    view,
+    machine,
+    ports,
+    writes,
+    reads,
+    newestAccess,
+    clusterTimeMs,
+    timers,
+    options,
+  }: ClientConnectionsParts) {
+    this.#deadlineTimer = timers.add((now) => this.#failExpired(now));
+    this.#idleTimer = timers.add((now) => this.#closeIdle(now));
+    this.#view = view;
+    this.#machine = machine;
+    this.#ports = ports;
+    this.#writes = writes;
+    this.#reads = reads;
+    this.#identity = options.identity;
+    this.#limits = options.limits;
+    this.#meters = options.meters;
+    this.#requests = new RequestTable(options.limits.principalWeights, (request) =>
+      this.#audit?.recordAbandoned(request),
+    );
+    this.#admission = new AdmissionControl(this.#requests, options.limits.maxInFlightPerConnection, options);
+    this.#newestAccess = newestAccess;
+    this.#watchAccess = machine.access;
+    const { audit } = ports;
+    this.#audit =
+      audit === undefined
+        ? null
+        : new RequestAuditor(audit, machine, options.auditedWrites ?? null, options.auditedReads ?? null);
+    this.watches = new Watches({
+      view,
+      machine,
+      ports,
+      timers,
+      limits: options.limits,
+      clusterTimeMs,
+      authorizeWatch: (...watch) => this.#authorizeWatch(...watch),
+    });
+    this.members = options.members;
+  }
+
+  get openRequests(): number {
+    return this.#requests.count;
+  }
+
+  get connectionCount(): number {
+    return this.#clients.size;
+  }
+
+  /** Returns what each open connection uses. */
+  usage(): readonly ClientUsage[] {
+    return Array.from(
+      this.#clients.values(),
+      ({ connection, principal, address = '', name, reads, writes }) => {
+        const [watches, openRequests] = [
+          this.watches.countOf(connection),
+          this.#requests.inFlight(connection),
+        ];
+        return { principal, address, name, connections: 1, watches, openRequests, reads, writes };
+      },
+    );
+  }
+
+  /** Sets the time by which the latency of the requests that end in this turn is measured. */
+  beginTurn(now: Millis): void {
+    this.#requests.now = now;
+  }
+
+  onOpened(
+    {
+      connection,
+      principal,
+      credential = '',
+      address,
+      isLocal = false,
+    }: Extract<LoopEvent, { type: 'clientOpened' }>,
+    now: Millis,
+  ): void {
+    this.#clients.set(connection, {
+      connection,
+      principal,
+      credential,
+      address,
+      isLocal,
+      lastReceivedAt: now,
+      isHandshakeDone: false,
+      name: '',
+      reads: 0,
+      writes: 0,
+    });
+    this.#requests.openConnection(connection);
+    this.#idleTimer.runBy(now + IDLE_TIMEOUT_MS);
+    if (isLocal && !this.members.hasSelf)
+      this.#closeWithError(connection, ...notMemberRejection(this.#identity.self));
+  }
+
+  /** Called after entries were applied, while none is partly applied. Ends the watches that new rules forbid. */
+  onApplied(): void {
+    const { access } = this.#machine;
+    if (access !== this.#watchAccess) this.watches.recheckRights();
+    this.#watchAccess = access;
+    this.watches.onApplied();
+  }
+
+  /** Returns why the principal of a connection may not watch these keys, or null if it may. */
+  #authorizeWatch(connection: ConnectionId, keys: TextRange): RequestRejection | null {
+    const client = this.#clients.get(connection);
+    if (client === undefined) return null;
+    const denial = this.#runCheckCatchingBugs(() =>
+      describeDenial(
+        client,
+        this.#machine.access.rightsOf(client)?.check(requiredRightsForWatch(keys)) ?? null,
+      ),
+    );
+    if (denial !== null) this.#audit?.recordRejection(client, 'watch', denial);
+    return denial;
+  }
+
+  onClosed(connection: ConnectionId): void {
+    const client = this.#clients.get(connection);
+    if (client !== undefined) this.#reads.throttle.removeConnection(client);
+    this.#clients.delete(connection);
+    this.#requests.closeConnection(connection);
+    this.watches.closeConnection(connection);
+  }
+
+  onAllClosed(): void {
+    for (const connection of this.#clients.keys()) this.onClosed(connection);
+  }
+
+  /**
+   * Called when a client falls behind in reading its responses, and when it has caught up. The node does not read from
+   * a slow client, so the idle timeout is suspended. The client port disconnects the client if necessary.
+   */
+  setSlow(connection: ConnectionId, isSlow: boolean, now: Millis): void {
+    const client = this.#clients.get(connection);
+    if (client === undefined) return;
+    client.lastReceivedAt = isSlow ? Number.POSITIVE_INFINITY : now;
+    this.watches.setSlow(connection, isSlow);
+    this.#reads.throttle.setSlow(client, isSlow);
+  }
+
+  receive(
+    connection: ConnectionId,
+    messages: readonly ReceivedMessage[],
+    leaderless: string | null,
+    now: Millis,
+  ): void {
+    const client = this.#clients.get(connection);
+    if (client === undefined) return;
+    this.#requests.now = now;
+    this.#admission.adapt(now);
+    // Never lower `lastReceivedAt`. While a slow client is paused, `lastReceivedAt` is Infinity in order to suspend the
+    // idle timeout. A message that was received before the pause can still arrive here, and must not restart the
+    // timeout.
+    client.lastReceivedAt = Math.max(client.lastReceivedAt, now);
+    for (const message of messages) {
+      if (!client.isHandshakeDone && !client.isLocal && message.type !== 'hello') {
+        return this.#closeWithError(connection, 'FRAME_INVALID', 'the first message must be hello');
+      }
+      switch (message.type) {
+        case 'hello':
+          if (!this.#handleHello(connection, message)) return;
+          client.isHandshakeDone = true;
+          client.name = message.client;
+          break;
+        case 'write':
+          client.writes += 1;
+          this.#handleWrite(client, message, leaderless, now);
+          break;
+        case 'read':
+          client.reads += 1;
+          this.#handleRead(client, message, leaderless, now);
+          break;
+        case 'invalid':
+          if (!this.#closeUnlessIdUnused(connection, message.id)) return;
+          this.#sendFailure(connection, message.id, message.code, message.message, 'not-applied');
+          break;
+        case 'cancel':
+          if (!this.watches.cancel(connection, message.id)) this.#requests.cancel(connection, message.id);
+          break;
+        case 'watch':
+          if (!this.#closeUnlessIdUnused(connection, message.id)) return;
+          this.watches.open(client, message, leaderless, now);
+          if (this.watches.has(connection, message.id)) this.#audit?.recordWatch(client, message.range);
+          break;
+        case 'credit':
+          this.watches.credit(connection, message.id, message.bytes);
+          break;
+        case 'requestProgress':
+          this.watches.requestProgress(connection, message.id);
+          break;
+        case 'ping':
+          this.#ports.sendToClient(connection, {
+            type: 'pong',
+            nonce: message.nonce,
+            revision: this.#machine.revision,
+          });
+          break;
+      }
+    }
+  }
+
+  #handleHello(connection: ConnectionId, hello: Extract<ClientMessage, { type: 'hello' }>): boolean {
+    const response = respondToHello(hello, this.members, this.#identity, this.#limits);
+    if (!('type' in response)) {
+      this.#closeWithError(connection, ...response);
+      return false;
+    }
+    this.#ports.sendToClient(connection, { ...response, revision: this.#machine.revision });
+    if (this.#isDraining) this.#ports.sendToClient(connection, { type: 'goodbye' });
+    return true;
+  }
+
+  #closeWithError(connection: ConnectionId, code: ErrorCode, message: string, more?: ErrorDetails): void {
+    this.#sendFailure(connection, 0, code, message, 'not-applied', more);
+    this.#ports.closeClient(connection);
+  }
+
+  #handleWrite(sender: ConnectedClient, message: WriteMessage, leaderless: string | null, now: Millis): void {
+    const { connection } = sender;
+    if (!this.#closeUnlessIdUnused(connection, message.id)) return;
+    const full = this.#admission.checkWrite(sender, message.operation);
+    if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
+    // Rules that may be outdated could refuse a right that was just granted, so the leader judges most writes. This node
+    // must judge an administrative write, because its record takes room in the audit trail.
+    const isJudgedHere = leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
+    const access = isJudgedHere ? this.#machine.access : this.#newestAccess();
+    const rejection = this.#runCheckCatchingBugs(() =>
+      checkWriteRequest(message, this.#limits, this.#ports.featureLevel(), access && { access, sender }),
+    );
+    if (rejection !== null)
+      return this.#reject(sender, message.id, nameOfOperation(message.operation), rejection);
+    if (leaderless !== null) {
+      this.#meters.recordWriteFailure('NO_QUORUM');
+      return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
+    }
+    const request = toWriteRequest(sender, message, now);
+    if (this.#audit?.trackWrite(request, sender) === false)
+      return this.#sendFailure(connection, message.id, 'OVERLOADED', AUDIT_BACKLOG_MESSAGE, 'not-applied');
+    this.#addOpenRequest(request);
+    this.#writes.route(request);
+  }
+
+  #handleRead(sender: ConnectedClient, message: ReadMessage, leaderless: string | null, now: Millis): void {
+    const { connection } = sender;
+    if (!this.#closeUnlessIdUnused(connection, message.id)) return;
+    const request = toReadRequest(sender, message, now);
+    const full = this.#admission.checkRead(sender, request.bytes);
+    if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
+    const rejection = this.#runCheckCatchingBugs(() => checkQuery(message.query, this.#limits));
+    if (rejection !== null) return this.#reject(sender, message.id, message.query.type, rejection);
+    if (leaderless !== null && isLinearizable(message.level)) {
+      return this.#sendFailure(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
+    }
+    this.#addOpenRequest(request);
+    this.#reads.admit(request, now);
+  }
+
+  #addOpenRequest(request: ClientRequest): void {
+    this.#requests.add(request);
+    this.#deadlineTimer.runBy(this.#requests.nextScanAt);
+  }
+
+  /** Runs a check, which must change nothing. If the check throws, the request is refused. */
+  #runCheckCatchingBugs(check: () => RequestRejection | null): RequestRejection | null {
+    try {
+      return check();
+    } catch (error) {
+      this.#ports.logRequestBug?.(error);
+      const [code, message] = bugFailure(error);
+      return { code, message };
+    }
+  }
+
+  /** Fails a read whose query has thrown an exception. */
+  failReadWithBug(request: ReadRequest, error: unknown): void {
+    this.#ports.logRequestBug?.(error);
+    this.fail(request, ...bugFailure(error));
+  }
+
+  #reject(sender: ConnectedClient, id: number, operation: string, rejection: RequestRejection): void {
+    const { code, message, details } = rejection;
+    this.#audit?.recordRejection(sender, operation, rejection);
+    this.#sendFailure(sender.connection, id, code, message, 'not-applied', details);
+  }
+
+  #closeUnlessIdUnused(connection: ConnectionId, id: number): boolean {
+    if (!this.#requests.has(connection, id) && !this.watches.has(connection, id)) return true;
+    this.#closeWithError(connection, 'FRAME_INVALID', `request ${id} is already open`);
+    return false;
+  }
+
+  /** Sends the result of a read to its client. Returns the cost of the response, or 0 if it was not sent. */
+  respondToRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): Micros {
+    if (!this.#settle(request)) return 0;
+    const result = withoutHiddenLease(found, request, this.#machine.access);
+    if (result.type === 'failure') this.#meters.recordFailure(result.failure);
+    this.#admission.recordLatency(request);
+    const { connection, id } = request;
+    const { term } = this.#view;
+    const { revision } = this.#machine;
+    const response = { type: 'readResponse', id, term, revision, level, ageMs, result } as const;
+    this.#ports.sendToClient(connection, response);
+    return this.#reads.throttle.charge(request.principal, responseBytes(result));
+  }
+
+  /** Judges a read by the rules of the state that it is about to read. Fails it and returns false if they forbid it. */
+  authorizeRead(request: ReadRequest): boolean {
+    const importing = checkImportForQuery(request.query, this.#machine.lastImport);
+    const rights = this.#machine.access.rightsOf(request);
+    if (importing === null && rights === null && this.#audit?.recordsReads !== true) return true;
+    const rejection = this.#runCheckCatchingBugs(
+      () =>
+        describeDenial(request, rights?.check(requiredRightsForQuery(request.query)) ?? null) ?? importing,
+    );
+    const sender = this.#clients.get(request.connection) ?? request;
+    if (rejection === null) this.#audit?.recordRead(sender, request.query);
+    else {
+      this.#audit?.recordRejection(sender, request.query.type, rejection);
+      this.fail(request, rejection.code, rejection.message, 'not-applied', rejection.details);
+    }
+    return rejection === null;
+  }
+
+  respondToWrite(request: WriteRequest, term: Term, response: OperationResponse): void {
+    if (!this.#settle(request)) return;
+    this.#admission.recordLatency(request);
+    this.#audit?.recordResponse(request, this.#clients.get(request.connection) ?? request, response);
+    if (response.type === 'failure') this.#meters.recordFailure(response.failure);
+    this.#ports.sendToClient(request.connection, { type: 'writeResponse', id: request.id, term, response });
+  }
+
+  fail(request: ClientRequest, ...failure: RequestFailure): void {
+    if (!this.#settle(request)) return;
+    // The leader sends no details with its refusal of a forwarded write.
+    const [code, message, outcome, details = code === 'PERMISSION_DENIED' ? DENIAL_DETAILS : undefined] =
+      failure;
+    if (request.kind === 'write') {
+      this.#meters.recordWriteFailure(code);
+      this.#audit?.recordFailure(request, this.#clients.get(request.connection) ?? request, code, outcome);
+    }
+    this.#sendFailure(request.connection, request.id, code, message, outcome, details);
+  }
+
+  /** Closes a request and records its latency. Returns false if it was closed already and must not be answered. */
+  #settle(request: ClientRequest): boolean {
+    if (!this.#requests.settle(request)) return false;
+    this.#meters.recordResponse(request.kind, this.#requests.now - request.receivedAt);
+    return true;
+  }
+
+  #sendFailure(connection: ConnectionId, id: number, ...failure: RequestFailure): void {
+    this.#meters.recordRejection(failure[0]);
+    this.#ports.sendToClient(connection, toFailedMessage(this.#view, id, ...failure));
+  }
+
+  /** Fails the requests whose deadline has passed. */
+  #failExpired(now: Millis): void {
+    for (const request of this.#requests.expired(now)) {
+      const unknown = request.kind === 'write' && request.mayApply;
+      const code = this.#view.leader === null ? 'NO_QUORUM' : 'TIMEOUT';
+      const isDelayedByClient = request.kind === 'read' && this.#reads.isDelayedByClient(request);
+      if (code === 'TIMEOUT' && !isDelayedByClient) this.#admission.recordLatency(request);
+      const message = unknown
+        ? 'the deadline passed before the write was known to be committed'
+        : 'the deadline passed before the request could be served';
+      this.fail(request, code, message, unknown ? 'unknown' : 'not-applied');
+    }
+    this.#deadlineTimer.runBy(this.#requests.nextScanAt);
+  }
+
+  /** Disconnects the clients that have sent nothing for too long. */
+  #closeIdle(now: Millis): void {
+    if (this.#clients.size > 0) this.#idleTimer.runBy(now + IDLE_TIMEOUT_MS / 2);
+    for (const [connection, { lastReceivedAt, isLocal }] of this.#clients) {
+      if (!isLocal && now - lastReceivedAt >= IDLE_TIMEOUT_MS) this.#ports.closeClient(connection);
+    }
+  }
+
+  /**
+   * Writes the audit records of audited writes that are still unanswered. Called when the node's event loop has stopped
+   * permanently.
+   */
+  onHalted(): void {
+    this.#audit?.recordUnanswered();
+  }
+
+  publishTopology(): void {
+    this.#broadcast({ type: 'topology', topology: this.members.topology() });
+  }
+
+  sayGoodbye(): void {
+    this.#isDraining = true;
+    this.#broadcast({ type: 'goodbye' });
+  }
+
+  #broadcast(message: ServerMessage): void {
+    for (const [connection, client] of this.#clients) {
+      if (client.isHandshakeDone) this.#ports.sendToClient(connection, message);
+    }
+  }
+}

@@ -1,0 +1,68 @@
+/** Sends the results or errors of reads to clients. */
+import type { AnyQueryResult } from '../../../kv/contract/operation-and-query-types.ts';
+import type { Resumable } from '../../../kv/entry/unfinished-entry.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { ClientConnections } from './connections.ts';
+import type { NodeLoopOptions } from '../../runtime/core/loop-types.ts';
+import type { ReadResponses } from '../reads/state-reads.ts';
+
+/** The result of a read that has already failed. The client never gets it, because a request is answered once. */
+const NOT_SENT: AnyQueryResult = { type: 'get', records: [] };
+
+export function createReadResponses(
+  clients: () => ClientConnections,
+  machine: StateMachine,
+  raft: Pick<Raft, 'clusterTimeMs'>,
+  { limits, tap }: Pick<NodeLoopOptions, 'limits' | 'tap'>,
+): ReadResponses {
+  return {
+    execute: (request, level, ageMs) => {
+      const fail = (error: unknown): AnyQueryResult => {
+        // A QuorateError is a failure of the disk, which must stop the node (see `toLoopError`).
+        if (QuorateError.is(error)) throw error;
+        clients().failReadWithBug(request, error);
+        return NOT_SENT;
+      };
+      if (!clients().authorizeRead(request)) return NOT_SENT;
+      const { access } = machine;
+      // A query changes nothing, and the caller has finished the last entry. So the state survives an exception here.
+      let work: Resumable<AnyQueryResult>;
+      try {
+        work = machine.queryInSteps(request.query, limits, raft.clusterTimeMs);
+      } catch (error) {
+        return fail(error);
+      }
+      // A long read may wait for its turn, and entries are applied meanwhile.
+      const start = (): boolean => {
+        if (machine.access !== access && !clients().authorizeRead(request)) return false;
+        tap?.read(level, ageMs);
+        return true;
+      };
+      if ('next' in work) return runLongRead(work, start, fail);
+      tap?.read(level, ageMs);
+      return work;
+    },
+    respond: (...response) => clients().respondToRead(...response),
+    rejectTooStale: (request, ageMs) => {
+      const age = ageMs === null ? 'of unknown age' : `up to ${ageMs} ms old`;
+      const message = `the state of this node is ${age}, and no leader has confirmed it in time`;
+      const details = ageMs === null ? {} : { ageMs };
+      clients().fail(request, 'TOO_STALE', message, 'not-applied', details);
+    },
+  };
+}
+
+function* runLongRead(
+  work: Generator<unknown, AnyQueryResult>,
+  start: () => boolean,
+  fail: (error: unknown) => AnyQueryResult,
+): Generator<unknown, AnyQueryResult> {
+  if (!start()) return NOT_SENT;
+  try {
+    return yield* work;
+  } catch (error) {
+    return fail(error);
+  }
+}

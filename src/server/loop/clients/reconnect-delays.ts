@@ -1,0 +1,34 @@
+/**
+ * Staggers the reconnects of clients that a node refuses because it does not serve yet. All clients of a cluster try to
+ * connect to a starting node. Refusing thousands of them again and again would slow down its start.
+ */
+import type { Millis } from '../../../raft/contract/types.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+
+/**
+ * The gap between the retry times that are assigned to refused clients. Refusing a client takes about 0.5 ms, so the
+ * node spends about a tenth of its time on rejections.
+ */
+const GAP_MS: Millis = 5;
+/** The longest retry delay, so that clients return soon after the node begins to serve. */
+const MAX_WAIT_MS: Millis = 10_000;
+
+export class ReconnectDelays {
+  #last: Millis = 0;
+
+  /**
+   * Returns the error for a new client. `recovering` is its message if the node has lost its data, and null if the node
+   * is merely starting.
+   */
+  notServingError(recovering: string | null, waitingFor: string, now: Millis): QuorateError {
+    const details = { retryAfterMs: this.#nextDelayMs(now) };
+    if (recovering !== null) return new QuorateError('RECOVERING', recovering, { details });
+    return new QuorateError('NO_QUORUM', `this node does not serve yet: ${waitingFor}`, { details });
+  }
+
+  /** Returns how many milliseconds the next client should wait. */
+  #nextDelayMs(now: Millis): Millis {
+    this.#last = Math.min(Math.max(this.#last, now) + GAP_MS, now + MAX_WAIT_MS);
+    return Math.ceil(this.#last - now);
+  }
+}

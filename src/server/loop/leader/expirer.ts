@@ -1,0 +1,196 @@
+/**
+ * Expires keys, leases and sessions. The leader sleeps until the earliest deadline is near, then compares the deadlines
+ * with the current cluster time, and proposes an entry that expires those that are due. At most one entry of each of
+ * the three kinds is in progress, and each has a size limit. So other writes are still served, and leases still expire
+ * on time, while a million keys expire together.
+ *
+ *   check ─► nothing due: check again 50 ms before the earliest deadline, and from then on every 50 ms
+ *         ├► the process was paused: check again in 50 ms
+ *         └► propose an entry ─► it is in the log ─► it is applied: check again at once
+ *
+ * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry takes
+ * effect only in the term in which it was proposed, so the leader forgets its pending expiries when it steps down.
+ */
+import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { LogIndex, Millis, Term } from '../../../raft/contract/types.ts';
+import type { ClusterClock } from './cluster-clock.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+
+export const EXPIRY_CHECK_INTERVAL_MS = 50;
+/**
+ * Limits the size of one log entry that expires leases: the number of leases plus the number of their keys. A single
+ * lease always expires as a whole, however many keys it has. The limit is high because each entry costs a commit, which
+ * is slow on a busy disk. For example, 20,000 leases with one key each need five entries. A client's write waits for at
+ * most one such entry (writes/write-batches.ts).
+ */
+const MAX_LEASE_EXPIRY_ITEMS = 8_192;
+/** Limits the keys that one entry expires by their own deadlines, for the same reasons. */
+export const MAX_KEYS_PER_EXPIRY = 8_192;
+const MAX_SESSIONS_PER_EXPIRY = 256;
+/**
+ * While there are leases or keys that expire, the leader writes the cluster time to the log at least this often.
+ * Heartbeats carry the time in between, but only in memory. So a restart of all nodes prolongs each of them by the time
+ * since the last entry.
+ */
+export const TIME_CHECKPOINT_INTERVAL_MS = 10_000;
+
+/**
+ * Proposes an operation. The callback `onAppended` gets the index of its entry, or null if it was not added to the log.
+ */
+export type Propose = (operation: Operation, onAppended: (index: LogIndex | null) => void) => void;
+
+/** Returns the operation that is due at this cluster time, or null. */
+type FindDueOperation = (timeMs: Millis, term: Term) => Operation | null;
+
+interface ExpirerParts {
+  readonly machine: StateMachine;
+  readonly view: LeaderView;
+  readonly clock: ClusterClock;
+  readonly timers: TimerQueue;
+  readonly propose: Propose;
+  /** Returns true if the cluster has other members, so that the leader runs for each heartbeat. */
+  readonly hasPeers: () => boolean;
+}
+
+export class Expirer {
+  readonly #parts: ExpirerParts;
+  readonly #timer: Timer;
+  readonly #tasks: readonly RecurringProposal[];
+  #term: Term | null = null;
+  #nextCheckAt: Millis = 0;
+  /**
+   * The cluster time of the last check. Only keys that were due then lead to an entry. Otherwise a steady stream of
+   * deadlines would make the leader write one small entry after the other.
+   */
+  #checkedTimeMs: Millis = 0;
+  /**
+   * True if the last check for expired leases was skipped, because the process had been paused. Lease renewals may then
+   * be waiting unread in the sockets, and must be read first. The next check always runs, because some machines pause
+   * the process before every check.
+   */
+  #hasSkipped = false;
+
+  constructor(parts: ExpirerParts) {
+    const { machine, timers } = parts;
+    this.#parts = parts;
+    this.#timer = timers.add((now, pausedMs) => this.#proposeDueExpiries(now, pausedMs));
+    const finders: readonly FindDueOperation[] = [
+      (timeMs, term) =>
+        toExpiryOperation('leaseExpire', machine.leasesDue(timeMs, MAX_LEASE_EXPIRY_ITEMS), term),
+      (timeMs, term) =>
+        toExpiryOperation('sessionExpire', machine.sessionsDue(timeMs, MAX_SESSIONS_PER_EXPIRY), term),
+      () =>
+        this.#checkedTimeMs < machine.earliestKeyDeadlineMs
+          ? null
+          : { type: 'keyExpire', limit: MAX_KEYS_PER_EXPIRY },
+      (timeMs) => this.#timeCheckpointIfDue(timeMs),
+    ];
+    this.#tasks = finders.map((findDue) => new RecurringProposal(findDue));
+  }
+
+  onLeadershipChanged(now: Millis): void {
+    const { view } = this.#parts;
+    const term = view.isLeader ? view.term : null;
+    if (term === this.#term) return;
+    this.#term = term;
+    this.#nextCheckAt = now;
+    this.#timer.at = term === null ? NEVER : now;
+    for (const task of this.#tasks) task.reset();
+  }
+
+  /** Called after entries were applied. They may have set an earlier deadline, or completed an expiry. */
+  onApplied(now: Millis, appliedIndex: LogIndex): void {
+    if (this.#term === null) return;
+    const continues = !this.#hasSkipped && this.#tasks.some((task) => task.isDone(appliedIndex));
+    this.#timer.runBy(continues ? now : now + EXPIRY_CHECK_INTERVAL_MS);
+  }
+
+  /** Proposes the expiry of keys, leases and sessions that are due. */
+  #proposeDueExpiries(now: Millis, pausedMs: Millis): void {
+    const { machine, clock, propose, hasPeers } = this.#parts;
+    const term = this.#term;
+    if (term === null) return;
+    // Postpone the check for expired leases while a large log entry is being applied.
+    if (machine.isUnfinished) return this.#timer.runBy(now);
+    const due = now >= this.#nextCheckAt;
+    if (due) {
+      this.#nextCheckAt = now + EXPIRY_CHECK_INTERVAL_MS;
+      this.#hasSkipped = pausedMs >= EXPIRY_CHECK_INTERVAL_MS && !this.#hasSkipped;
+    }
+    if (this.#hasSkipped) return this.#timer.runBy(this.#nextCheckAt);
+    const timeMs = clock.stamp(now);
+    if (due) this.#checkedTimeMs = timeMs;
+    for (const task of this.#tasks) {
+      if (task.isDone(machine.appliedIndex) || (due && task.isIdle)) task.run(timeMs, term, propose);
+    }
+    // A pause is measured from the time at which the loop should have run. Leases and keys must not age in it, so
+    // a leader without heartbeats keeps running.
+    if (this.#hasAgingData && !hasPeers()) this.#timer.runBy(this.#nextCheckAt);
+    // Cluster time never runs faster than this node's clock, so the timer is never late. It is one interval early, so
+    // that a pause around the deadline is long enough to be noticed.
+    const dueMs = Math.min(machine.earliestDeadlineMs, this.#timeCheckpointDueMs);
+    this.#timer.runBy(Math.max(this.#nextCheckAt, now + dueMs - timeMs - EXPIRY_CHECK_INTERVAL_MS));
+  }
+
+  /** Whether the store has leases, or keys that expire. */
+  get #hasAgingData(): boolean {
+    const { leaseCount, expiringKeyCount } = this.#parts.machine;
+    return leaseCount > 0 || expiringKeyCount > 0;
+  }
+
+  /** The cluster time at which the next time checkpoint is due; infinite if none is needed. */
+  get #timeCheckpointDueMs(): Millis {
+    return this.#hasAgingData ? this.#parts.machine.clusterTimeMs + TIME_CHECKPOINT_INTERVAL_MS : NEVER;
+  }
+
+  /** Returns an empty lease renewal, which only writes the cluster time to the log, or null if none is due. */
+  #timeCheckpointIfDue(timeMs: Millis): Operation | null {
+    return timeMs < this.#timeCheckpointDueMs ? null : { type: 'leaseRenew', ids: [] };
+  }
+}
+
+function toExpiryOperation(
+  type: 'leaseExpire' | 'sessionExpire',
+  ids: readonly bigint[],
+  term: Term,
+): Operation | null {
+  return ids.length === 0 ? null : { type, ids, term };
+}
+
+/** One recurring task of the leader, such as expiring leases. It has at most one log entry in progress. */
+class RecurringProposal {
+  readonly #findDue: FindDueOperation;
+  #entry: LogIndex | 'proposed' | null = null;
+  /** Incremented by `reset`, so that the callback of a forgotten proposal is ignored. */
+  #round = 0;
+
+  constructor(findDue: FindDueOperation) {
+    this.#findDue = findDue;
+  }
+
+  get isIdle(): boolean {
+    return this.#entry === null;
+  }
+
+  isDone(appliedIndex: LogIndex): boolean {
+    return typeof this.#entry === 'number' && this.#entry <= appliedIndex;
+  }
+
+  reset(): void {
+    this.#entry = null;
+    this.#round += 1;
+  }
+
+  run(timeMs: Millis, term: Term, propose: Propose): void {
+    const operation = this.#findDue(timeMs, term);
+    this.reset();
+    if (operation === null) return;
+    this.#entry = 'proposed';
+    const round = this.#round;
+    propose(operation, (index) => {
+      if (round === this.#round) this.#entry = index;
+    });
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * The leader's regular check of its members. It promotes learners, gives the votes to the members that the placement
+ * asks for (placement/choose-voters.ts), and transfers leadership to a more preferred zone. Without a placement it runs
+ * only while there is a learner.
+ */
+import type { DecisionLogger } from '../../../raft/contract/io.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
+import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import { type MemberCondition, nextMembership } from '../../cluster/placement/choose-voters.ts';
+import type { Steadiness } from '../../cluster/placement/steadiness.ts';
+import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import type { ShortageTracker } from '../../maintenance/space/shortage-tracker.ts';
+import type { TransferRequests } from './transfer-requests.ts';
+
+/**
+ * The interval between checks. A member counts as caught up if it has every entry that was committed at the time of the
+ * previous check.
+ */
+const CHECK_INTERVAL_MS: Millis = 500;
+
+const UNKNOWN: MemberCondition = { isConnected: false, isCaughtUp: false, isAbsent: false, isFit: false };
+
+interface PlacementKeeperParts {
+  readonly raft: Raft;
+  readonly view: LeaderView;
+  readonly space: ShortageTracker;
+  readonly steadiness: Steadiness;
+  readonly transfers: TransferRequests;
+  readonly timers: TimerQueue;
+  readonly explain: DecisionLogger | undefined;
+}
+
+export class PlacementKeeper {
+  readonly #parts: PlacementKeeperParts;
+  readonly #timer: Timer;
+  /** The commit index at the previous check. */
+  #committed: LogIndex = Number.POSITIVE_INFINITY;
+
+  constructor(parts: PlacementKeeperParts) {
+    this.#parts = parts;
+    this.#timer = parts.timers.add((now, pausedMs) => this.#check(now, pausedMs));
+  }
+
+  onMembersChanged(now: Millis): void {
+    this.#restartCheckTimer(now + CHECK_INTERVAL_MS);
+  }
+
+  onLeadershipChanged(now: Millis): void {
+    this.#restartCheckTimer(now);
+  }
+
+  /** Whether the peer answers, and has every entry that was committed at the last check, or else now. */
+  isCaughtUp(id: MemberId, now: Millis): boolean {
+    const { raft, view, transfers } = this.#parts;
+    const { peers, committed } = raft.status();
+    const peer = peers.find((each) => each.id === id);
+    if (peer === undefined || view.linkIdOf(id) === null || transfers.isSilent(peer, now)) return false;
+    return hasEntries(peer, Math.min(this.#committed, committed));
+  }
+
+  #restartCheckTimer(firstAt: Millis): void {
+    const { raft, view } = this.#parts;
+    const { learners, placement } = raft.membership;
+    this.#committed = Number.POSITIVE_INFINITY;
+    this.#timer.at = view.isLeader && (learners.length > 0 || placement !== undefined) ? firstAt : NEVER;
+  }
+
+  #check(now: Millis, pausedMs: Millis): void {
+    const { raft, steadiness, transfers, explain } = this.#parts;
+    this.#timer.runBy(now + CHECK_INTERVAL_MS);
+    const status = raft.status();
+    const conditions = new Map(status.peers.map((peer) => [peer.id, this.#conditionOf(peer, status, now)]));
+    const conditionOf = (id: MemberId): MemberCondition => conditions.get(id) ?? UNKNOWN;
+    this.#committed = status.committed;
+    // After a pause of this process, every peer seems to have been silent.
+    if (pausedMs === 0)
+      for (const peer of status.peers)
+        if (transfers.isSilent(peer, now)) steadiness.recordSilence(peer.id, now);
+    if (!status.mayReconfigure) return;
+    const next = nextMembership(status.membership, status.id, conditionOf);
+    if (next === null) return transfers.transferToPreferredZone((id) => conditionOf(id).isCaughtUp, now);
+    explain?.({ about: 'members' }, next.reason);
+    raft.step({ type: 'reconfigure', membership: next.membership }, now);
+  }
+
+  #conditionOf(peer: PeerStatus, { membership }: RaftStatus, now: Millis): MemberCondition {
+    const { view, space, steadiness, transfers } = this.#parts;
+    const { id, contactAt, progressAt } = peer;
+    return {
+      isConnected: view.linkIdOf(id) !== null,
+      isCaughtUp: hasEntries(peer, this.#committed),
+      isAbsent: now - Math.min(contactAt, progressAt) >= (membership.placement?.replaceAfterMs ?? Infinity),
+      isFit:
+        !transfers.isSilent(peer, now) &&
+        !space.shortMembers.includes(id) &&
+        steadiness.isLongConnected(id, now),
+    };
+  }
+}
+
+function hasEntries({ linkUp, match }: PeerStatus, through: LogIndex): boolean {
+  // `match` is 0 until the peer has answered this leader.
+  return linkUp && match > 0 && match >= through;
+}

@@ -1,0 +1,502 @@
+/**
+ * The event loop of a node, as a deterministic function of its inputs.
+ *
+ *   loop.step(event, now)    accepts one event
+ *   loop.turn(now)           drains the Raft core, then writes, sends, applies and answers; returns when to run again
+ *
+ * One call of `turn` (an event-loop turn) handles all events since the last call, so proposals, messages and syncs are
+ * batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk write, through
+ * `LoopPorts`, and the result arrives as an event.
+ *
+ * Every turn advances cluster time and passes waiting writes and reads to the Raft core. All other components run only
+ * for the events that concern them. They set a timer (scheduling/timer-queue.ts) or queue a task
+ * (scheduling/scheduler.ts) for what they must do later.
+ */
+import type { Entry } from '../../raft/contract/entry.ts';
+import type {
+  LeadershipStatus,
+  EffectiveMembership,
+  RaftOutput,
+  RaftResult,
+} from '../../raft/contract/io.ts';
+import { membersOf } from '../../raft/members/quorum.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { LogIndex, MemberId, Millis, LogPosition } from '../../raft/contract/types.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
+import { Applier } from './writes/applier.ts';
+import { TransferRequests } from './leader/transfer-requests.ts';
+import { ClientConnections } from './clients/connections.ts';
+import { ClusterClock } from './leader/cluster-clock.ts';
+import { AccessKeeper } from './leader/access-keeper.ts';
+import { Expirer } from './leader/expirer.ts';
+import { AutoCompactor } from './leader/auto-compactor.ts';
+import type { LoopObserver } from '../runtime/host/node-host.ts';
+import { LeaderView } from '../runtime/core/leader-view.ts';
+import { NoLeaderTimeout } from './clients/no-leader-timeout.ts';
+import { OutageTracker } from './leader/outage-tracker.ts';
+import type { LoopEvent, LoopPorts, NodeLoopOptions } from '../runtime/core/loop-types.ts';
+import { MemberDirectory } from './clients/member-directory.ts';
+import { describeMembers } from './debug-log.ts';
+import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
+import { createReadResponses } from './clients/read-responses.ts';
+import { ReadPath } from './reads/read-path.ts';
+import { PlacementKeeper } from './leader/placement-keeper.ts';
+import { Steadiness } from '../cluster/placement/steadiness.ts';
+import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
+import { ShortageTracker } from '../maintenance/space/shortage-tracker.ts';
+import { GracefulShutdown } from './graceful-shutdown.ts';
+import { WritePath } from './writes/write-path.ts';
+import { AT_ONCE, type Timer, TimerQueue } from '../scheduling/timer-queue.ts';
+import type { WriteResponses } from './writes/write-batches.ts';
+import { mayHaveReplicas } from '../../wire/names/registrations.ts';
+
+/** The most times that one call of `turn` drains the Raft core. The limit keeps `turn` from delaying other work. */
+const MAX_ROUNDS = 8;
+
+interface NodeLoopParts {
+  readonly raft: Raft;
+  readonly machine: StateMachine;
+  readonly ports: LoopPorts;
+  readonly options: NodeLoopOptions;
+  readonly now: Millis;
+}
+
+export class NodeLoop {
+  readonly timers = new TimerQueue();
+  readonly space: ShortageTracker;
+  readonly #raft: Raft;
+  readonly #raftTimer: Timer;
+  readonly #machine: StateMachine;
+  readonly #ports: LoopPorts;
+  readonly #meters: NodeMetrics;
+  readonly #view: LeaderView;
+  readonly #clock: ClusterClock;
+  readonly #writes: WritePath;
+  readonly #reads: ReadPath;
+  readonly clients: ClientConnections;
+  readonly #transfers: TransferRequests;
+  readonly #compactor: AutoCompactor;
+  readonly #expirer: Expirer;
+  readonly #accessKeeper: AccessKeeper;
+  /** What this node knew to be committed when the loop began. */
+  readonly #committedAtStart: LogIndex;
+  #hasState = false;
+  readonly #steadiness: Steadiness;
+  readonly #placement: PlacementKeeper;
+  readonly leaderless: NoLeaderTimeout;
+  readonly #outages: OutageTracker;
+  readonly #tap: LoopObserver | undefined;
+  readonly #applier: Applier;
+  readonly #peerHandlers: PeerMessageHandlers;
+  /** Null until the node is told to stop. */
+  #shutdown: GracefulShutdown | null = null;
+  /** True if entries were applied that the watches and the compactor have not been told of. */
+  #hasApplied = false;
+  /** The sum of the pauses of this process since the last turn. */
+  #pausedMs: Millis = 0;
+
+  constructor({ raft, machine, ports, options, now }: NodeLoopParts) {
+    const { timers } = this;
+    this.#raft = raft;
+    this.#raftTimer = timers.add((at) => raft.step({ type: 'wake' }, at));
+    this.#raftTimer.runBy(AT_ONCE);
+    this.#machine = machine;
+    this.#ports = ports;
+    // An earlier loop of this node may have queued tasks in the turn in which it halted.
+    ports.scheduler.dropLoopTasks();
+    this.#meters = options.meters;
+    this.#tap = options.tap;
+    this.#view = new LeaderView(options.identity.self, now);
+    this.#clock = new ClusterClock(options.clusterTimeMs, raft.status().last.index);
+    this.#outages = new OutageTracker({
+      raft,
+      clock: this.#clock,
+      maxElectionTimeoutMs: options.maxElectionTimeoutMs,
+      now,
+    });
+    const responses: WriteResponses = {
+      respond: (request, term, response) => this.clients.respondToWrite(request, term, response),
+      failed: (...failure) => this.clients.fail(...failure),
+    };
+    this.space = new ShortageTracker({
+      raft,
+      machine,
+      view: this.#view,
+      limits: options.limits,
+      ports,
+      timers,
+      transfers: () => this.#transfers,
+    });
+    this.#writes = new WritePath({
+      raft,
+      view: this.#view,
+      clock: this.#clock,
+      ports,
+      responses,
+      timers,
+      options: {
+        machine,
+        noSpaceReason: (operation) => this.space.rejectionOf(operation),
+        maxEntryBytes: options.maxEntryBytes,
+        maxProposedBytes: options.maxProposedBytes,
+        retryMs: options.heartbeatMs,
+        weights: options.limits.principalWeights,
+      },
+    });
+    this.#applier = new Applier({ machine, writes: this.#writes.appended, ports, options });
+    // Before the clients, whose timers then run later: a bounded read fails as too stale, and not with a timeout.
+    this.#reads = new ReadPath({
+      raft,
+      view: this.#view,
+      ports,
+      machine,
+      responses: createReadResponses(() => this.clients, machine, raft, options),
+      timers,
+      options,
+    });
+    this.#peerHandlers = {
+      raft,
+      ports,
+      limits: options.limits,
+      writes: this.#writes,
+      reads: this.#reads,
+      space: this.space,
+      newestAccess: this.#newestAccess,
+    };
+    this.clients = new ClientConnections({
+      view: this.#view,
+      machine,
+      ports,
+      writes: this.#writes,
+      reads: this.#reads,
+      newestAccess: this.#newestAccess,
+      clusterTimeMs: () => raft.clusterTimeMs,
+      timers,
+      options: {
+        ...options,
+        members: new MemberDirectory(this.#view, options.identity, raft),
+      },
+    });
+    this.leaderless = new NoLeaderTimeout(
+      {
+        view: this.#view,
+        timers,
+        writes: this.#writes,
+        reads: this.#reads,
+        clients: this.clients,
+        afterMs: 2 * options.maxElectionTimeoutMs,
+      },
+      now,
+    );
+    this.#steadiness = new Steadiness(raft.membership, now);
+    const peers = { raft, view: this.#view, space: this.space, steadiness: this.#steadiness };
+    this.#transfers = new TransferRequests({ ...peers, maxSilentMs: options.maxElectionTimeoutMs });
+    this.#placement = new PlacementKeeper({
+      ...peers,
+      transfers: this.#transfers,
+      timers,
+      explain: ports.explain,
+    });
+    this.#compactor = new AutoCompactor(
+      {
+        machine,
+        view: this.#view,
+        policy: {
+          ...options.history,
+          isFull: () => this.space.rejection !== null,
+          usableDiskBytes: () => ports.usableDiskBytes(),
+        },
+        timers,
+        propose: (operation) => this.#writes.proposeInternal(operation),
+        firstUnsent: () => this.clients.watches.firstUnsent,
+      },
+      now,
+    );
+    this.#expirer = new Expirer({
+      machine,
+      view: this.#view,
+      clock: this.#clock,
+      timers,
+      propose: (...own) => this.#writes.proposeInternal(...own),
+      hasPeers: () => membersOf(raft.membership).length > 1,
+    });
+    this.#accessKeeper = new AccessKeeper(
+      { hasTls: options.hasTls ?? false, propose: (...own) => this.#writes.proposeInternal(...own) },
+      machine.access,
+    );
+    this.#committedAtStart = raft.committed;
+  }
+
+  /**
+   * The access rules; null until the node has replayed what it knew to be committed, and the entry that made it a member.
+   * Before that, its state could have the cluster's data but not the rules that protect it, so it must serve no client.
+   */
+  get access(): AccessState | null {
+    if (this.#hasState) return this.#machine.access;
+    const { appliedIndex, access } = this.#machine;
+    this.#hasState =
+      !this.isReplaying &&
+      membersOf(this.#raft.membershipAt(appliedIndex).membership).includes(this.#view.self);
+    return this.#hasState ? access : null;
+  }
+
+  /** True until the node has applied what it knew to be committed at its start. */
+  get isReplaying(): boolean {
+    const { appliedIndex, isUnfinished } = this.#machine;
+    return appliedIndex - (isUnfinished ? 1 : 0) < this.#committedAtStart;
+  }
+
+  /** Returns the access rules if this node leads and has applied all that is committed; otherwise null. */
+  readonly #newestAccess = (): AccessState | null => {
+    const { index, term } = this.#applier.applied;
+    const isCurrent = this.#view.isLeader && term === this.#view.term && index >= this.#raft.committed;
+    return isCurrent && !this.#applier.isBehind ? this.#machine.access : null;
+  };
+
+  /** What this node knows of the leader and the term, for its status. */
+  get view(): LeaderView {
+    return this.#view;
+  }
+
+  /** The position of the entry that the state machine is applying, or has applied last. */
+  get applied(): LogPosition {
+    return this.#applier.applied;
+  }
+
+  /** The total size in bytes of the entries that this loop has applied. */
+  get appliedBytes(): number {
+    return this.#applier.bytes;
+  }
+
+  /** The estimated time that a restart would need to replay the entries that this loop has applied. */
+  get replayMs(): Millis {
+    return this.#applier.replayMs;
+  }
+
+  /** Returns an upper bound for the age of the state; null in a cluster without replicas, or if the age is not known yet. */
+  stateAgeMs(now: Millis): Millis | null {
+    return this.#reads.bounded.measuredAgeMs(now);
+  }
+
+  isCaughtUp(peer: MemberId, now: Millis): boolean {
+    return this.#placement.isCaughtUp(peer, now);
+  }
+
+  get openRequests(): number {
+    return this.clients.openRequests;
+  }
+
+  /**
+   * The number of proposals and reads that wait for the Raft core, for the leader, or for entries to be applied; 0 when
+   * the node is idle.
+   */
+  get pendingCount(): number {
+    return this.#writes.pendingCount + this.#reads.pendingCount;
+  }
+
+  /** Accepts one event. Messages that result from it are not sent before the next call of `turn`. */
+  step(event: LoopEvent, now: Millis): void {
+    switch (event.type) {
+      case 'paused':
+        this.#pausedMs += event.forMs;
+        this.#outages.excludeProcessPause(event.forMs, now);
+        return this.#raft.step(event, now);
+      case 'clientOpened':
+        return this.clients.onOpened(event, now);
+      case 'clientMessages':
+        this.#compactor.scheduleCleanUpIfFragmented();
+        return this.clients.receive(event.connection, event.messages, this.leaderless.rejection(now), now);
+      case 'clientClosed':
+        return this.clients.onClosed(event.connection);
+      case 'allClientsClosed':
+        return this.clients.onAllClosed();
+      case 'clientSlow':
+        return this.clients.setSlow(event.connection, event.isSlow, now);
+      case 'responseMemoryFreed':
+        return this.#ports.scheduler.memoryFreed();
+      case 'peerUp':
+        this.#view.linkUp(event.peer);
+        this.#steadiness.linkUp(event.peer, now);
+        if (this.clients.members.setAddress(event.peer, event.client)) this.clients.publishTopology();
+        this.#raft.step({ type: 'link', peer: event.peer, up: true }, now);
+        return this.#writes.routeWaiting();
+      case 'peerDown':
+        this.#view.linkDown(event.peer);
+        this.#steadiness.linkDown(event.peer);
+        this.#writes.peerDown(event.peer);
+        this.#reads.peerDown(event.peer);
+        if (event.closed) this.#raft.step({ type: 'link', peer: event.peer, up: false }, now);
+        return;
+      case 'peerMessages':
+        return receivePeerMessages(event.peer, event.messages, this.#peerHandlers, now);
+      case 'persisted':
+      case 'fetched':
+      case 'compacted':
+      case 'reconfigure':
+        return this.#raft.step(event, now);
+      case 'space':
+        return this.space.reportOwnShortage(event.of, event.isShort);
+      case 'stop':
+        this.#shutdown ??= new GracefulShutdown(
+          {
+            transfers: this.#transfers,
+            view: this.#view,
+            clients: this.clients,
+            ports: this.#ports,
+            timers: this.timers,
+          },
+          now,
+        );
+        return;
+      case 'transfer':
+        return this.#transfers.begin(event, now);
+      case 'transferToAny':
+        return this.#transfers.transferToAny(now);
+    }
+  }
+
+  /** Called when the loop has stopped permanently. Writes the audit records of writes that are still unanswered. */
+  onHalted(): void {
+    this.#ports.scheduler.dropLoopTasks();
+    this.clients.onHalted();
+  }
+
+  /**
+   * Runs one event-loop turn: persists, sends, applies and answers whatever is ready. Returns the time by which it must
+   * be called again.
+   */
+  turn(now: Millis): Millis {
+    const { scheduler } = this.#ports;
+    const longReads = this.#reads.long;
+    const pausedMs = this.#pausedMs;
+    this.#pausedMs = 0;
+    this.#outages.excludeQuorumLoss(now);
+    if (this.#view.isLeader) this.#raft.advanceClusterTime(this.#clock.stamp(now));
+    this.clients.beginTurn(now);
+    scheduler.beginTurn(now);
+    if (this.#applier.isBehind)
+      this.#apply([], now, () => this.#serveReadsAndWatches(now, { hasApplied: true }));
+    this.timers.runDue(now, pausedMs);
+    this.#drainRaft(now);
+    const hasTasks = scheduler.hasWork || longReads.blocksApply;
+    if ((this.#hasApplied || hasTasks) && !this.#machine.isUnfinished) {
+      this.#serveReadsAndWatches(now, { hasApplied: this.#hasApplied });
+      this.#hasApplied = false;
+      longReads.runWithinBudget(now, this.#applier);
+    }
+    this.#shutdown?.finishIfDrained(now);
+    this.#tap?.turned();
+    const isBusy = this.#applier.isBehind || scheduler.hasWork || longReads.blocksApply;
+    return isBusy ? now : Math.max(now, this.timers.nextAt);
+  }
+
+  /**
+   * Passes the new writes and reads to the Raft core, and handles its output. That may release more writes and reads,
+   * for example after a change of leader.
+   */
+  #drainRaft(now: Millis): void {
+    for (let round = 0; ; round += 1) {
+      this.#writes.flush(now);
+      this.#reads.flush(now);
+      if (!this.#raft.needsDrain) return;
+      if (round === MAX_ROUNDS || (round > 0 && this.#applier.isBehind))
+        return this.#raftTimer.runBy(AT_ONCE);
+      const output = this.#raft.drain(now);
+      this.#raftTimer.at = output.wakeAt;
+      this.#handleRaftOutput(output, now);
+    }
+  }
+
+  #handleRaftOutput(output: RaftOutput, now: Millis): void {
+    this.#tap?.drained(output);
+    if (output.members !== null) this.#membersChanged(output.members, now);
+    // The leader sends its entries before its own sync, so that the network and the disk work at the same time.
+    for (const message of output.messages) this.#ports.sendToPeer(message.to, { type: 'raft', message });
+    if (output.persist !== null) {
+      this.#clock.recordLogWrite(output.persist);
+      this.#ports.persist(output.persist);
+    }
+    for (const fetch of output.fetches) this.#ports.fetch(fetch);
+    if (output.snapshotFrom !== null) this.#ports.needsSnapshot(output.snapshotFrom);
+    for (const peer of output.regressedPeers) this.#ports.sendToPeer(peer, { type: 'logRegression' });
+    if (output.leadership !== null) this.#leadershipChanged(output.leadership, now);
+    for (const settled of output.results) this.#onRaftResult(settled, now);
+    if (output.apply.length > 0) this.#apply(output.apply, now);
+  }
+
+  #membersChanged(members: EffectiveMembership, now: Millis): void {
+    this.#ports.explain?.({ about: 'members' }, describeMembers(members));
+    this.#ports.membersChanged(members);
+    this.#steadiness.onMembersChanged(members.membership, now);
+    this.#placement.onMembersChanged(now);
+    this.#reads.bounded.measureAge({ isOn: mayHaveReplicas(members.membership) });
+    if (this.clients.members.applyMembership(members)) this.clients.publishTopology();
+  }
+
+  #leadershipChanged(leadership: LeadershipStatus, now: Millis): void {
+    const led = this.#view.isLeader;
+    const { term, leader } = this.#view;
+    if (leadership.leader !== null && leadership.leader !== this.#view.leader)
+      this.#meters.recordLeaderChange();
+    this.#view.update(leadership, now);
+    this.#transfers.leadershipChanged(now);
+    if (led && (!this.#view.isLeader || leadership.term !== term)) this.#clock.leadershipEnded();
+    if (this.#view.isLeader && (!led || leadership.term !== term))
+      this.#clock.leadershipBegan(now, this.#raft.clusterTimeMs);
+    this.leaderless.onLeadershipChanged(now);
+    this.#expirer.onLeadershipChanged(now);
+    this.#compactor.onLeadershipChanged();
+    this.#steadiness.onLeadershipChanged(leadership, now);
+    this.#placement.onLeadershipChanged(now);
+    this.#reads.requeuePendingReads();
+    this.#writes.routeWaiting();
+    // Notify clients of the leadership change. Skip the message if there was no leader before and there is still none:
+    // sending it to thousands of clients would delay the election.
+    if (leader !== null || this.#view.leader !== null) this.clients.publishTopology();
+  }
+
+  #onRaftResult(settled: RaftResult, now: Millis): void {
+    switch (settled.type) {
+      case 'proposed':
+      case 'rejected':
+        return this.#writes.onProposalSettled(settled, now);
+      case 'readable':
+      case 'unreadable':
+        return this.#reads.onReadIndexSettled(settled, now);
+      case 'transferred':
+        this.#writes.routeWaiting();
+        this.#transfers.onTransferEnded(settled, now);
+        return this.#shutdown?.onTransferEnded(settled, now);
+    }
+  }
+
+  /**
+   * Does the work that needs a whole state: serves watches and waiting reads, and frees compacted history. With a
+   * backlog of transactions every turn ends in the middle of an entry, so it also runs between two entries.
+   */
+  #serveReadsAndWatches(now: Millis, { hasApplied }: { readonly hasApplied: boolean }): void {
+    const { watches } = this.clients;
+    if (hasApplied) this.clients.onApplied();
+    if (this.#ports.scheduler.runStateTasks()) watches.resetSendBudget();
+    if (hasApplied) this.#compactor.onApplied(now, this.#applier.bytes);
+  }
+
+  #apply(entries: readonly Entry[], now: Millis, resumed?: () => void): void {
+    const before = this.#meters.stages.enter('apply');
+    if (this.#reads.long.blocksApply) this.#applier.enqueue(entries);
+    else this.#applier.apply(entries, resumed);
+    this.#meters.stages.enter(before);
+    this.#hasApplied = true;
+    const { appliedIndex, clusterTimeMs } = this.#machine;
+    this.#clock.applied(appliedIndex, clusterTimeMs);
+    this.#raft.step({ type: 'applied', through: appliedIndex }, now);
+    this.#reads.applied(now);
+    this.#expirer.onApplied(now, appliedIndex);
+    const { isLeader, term } = this.#view;
+    this.#accessKeeper.onApplied(
+      this.#machine.access,
+      isLeader && this.#applier.applied.term === term ? term : null,
+    );
+  }
+}

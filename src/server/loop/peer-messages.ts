@@ -1,0 +1,117 @@
+import type { AccessState } from '../../kv/access/access-state.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { MemberId, Millis } from '../../raft/contract/types.ts';
+import type { EncodedRequest } from '../../wire/log/envelope.ts';
+import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import type { LoopPorts } from '../runtime/core/loop-types.ts';
+import { checkWriteRequest } from '../access/authorization/request-checks.ts';
+import type { ReadPath } from './reads/read-path.ts';
+import type { NodeLimits } from '../config/settings.ts';
+import type { ShortageTracker } from '../maintenance/space/shortage-tracker.ts';
+import { notLeaderResult } from './writes/write-batches.ts';
+import type { WritePath } from './writes/write-path.ts';
+
+/** The parts of the loop that handle messages of other nodes. */
+export interface PeerMessageHandlers {
+  readonly raft: Raft;
+  readonly ports: Pick<LoopPorts, 'sendToPeer' | 'featureLevel'>;
+  readonly limits: NodeLimits;
+  readonly writes: WritePath;
+  readonly reads: ReadPath;
+  readonly space: ShortageTracker;
+  /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
+  readonly newestAccess: () => AccessState | null;
+}
+
+export function receivePeerMessages(
+  peer: MemberId,
+  messages: readonly PeerMessage[],
+  handlers: PeerMessageHandlers,
+  now: Millis,
+): void {
+  const { raft, writes, reads, space } = handlers;
+  for (const message of messages) {
+    switch (message.type) {
+      case 'raft':
+        // Ignore a Raft message whose sender is not the peer that this connection belongs to.
+        if (message.message.from === peer) raft.step({ type: 'message', message: message.message }, now);
+        break;
+      case 'forward':
+        // Count this as a sign of life from the peer: its responses to our appends may be queued behind megabytes of
+        // forwarded writes.
+        raft.step({ type: 'arriving', peer }, now);
+        writes.acceptForwarded(peer, message.batch, checkForwardedWrites(message.requests, handlers));
+        break;
+      case 'forwarded':
+        writes.onForwardResponse(peer, message.batch, message.results, now);
+        break;
+      case 'readIndex':
+        reads.onReadIndexRequest(peer, message.batch, now);
+        break;
+      case 'readIndexResponse':
+        reads.onReadIndexResponse(peer, message.batch, message.index, now);
+        break;
+      case 'space':
+        space.onPeerReport(peer, message.of, message.isShort);
+        break;
+      case 'arriving':
+        raft.step({ type: 'arriving', peer }, now);
+        break;
+      case 'hello':
+      case 'reject':
+      case 'initPoll':
+      case 'initResponse':
+      case 'initAgreed':
+      case 'genesis':
+      case 'ping':
+      case 'piece':
+      case 'snapshotRequest':
+      case 'joinRequest':
+      case 'memberChange':
+      case 'memberChangeResponse':
+      case 'durableWrites':
+      case 'admitted':
+      case 'successor':
+      case 'standing':
+      case 'rememberedWrites':
+      case 'stateDigest':
+      case 'logRegression':
+      case 'outline':
+      case 'forked':
+      case 'snapshot':
+      case 'partRequest':
+      case 'part':
+        // The event loop ignores these messages. Other components handle them: peer connections, cluster founding,
+        // membership, snapshots and state comparison.
+        break;
+    }
+  }
+}
+
+/**
+ * Refuses forwarded writes that arrive while this node's Raft core is not running. The sender limits how many bytes of
+ * forwarded writes may be unanswered, so writes that never get a response would eventually block it.
+ */
+export function rejectForwardedWrites(
+  messages: readonly PeerMessage[],
+  send: (message: PeerMessage) => void,
+): void {
+  for (const message of messages) {
+    if (message.type !== 'forward') continue;
+    const results = message.requests.map(() => notLeaderResult());
+    send({ type: 'forwarded', batch: message.batch, results });
+  }
+}
+
+/** Checks every forwarded request before it enters the log. An entry that cannot be decoded would stop every node. */
+function checkForwardedWrites(
+  requests: readonly EncodedRequest[],
+  { limits, ports, newestAccess }: PeerMessageHandlers,
+): (EncodedRequest | ForwardResult)[] {
+  const [level, access] = [ports.featureLevel(), newestAccess()];
+  return requests.map((request) => {
+    const rejection = checkWriteRequest(request, limits, level, access && { access, sender: request });
+    if (rejection === null) return request;
+    return { accepted: false, code: rejection.code, message: rejection.message, outcome: 'not-applied' };
+  });
+}

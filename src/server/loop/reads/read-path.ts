@@ -1,0 +1,275 @@
+/**
+ * The path of a linearizable read from admission to answer (ReadIndex, Raft dissertation, section 6.4):
+ *
+ *   admitted ─► a majority confirms the leader after the read began ─► read index ─► applied ≥ index: answered
+ *
+ * Every node serves linearizable reads. A follower asks the leader for a read index and answers from its own state. All
+ * reads of one event-loop turn share one request, and a follower has one request open at a time. Reads that arrive
+ * meanwhile wait for the next request, because a read index is valid only for reads that began before it was requested.
+ *
+ * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads are answered
+ * from the current state.
+ */
+import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { RaftResult } from '../../../raft/contract/io.ts';
+import type { LogIndex, MemberId, Millis, RequestRef } from '../../../raft/contract/types.ts';
+import { readLevelName } from '../../../wire/messages/read-level.ts';
+import type { ResponseThrottle } from './response-throttle.ts';
+import { BoundedReads } from './bounded-reads.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LongReads } from './long-reads.ts';
+import type { LoopPorts, NodeLoopOptions } from '../../runtime/core/loop-types.ts';
+import type { ReadRequest } from '../requests/request-table.ts';
+import { type ReadResponses, type ReadMachine, StateReads } from './state-reads.ts';
+import { MIN_SWEEP_LENGTH, RequestQueue } from '../requests/request-queue.ts';
+import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+
+const UNKNOWN_AGE = -1;
+
+type ReadIndexRequester = { readonly requestedAt: Millis } & (
+  | { readonly type: 'clients'; readonly requests: readonly ReadRequest[] }
+  | { readonly type: 'peer'; readonly peer: MemberId; readonly link: number | null; readonly batch: number }
+);
+
+/** A read index request that this follower has sent to the leader, and that is not answered yet. */
+interface PendingReadIndex {
+  readonly peer: MemberId;
+  readonly batch: number;
+  readonly requestedAt: Millis;
+  readonly requests: readonly ReadRequest[];
+}
+
+/** Bounded-staleness reads stop waiting for a read index if the leader is silent for this many heartbeat intervals. */
+const LEADER_TIMEOUT_HEARTBEATS = 2;
+
+interface ReadPathParts {
+  readonly raft: Raft;
+  readonly view: LeaderView;
+  readonly ports: LoopPorts;
+  readonly machine: ReadMachine;
+  readonly responses: ReadResponses;
+  readonly timers: TimerQueue;
+  readonly options: Pick<NodeLoopOptions, 'heartbeatMs'>;
+}
+
+export class ReadPath {
+  readonly throttle: ResponseThrottle;
+  readonly long: LongReads;
+  readonly bounded: BoundedReads;
+  readonly #raft: Raft;
+  readonly #view: LeaderView;
+  readonly #ports: LoopPorts;
+  readonly #machine: ReadMachine;
+  readonly #state: StateReads;
+  readonly #heartbeatMs: Millis;
+
+  /** Linearizable reads for which no read index has been requested yet. */
+  readonly #unconfirmed = new RequestQueue<ReadRequest>();
+  #pending: PendingReadIndex | null = null;
+  /** Reads that have their read index, and wait for this node to apply the log up to that index. */
+  #confirmed: { readonly index: LogIndex; readonly requests: readonly ReadRequest[] }[] = [];
+  /**
+   * `#confirmed` lists the reads that wait for their read index to be applied. When it reaches this length, timed-out
+   * reads are removed from it. Otherwise it would keep growing on a node that is far behind.
+   */
+  #sweepAtLength = MIN_SWEEP_LENGTH;
+  readonly #requesters = new SequenceMap<ReadIndexRequester>();
+  #nextRef: RequestRef = 1;
+  #nextBatch: number;
+  /** Set after a request for a read index was refused. No new request is made until it is due. */
+  readonly #backoffTimer: Timer;
+
+  constructor({ raft, view, ports, machine, responses, timers, options }: ReadPathParts) {
+    this.#backoffTimer = timers.add((now) => this.flush(now));
+    this.#raft = raft;
+    this.#view = view;
+    this.#nextBatch = view.firstBatch;
+    this.#ports = ports;
+    this.#machine = machine;
+    this.#state = new StateReads({
+      machine,
+      responses,
+      ports,
+      resubmitRead: (...late) => this.#resubmitQueuedRead(...late),
+    });
+    this.throttle = this.#state.throttle;
+    this.long = this.#state.long;
+    this.#heartbeatMs = options.heartbeatMs;
+    this.bounded = new BoundedReads(
+      {
+        respond: (request, ageMs) => this.#respond(request, ageMs),
+        rejectTooStale: (request, ageMs) => responses.rejectTooStale(request, ageMs),
+        leaderTimeoutAt: () => this.#leaderTimeoutAt(),
+      },
+      timers,
+    );
+  }
+
+  /** The number of read batches that wait for the Raft core, for the leader, or for their read index to be applied. */
+  get pendingCount(): number {
+    return this.#requesters.size + this.#confirmed.length + (this.#pending === null ? 0 : 1);
+  }
+
+  /**
+   * Accepts a read. `now` must be a clock reading from after the request arrived, because a bounded-staleness read
+   * measures the age of the state at `now`.
+   */
+  admit(request: ReadRequest, now: Millis): void {
+    const { level } = request;
+    if (typeof level !== 'string') return this.bounded.admit(request, level.maxStalenessMs, now);
+    if (level === 'local') return this.#respond(request, UNKNOWN_AGE);
+    this.#unconfirmed.push(request);
+  }
+
+  /**
+   * Whether the client is the cause of the read's delay: it does not consume its responses, or it has asked for a
+   * revision that this node has not reached.
+   */
+  isDelayedByClient(request: ReadRequest): boolean {
+    return this.throttle.isBlocked(request) || request.minRevision > this.#machine.revision;
+  }
+
+  /** Handles a follower's request for a read index. */
+  onReadIndexRequest(peer: MemberId, batch: number, now: Millis): void {
+    if (!this.#view.isLeader)
+      return this.#ports.sendToPeer(peer, { type: 'readIndexResponse', batch, index: null });
+    this.#requestReadIndex(
+      { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now },
+      now,
+    );
+  }
+
+  /** Requests one read index for all reads that have arrived since the last request. */
+  flush(now: Millis): void {
+    const isWanted = this.bounded.needsReadIndex;
+    if ((!isWanted && this.#unconfirmed.length === 0) || this.#backoffTimer.at !== NEVER) return;
+    if (this.#view.isLeader) {
+      const requests = this.#unconfirmed.takeAll();
+      if (requests.length > 0 || isWanted)
+        this.#requestReadIndex({ type: 'clients', requests, requestedAt: now }, now);
+      return;
+    }
+    const leader = this.#view.reachableLeader;
+    if (leader === null || this.#pending !== null) return;
+    const requests = this.#unconfirmed.takeAll();
+    if (requests.length === 0 && !isWanted) return;
+    const batch = this.#nextBatch++;
+    this.#pending = { peer: leader, batch, requestedAt: now, requests };
+    this.bounded.onReadIndexRequested(now);
+    this.#ports.sendToPeer(leader, { type: 'readIndex', batch });
+  }
+
+  #requestReadIndex(requester: ReadIndexRequester, now: Millis): void {
+    const ref = this.#nextRef++;
+    this.#requesters.set(ref, requester);
+    this.bounded.onReadIndexRequested(now);
+    const awaitedBy = requester.type === 'peer' ? requester.peer : null;
+    this.#raft.step({ type: 'read', ref, awaitedBy }, now);
+  }
+
+  /** Handles the Raft core's response to a request for a read index. */
+  onReadIndexSettled(settled: Extract<RaftResult, { type: 'readable' | 'unreadable' }>, now: Millis): void {
+    const requester = this.#requesters.get(settled.ref);
+    if (requester === undefined)
+      throw new Error(`the Raft core returned a result for unknown read ${settled.ref}`);
+    this.#requesters.delete(settled.ref);
+    const index = settled.type === 'readable' ? settled.index : null;
+    this.#updateBoundedReads(requester.requestedAt, index, now);
+    if (requester.type === 'peer') {
+      if (requester.link !== this.#view.linkIdOf(requester.peer)) return;
+      this.#ports.sendToPeer(requester.peer, { type: 'readIndexResponse', batch: requester.batch, index });
+    } else {
+      this.#respondOrRequeue(requester.requests, index, now);
+    }
+  }
+
+  /** Handles the leader's response to this node's request for a read index. `index` is null if the leader refused. */
+  onReadIndexResponse(peer: MemberId, batch: number, index: LogIndex | null, now: Millis): void {
+    const pending = this.#pending;
+    if (pending === null || pending.peer !== peer || pending.batch !== batch) return;
+    this.#pending = null;
+    this.#updateBoundedReads(pending.requestedAt, index, now);
+    this.#respondOrRequeue(pending.requests, index, now);
+  }
+
+  #updateBoundedReads(requestedAt: Millis, index: LogIndex | null, now: Millis): void {
+    if (index === null) this.bounded.onReadIndexFailed();
+    else this.bounded.onReadIndexReceived(requestedAt, index, this.#machine.appliedIndex, now);
+  }
+
+  #respondOrRequeue(requests: readonly ReadRequest[], index: LogIndex | null, now: Millis): void {
+    if (index !== null) return this.#respondOnceApplied(index, requests);
+    for (const request of requests) this.#unconfirmed.push(request);
+    this.#backoffTimer.at = now + this.#heartbeatMs;
+  }
+
+  #respondOnceApplied(index: LogIndex, requests: readonly ReadRequest[]): void {
+    if (index > this.#machine.appliedIndex) this.#awaitApply(index, requests);
+    else for (const request of requests) this.#respond(request, 0);
+  }
+
+  #awaitApply(index: LogIndex, requests: readonly ReadRequest[]): void {
+    if (this.#confirmed.length >= this.#sweepAtLength) {
+      this.#confirmed = this.#confirmed.filter((waiting) => waiting.requests.some(({ settled }) => !settled));
+      this.#sweepAtLength = Math.max(MIN_SWEEP_LENGTH, 2 * this.#confirmed.length);
+    }
+    this.#confirmed.push({ index, requests });
+  }
+
+  #respond(request: ReadRequest, ageMs: Millis): void {
+    this.#state.respond(request, readLevelName(request.level), ageMs);
+  }
+
+  #leaderTimeoutAt(): Millis {
+    if (this.#view.isLeader) return Number.POSITIVE_INFINITY;
+    if (this.#view.reachableLeader === null) return Number.NEGATIVE_INFINITY;
+    return this.#raft.leaderHeardAt + LEADER_TIMEOUT_HEARTBEATS * this.#heartbeatMs;
+  }
+
+  /**
+   * Requeues the reads of the open read index request. Called when the leader has changed or disconnected, because the
+   * request may never be answered.
+   */
+  requeuePendingReads(): void {
+    if (this.#pending !== null) {
+      for (const request of this.#pending.requests) this.#unconfirmed.push(request);
+      this.#pending = null;
+      this.bounded.onReadIndexFailed();
+    }
+    this.#backoffTimer.at = NEVER;
+    this.bounded.onLeaderChanged();
+  }
+
+  peerDown(peer: MemberId): void {
+    if (this.#pending?.peer === peer) this.requeuePendingReads();
+    else this.bounded.onLeaderChanged();
+  }
+
+  /** Answers the reads that were waiting for the entries that have just been applied. */
+  applied(now: Millis): void {
+    const { appliedIndex: applied } = this.#machine;
+    this.bounded.applied(applied, now);
+    if (this.#confirmed.length > 0) {
+      const due = this.#confirmed.filter((waiting) => waiting.index <= applied);
+      this.#confirmed = this.#confirmed.filter((waiting) => waiting.index > applied);
+      for (const { requests } of due) for (const request of requests) this.#respond(request, 0);
+    }
+    this.#state.onApplied(now);
+  }
+
+  /**
+   * Answers a read that was queued. A bounded-staleness read goes through `admit` again, because this node's state may
+   * meanwhile have become older than the read allows.
+   */
+  #resubmitQueuedRead(request: ReadRequest, now: Millis): void {
+    if (typeof request.level !== 'string') this.admit(request, now);
+    else this.#respond(request, request.level === 'local' ? UNKNOWN_AGE : 0);
+  }
+
+  /** Refuses the reads that wait for a read index. Called when there has been no leader for too long. */
+  failWithNoQuorum(reject: (request: ReadRequest) => void): void {
+    this.requeuePendingReads();
+    for (const request of this.#unconfirmed.takeAll()) reject(request);
+  }
+}

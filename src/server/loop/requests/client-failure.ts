@@ -1,0 +1,46 @@
+import type { Millis } from '../../../raft/contract/types.ts';
+import type { ServerMessage } from '../../../wire/messages/client-protocol.ts';
+import type { ErrorCode, ErrorDetails, Outcome } from '../../../wire/errors.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import { messageOf } from '../../../wire/thrown.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+
+/**
+ * The retry delay that is suggested to clients, by error code. The delay for OVERLOADED is short because queues drain
+ * quickly. The delay for NO_SPACE is one second because the node checks its free disk space once a second.
+ */
+const RETRY_AFTER_MS: Partial<Record<ErrorCode, Millis>> = { OVERLOADED: 50, NO_SPACE: 1_000 };
+
+/**
+ * Describes why a request failed. `more` holds extra error details; `toFailedMessage` adds the leader and retry delay.
+ */
+export type RequestFailure = readonly [
+  code: ErrorCode,
+  message: string,
+  outcome: Outcome,
+  more?: ErrorDetails,
+];
+
+/** Describes the failure of a request whose checking, reading or answering has thrown an exception. */
+export function bugFailure(error: unknown, outcome: Outcome = 'not-applied'): RequestFailure {
+  const reason = messageOf(error);
+  return ['INTERNAL', `a bug in Quorate failed this request: ${reason}`, outcome];
+}
+
+/**
+ * Builds the `failed` message for a client, with the current leader and a retry delay if they are known. `id` is the
+ * failed request, or 0 if the error concerns the whole connection.
+ */
+export function toFailedMessage(
+  { leader }: LeaderView,
+  id: number,
+  ...[code, message, outcome, more]: RequestFailure
+): ServerMessage {
+  const retryAfterMs = RETRY_AFTER_MS[code];
+  const details = {
+    ...(leader === null ? {} : { leader: nodeNameOf(leader) }),
+    ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+    ...more,
+  };
+  return { type: 'failed', id, code, message, outcome, details };
+}

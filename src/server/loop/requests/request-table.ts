@@ -1,0 +1,302 @@
+/**
+ * Tracks all open (unanswered) requests of this node's clients, with their deadlines and memory. Each request is
+ * settled exactly once: it is answered, fails or is abandoned. Queues elsewhere may still hold a settled request, and
+ * drop it when they next see it.
+ */
+import { type Principal, type PrincipalWeights, quotaWeightOf } from '../../../kv/contract/principal.ts';
+import type {
+  AnyQuery,
+  Bytes,
+  Compare,
+  KeyRange,
+  ReadStep,
+} from '../../../kv/contract/operation-and-query-types.ts';
+import { IdleMapLimiter } from '../../../kv/tables/idle-map-limiter.ts';
+import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
+import type { Millis } from '../../../raft/contract/types.ts';
+import type { ClientMessage, RequestId, RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
+import { isRenewal } from '../../../wire/operations/write-priority.ts';
+import { MemoryBudget } from '../../scheduling/memory-budget.ts';
+import type { ConnectionId } from '../../runtime/core/loop-types.ts';
+import { isLeaseQuery } from '../../../kv/contract/query-kinds.ts';
+
+/** The principal of a request, and the connection on which it is answered. */
+export interface RequestOrigin {
+  readonly connection: ConnectionId;
+  readonly principal: Principal;
+  /** See kv/access/credentials.ts. @default '': none */
+  readonly credential?: string;
+  /** True for an adapter in the same process. @default false */
+  readonly isLocal?: boolean;
+}
+
+interface ClientRequestBase extends RequestOrigin {
+  readonly credential: string;
+  readonly id: RequestId;
+  readonly receivedAt: Millis;
+  readonly deadline: Millis;
+  settled: boolean;
+}
+
+export interface WriteRequest extends ClientRequestBase {
+  readonly kind: 'write';
+  readonly session: bigint;
+  readonly sequence: number;
+  /** The operation as the client encoded it. It has already been validated. */
+  readonly operation: Bytes;
+  /**
+   * True if the write may still take effect: it may have reached a leader's log, and no response has ruled that out.
+   */
+  mayApply: boolean;
+}
+
+export interface ReadRequest extends ClientRequestBase {
+  readonly kind: 'read';
+  readonly level: RequestedReadLevel;
+  readonly minRevision: number;
+  readonly query: AnyQuery;
+  /** The estimated memory of the query, in bytes. */
+  readonly bytes: number;
+}
+
+export type ClientRequest = WriteRequest | ReadRequest;
+
+export type ReadMessage = Extract<ClientMessage, { type: 'read' }>;
+export type WriteMessage = Extract<ClientMessage, { type: 'write' }>;
+
+/** The upper limit for any request's timeout. */
+const MAX_TIMEOUT_MS = 60_000;
+
+export function toWriteRequest(
+  { connection, principal, credential = '' }: RequestOrigin,
+  message: WriteMessage,
+  now: Millis,
+): WriteRequest {
+  return {
+    kind: 'write',
+    connection,
+    principal,
+    credential,
+    id: message.id,
+    receivedAt: now,
+    deadline: now + Math.min(message.timeoutMs, MAX_TIMEOUT_MS),
+    settled: false,
+    session: message.session,
+    sequence: message.sequence,
+    operation: message.operation,
+    mayApply: false,
+  };
+}
+
+export function toReadRequest(
+  { connection, principal, credential = '' }: RequestOrigin,
+  message: ReadMessage,
+  now: Millis,
+): ReadRequest {
+  return {
+    kind: 'read',
+    connection,
+    principal,
+    credential,
+    id: message.id,
+    receivedAt: now,
+    deadline: now + Math.min(message.timeoutMs, MAX_TIMEOUT_MS),
+    settled: false,
+    level: message.level,
+    minRevision: message.minRevision,
+    query: message.query,
+    bytes: queryBytes(message.query),
+  };
+}
+
+/**
+ * The minimum interval between two scans for expired requests, because a scan examines all open requests. So a request
+ * may time out this much after its deadline.
+ */
+const EXPIRY_SCAN_INTERVAL_MS = 5;
+
+/** The estimated memory of a request in bytes, excluding its encoded write operation or its query. */
+const REQUEST_OVERHEAD_BYTES = 256;
+
+/** One principal may hold three times the request memory that is free, so three quarters if it is alone. */
+const FREE_MEMORY_MULTIPLE = 3;
+
+export class RequestTable {
+  /** The current time, updated at each event and each event-loop turn. */
+  now: Millis = 0;
+  /** The memory of the open requests. Each connection with open requests holds its principal's account. */
+  readonly memory: MemoryBudget;
+  readonly #open = new Map<ConnectionId, SequenceMap<ClientRequest>>();
+  readonly #emptied = new IdleMapLimiter();
+  readonly #weights: PrincipalWeights | undefined;
+  readonly #counts = { write: 0, read: 0 };
+  /** A lower bound for the earliest deadline of all open requests. */
+  #nextDeadline: Millis = Number.POSITIVE_INFINITY;
+  #scannedAt: Millis = Number.NEGATIVE_INFINITY;
+  readonly #abandoned: (request: ClientRequest) => void;
+
+  /** `abandoned` is called for each request whose client no longer waits for the response. */
+  constructor(weights?: PrincipalWeights, abandoned: (request: ClientRequest) => void = () => {}) {
+    this.#weights = weights;
+    this.memory = new MemoryBudget(FREE_MEMORY_MULTIPLE, weights);
+    this.#abandoned = abandoned;
+  }
+
+  get count(): number {
+    return this.#counts.write + this.#counts.read;
+  }
+
+  countOf(kind: ClientRequest['kind']): number {
+    return this.#counts[kind];
+  }
+
+  /** When to check for expired requests. */
+  get nextScanAt(): Millis {
+    return Math.max(this.#nextDeadline, this.#scannedAt + EXPIRY_SCAN_INTERVAL_MS);
+  }
+
+  openConnection(connection: ConnectionId): void {
+    this.#open.set(connection, new SequenceMap(this.#emptied));
+  }
+
+  inFlight(connection: ConnectionId): number {
+    return this.#open.get(connection)?.size ?? 0;
+  }
+
+  /**
+   * Returns the total size of a connection's unanswered lease and session renewals. Scans all requests of the
+   * connection.
+   */
+  openRenewalBytes(connection: ConnectionId): number {
+    let bytes = 0;
+    for (const request of this.#open.get(connection)?.values() ?? []) {
+      if (request.kind === 'write' && isRenewal(request.operation)) bytes += request.operation.length;
+    }
+    return bytes;
+  }
+
+  /**
+   * Returns how many open requests a connection may have as its fair share of the node's limit (the parameter `of`).
+   * The limit is divided among the active principals by weight. Each principal's part is then divided equally among
+   * that principal's active connections.
+   */
+  fairShare({ connection, principal }: RequestOrigin, of: number): number {
+    const busy = this.memory.accountOf(principal)?.holders ?? 0;
+    const weight = quotaWeightOf(this.#weights, principal);
+    const all = this.memory.openWeight + (busy === 0 ? weight : 0);
+    return (of * weight) / all / (busy + (this.inFlight(connection) === 0 ? 1 : 0));
+  }
+
+  has(connection: ConnectionId, id: RequestId): boolean {
+    return this.#open.get(connection)?.has(id) ?? false;
+  }
+
+  add(request: ClientRequest): void {
+    const requests = this.#open.get(request.connection);
+    if (requests === undefined) throw new Error(`request on unknown connection ${request.connection}`);
+    const account = requests.size === 0 ? undefined : this.memory.accountOf(request.principal);
+    this.memory.reserve(account ?? this.memory.open(request.principal), requestMemoryBytes(request));
+    requests.set(request.id, request);
+    this.#counts[request.kind] += 1;
+    this.#nextDeadline = Math.min(this.#nextDeadline, request.deadline);
+  }
+
+  /** Closes a request. Returns true if the request was still open; the code that calls this must then answer it. */
+  settle(request: ClientRequest): boolean {
+    if (request.settled) return false;
+    request.settled = true;
+    const requests = this.#open.get(request.connection);
+    requests?.delete(request.id);
+    this.#counts[request.kind] -= 1;
+    const account = this.memory.accountOf(request.principal);
+    if (account === undefined) return true;
+    this.memory.reserve(account, -requestMemoryBytes(request));
+    if (requests?.size === 0) this.memory.close(account);
+    return true;
+  }
+
+  /** Closes a request without a response, because its client has cancelled it. */
+  cancel(connection: ConnectionId, id: RequestId): void {
+    const request = this.#open.get(connection)?.get(id);
+    if (request !== undefined) this.#abandon(request);
+  }
+
+  #abandon(request: ClientRequest): void {
+    if (this.settle(request)) this.#abandoned(request);
+  }
+
+  /** Abandons all open requests of a closed connection, without answering them. */
+  closeConnection(connection: ConnectionId): void {
+    for (const request of this.#open.get(connection)?.values() ?? []) this.#abandon(request);
+    this.#open.delete(connection);
+  }
+
+  /** Returns the open requests whose deadline has passed. */
+  expired(now: Millis): ClientRequest[] {
+    if (now < this.nextScanAt) return [];
+    const expired: ClientRequest[] = [];
+    this.#scannedAt = now;
+    this.#nextDeadline = Number.POSITIVE_INFINITY;
+    for (const request of this.all()) {
+      if (request.deadline <= now) expired.push(request);
+      else this.#nextDeadline = Math.min(this.#nextDeadline, request.deadline);
+    }
+    return expired;
+  }
+
+  *all(): Generator<ClientRequest> {
+    for (const requests of this.#open.values()) if (requests.size > 0) yield* requests.values();
+  }
+}
+
+function requestMemoryBytes(request: ClientRequest): number {
+  return REQUEST_OVERHEAD_BYTES + (request.kind === 'write' ? request.operation.length : request.bytes);
+}
+
+/**
+ * The estimated memory overhead of one key, condition or transaction step in a query, excluding its key and value
+ * bytes.
+ */
+const ITEM_BYTES = 128;
+
+/** Estimates the memory of a waiting query. */
+function queryBytes(query: AnyQuery): number {
+  if (query.type === 'leaseInspect') return ITEM_BYTES + (query.after?.length ?? 0);
+  if (isLeaseQuery(query)) return ITEM_BYTES;
+  switch (query.type) {
+    case 'sessionList':
+      return ITEM_BYTES;
+    case 'keyHistory':
+      return ITEM_BYTES + query.key.length;
+    case 'fenceVerify':
+      return ITEM_BYTES + query.waitQueue.length;
+    case 'fenceList':
+      return ITEM_BYTES + (query.after?.length ?? 0);
+    case 'get':
+    case 'scan':
+    case 'historical':
+    case 'txn':
+      return stepBytes(query);
+  }
+}
+
+function stepBytes(step: ReadStep): number {
+  if (step.type === 'historical') return stepBytes(step.read);
+  if (step.type === 'scan') return ITEM_BYTES + rangeBytes(step.range);
+  if (step.type === 'get') return sum(step.keys, ({ length }) => ITEM_BYTES + length);
+  return ITEM_BYTES + sum(step.when, compareBytes) + sum([...step.do, ...step.otherwise], stepBytes);
+}
+
+function compareBytes({ target, operand }: Compare): number {
+  return ITEM_BYTES + rangeBytes(target) + (operand.type === 'value' ? ITEM_BYTES + operand.value.length : 0);
+}
+
+function rangeBytes({ start, end }: KeyRange): number {
+  return start.length + (end?.length ?? 0);
+}
+
+function sum<T>(items: readonly T[], bytesOf: (item: T) => number): number {
+  let bytes = 0;
+  for (const item of items) bytes += bytesOf(item);
+  return bytes;
+}

@@ -1,0 +1,40 @@
+/** The types for a write that the leader is about to append to the log, and for the origin that awaits its result. */
+import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
+import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
+import type { EncodedRequest } from '../../../wire/log/envelope.ts';
+import type { WriteRequest } from '../requests/request-table.ts';
+
+export interface Proposal {
+  readonly origin: ProposalOrigin;
+  readonly encoded: EncodedRequest;
+  /** True if the number of affected keys is unbounded, as in a range deletion. `keys` then estimates that number. */
+  readonly mayTakeLong: boolean;
+  readonly keys: number;
+}
+
+/** The source of a proposal: a client of this node, a peer that forwarded a client's write, or the leader itself. */
+export type ProposalOrigin =
+  | { readonly type: 'client'; readonly request: WriteRequest }
+  | { readonly type: 'peer'; readonly batch: InboundBatch; readonly slot: number }
+  /**
+   * An operation that the leader creates itself. It is dropped when leadership ends, because the next leader creates
+   * such operations anew. The callback `onAppended` gets the log index, or null if the operation was not appended.
+   */
+  | { readonly type: 'own'; readonly onAppended: (index: LogIndex | null) => void };
+
+/** A batch of writes that another node has forwarded. The batch is answered in one message, once all have results. */
+export interface InboundBatch {
+  readonly peer: MemberId;
+  /**
+   * Identifies the peer connection on which the batch arrived. If the peer has reconnected, the response is dropped.
+   */
+  readonly link: number | null;
+  readonly batch: number;
+  readonly results: (ForwardResult | undefined)[];
+  missing: number;
+  /**
+   * Whether the leader may delay this batch under load. True if it contains a put, an increment or a transaction. Its
+   * other writes are then delayed too, because the whole batch is answered in one message.
+   */
+  readonly canWait: boolean;
+}

@@ -1,0 +1,198 @@
+/**
+ * Rules for ordering writes and for grouping them into log entries and into batches forwarded to the leader. Also
+ * defines the options of `WritePath`.
+ */
+import type { Principal, PrincipalWeights } from '../../../kv/contract/principal.ts';
+import type { Operation, OperationResponse } from '../../../kv/contract/operation-and-query-types.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { MemberId, Millis, Term } from '../../../raft/contract/types.ts';
+import type { EncodedRequest } from '../../../wire/log/envelope.ts';
+import { encodeEnvelope } from '../../../wire/log/envelope.ts';
+import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
+import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
+import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
+import { isSheddable, isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
+import { groupByBytes } from '../requests/group-by-bytes.ts';
+import type { ConnectionId } from '../../runtime/core/loop-types.ts';
+import type { WriteRequest } from '../requests/request-table.ts';
+import { proposalCostBytes, mayAffectManyKeys, isLongWrite } from './long-writes.ts';
+import type { InboundBatch, Proposal } from './proposal.ts';
+
+export function hasPriority(proposal: Proposal): boolean {
+  return !isSheddableProposal(proposal) && !isLongWrite(proposal);
+}
+
+/**
+ * Returns the principal under which the request is queued for fair scheduling. Renewals of leases and
+ * sessions, and operations that a node creates itself, get null. So they never wait behind a principal's other writes.
+ */
+export function queuePrincipalOf({ principal, operation }: EncodedRequest): Principal | null {
+  return principal === 'node' || isRenewal(operation) ? null : principal;
+}
+
+/**
+ * Returns the sender of a write: the client's connection, the peer that forwarded the write, or null for the leader's
+ * own operations. Writes from the same sender must stay in order.
+ */
+export function senderOf({ origin }: Proposal): ConnectionId | MemberId | null {
+  switch (origin.type) {
+    case 'client':
+      return origin.request.connection;
+    case 'peer':
+      return origin.batch.peer;
+    case 'own':
+      return null;
+  }
+}
+
+/**
+ * Whether two proposals belong to the same forwarded batch, and so must enter the log together. The leader reports the
+ * log positions of a whole batch in one message. If the batch were split, the follower could apply some of its writes
+ * before it learns their positions.
+ */
+export function areInSameBatch({ origin: one }: Proposal, { origin: other }: Proposal): boolean {
+  return one.type === 'peer' && other.type === 'peer' && one.batch === other.batch;
+}
+
+/** Returns the other nodes whose clients wait for these proposals. */
+export function forwardingPeersOf(proposals: readonly Proposal[]): ReadonlySet<MemberId> {
+  const peers = new Set<MemberId>();
+  for (const { origin } of proposals) if (origin.type === 'peer') peers.add(origin.batch.peer);
+  return peers;
+}
+
+export function createInboundBatch(
+  peer: MemberId,
+  link: number | null,
+  batch: number,
+  requests: readonly (EncodedRequest | ForwardResult)[],
+): InboundBatch {
+  const results = requests.map(() => undefined);
+  const hasDeferrable = requests.some((request) => 'operation' in request && isSheddable(request.operation));
+  return { peer, link, batch, results, missing: requests.length, canWait: hasDeferrable };
+}
+
+function isSheddableProposal({ origin, encoded }: Proposal): boolean {
+  return origin.type === 'peer' ? origin.batch.canWait : isSheddable(encoded.operation);
+}
+
+/** Stores the result of one request of a forwarded batch. Returns all results once none is missing, or else null. */
+export function recordResult(
+  inbound: InboundBatch,
+  slot: number,
+  result: ForwardResult,
+): ForwardResult[] | null {
+  inbound.results[slot] = result;
+  inbound.missing -= 1;
+  return inbound.missing > 0 ? null : inbound.results.filter((each) => each !== undefined);
+}
+
+export interface WritePathOptions {
+  readonly machine: StateMachine;
+  /** The most bytes of requests in one entry. A larger request has its own entry. */
+  readonly maxEntryBytes: number;
+  /** The most uncommitted bytes in the leader's log. Further writes wait in the fair queue. */
+  readonly maxProposedBytes: number;
+  readonly weights: PrincipalWeights | undefined;
+  /** How long a refused write waits before it is proposed again. */
+  readonly retryMs: Millis;
+  /** Returns why the operation is refused for lack of disk space or memory, or null if it may enter the log. */
+  readonly noSpaceReason: (operation: Uint8Array) => string | null;
+}
+
+/** The callbacks through which the write path answers clients. */
+export interface WriteResponses {
+  respond(request: WriteRequest, term: Term, response: OperationResponse): void;
+  failed(request: WriteRequest, code: ErrorCode, message: string, outcome: Outcome): void;
+}
+
+export function notLeaderResult(): ForwardResult {
+  return { accepted: false, code: 'NO_QUORUM', message: 'this node does not lead', outcome: 'not-applied' };
+}
+
+/**
+ * Divides proposals into log entries with at least one request each. `maxBytes` limits an entry's size plus a charge
+ * for the keys that it affects. A request that may take long to apply is always the last in its entry.
+ */
+export function groupIntoEntries(
+  proposals: readonly Proposal[],
+  maxBytes: number,
+): readonly (readonly Proposal[])[] {
+  return groupByBytes(
+    moveExpiriesLast(proposals),
+    proposalCostBytes,
+    maxBytes,
+    (proposal) => proposal.mayTakeLong,
+  );
+}
+
+/**
+ * Moves lease and session expiries behind the other proposals. An expiry may take long to apply, and delays all writes
+ * after it. With this order, a write that has already waited for one expiry is applied before the next.
+ */
+function moveExpiriesLast(proposals: readonly Proposal[]): readonly Proposal[] {
+  if (!proposals.some(isExpiryProposal)) return proposals;
+  return [...proposals.filter((each) => !isExpiryProposal(each)), ...proposals.filter(isExpiryProposal)];
+}
+
+function isExpiryProposal({ origin, encoded }: Proposal): boolean {
+  return origin.type === 'own' && isExpiry(encoded.operation);
+}
+
+/** Encodes the data of one entry. */
+export function encodeProposals(
+  proposals: readonly Proposal[],
+  clusterTimeMs: number,
+  weights?: PrincipalWeights,
+): Uint8Array {
+  return encodeEnvelope(
+    clusterTimeMs,
+    proposals.map(({ encoded }) => encoded),
+    weights,
+  );
+}
+
+/** Wraps an operation that the leader creates itself as a request without a session. */
+export function toInternalRequest(operation: Operation): EncodedRequest {
+  return {
+    session: 0n,
+    sequence: 0,
+    principal: 'node',
+    credential: '',
+    operation: encodeOperation(operation),
+  };
+}
+
+/**
+ * Groups writes into batches for forwarding to the leader. Renewals, writes that may affect many keys, and each
+ * principal's other writes get separate batches, because the leader may append them at different times. The leader
+ * reports log positions only once a whole batch is appended. So with a mixed batch, this node could apply a write
+ * before it knows that one of its own clients waits for the response.
+ */
+export function groupIntoForwardBatches(
+  requests: readonly WriteRequest[],
+  maxBytes: number,
+): readonly (readonly WriteRequest[])[] {
+  const renewals = requests.filter(({ operation }) => isRenewal(operation));
+  const others = requests.filter(({ operation }) => !isRenewal(operation));
+  const bytesOf = (request: WriteRequest): number =>
+    mayAffectManyKeys(request.operation) ? maxBytes : forwardedBytes(request);
+  return [...groupByPrincipal(others), renewals].flatMap((each) => groupByBytes(each, bytesOf, maxBytes));
+}
+
+function groupByPrincipal(requests: readonly WriteRequest[]): Iterable<readonly WriteRequest[]> {
+  const groups = new Map<Principal, WriteRequest[]>();
+  for (const request of requests) {
+    const group = groups.get(request.principal);
+    if (group === undefined) groups.set(request.principal, [request]);
+    else group.push(request);
+  }
+  return groups.values();
+}
+
+/**
+ * Returns an upper bound for the size of a forwarded write: its operation, its principal, and 40 bytes for the rest.
+ */
+export function forwardedBytes({ principal, operation }: WriteRequest): number {
+  return principal.length + operation.length + 40;
+}

@@ -1,0 +1,125 @@
+/**
+ * Forwards writes of this node's clients to the leader, in batches. The leader answers a batch when all of its writes
+ * are in the log. The bytes of unanswered batches are limited, because heartbeats and votes use the same connection.
+ */
+import { quotaWeightOf } from '../../../kv/contract/principal.ts';
+import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
+import type { MemberId } from '../../../raft/contract/types.ts';
+import { isSheddable } from '../../../wire/operations/write-priority.ts';
+import { FairQueue } from '../../scheduling/fair-queue.ts';
+import type { LoopPorts } from '../../runtime/core/loop-types.ts';
+import type { WriteRequest } from '../requests/request-table.ts';
+import {
+  groupIntoForwardBatches,
+  queuePrincipalOf,
+  forwardedBytes,
+  type WritePathOptions,
+} from './write-batches.ts';
+
+/**
+ * The most bytes of forwarded writes that may await a response from one leader. A peer connection drops append messages
+ * when its send buffer grows too large (transport/peers/link-tuning.ts). This limit is a quarter of that size.
+ */
+const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
+
+interface ForwardedBatch {
+  readonly peer: MemberId;
+  readonly requests: readonly WriteRequest[];
+  readonly bytes: number;
+}
+
+type WriteForwarderOptions = Pick<WritePathOptions, 'maxEntryBytes' | 'weights'>;
+
+export class WriteForwarder {
+  readonly #ports: Pick<LoopPorts, 'sendToPeer' | 'explain'>;
+  readonly #options: WriteForwarderOptions;
+  readonly #waiting = new FairQueue<WriteRequest>({
+    principalOf: queuePrincipalOf,
+    weightOf: ({ principal }) => quotaWeightOf(this.#options.weights, principal),
+    ownerOf: ({ connection }) => connection,
+    bytesOf: forwardedBytes,
+    hasPriority: ({ operation }) => !isSheddable(operation),
+    isObsolete: ({ settled }) => settled,
+    staysWith: () => false,
+  });
+  readonly #batches = new SequenceMap<ForwardedBatch>();
+  /**
+   * The bytes of unanswered batches, for each peer. They are counted separately so that a former leader that never
+   * answers does not block forwarding to the new one.
+   */
+  readonly #inFlightBytes = new Map<MemberId, number>();
+  #nextBatch: number;
+
+  /**
+   * `firstBatch` is the number of the first forwarded batch. It must exceed all numbers that this process has used
+   * before, because answers to earlier batches may still arrive (`LeaderView.firstBatch`).
+   */
+  constructor(
+    ports: Pick<LoopPorts, 'sendToPeer' | 'explain'>,
+    options: WriteForwarderOptions,
+    firstBatch: number,
+  ) {
+    this.#nextBatch = firstBatch;
+    this.#ports = ports;
+    this.#options = options;
+  }
+
+  /** The number of batches that the leader has not answered. */
+  get inFlightCount(): number {
+    return this.#batches.size;
+  }
+
+  /** Whether writes wait to be forwarded. */
+  get hasWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  push(request: WriteRequest): void {
+    this.#waiting.push(request);
+  }
+
+  /** Removes and returns the writes that are not forwarded yet. Call this when there is no leader to forward to. */
+  takeWaiting(): readonly WriteRequest[] {
+    return this.#waiting.takeAll();
+  }
+
+  send(leader: MemberId): void {
+    if (this.#waiting.length === 0) return;
+    const requests = this.#waiting.take(MAX_FORWARDED_BYTES - (this.#inFlightBytes.get(leader) ?? 0));
+    for (const group of groupIntoForwardBatches(requests, this.#options.maxEntryBytes)) {
+      const batch = this.#nextBatch++;
+      const bytes = group.reduce((sum, request) => sum + forwardedBytes(request), 0);
+      for (const request of group) request.mayApply = true;
+      this.#batches.set(batch, { peer: leader, requests: group, bytes });
+      this.#addInFlightBytes(leader, bytes);
+      this.#ports.explain?.(
+        { about: 'writes', peer: leader },
+        `writes forwarded to the leader: ${group.length} (batch ${batch})`,
+      );
+      this.#ports.sendToPeer(leader, { type: 'forward', batch, requests: group });
+    }
+  }
+
+  #addInFlightBytes(leader: MemberId, bytes: number): void {
+    this.#inFlightBytes.set(leader, (this.#inFlightBytes.get(leader) ?? 0) + bytes);
+  }
+
+  /** Marks a batch as answered and returns its writes, or null if no such batch is open with this peer. */
+  completeBatch(peer: MemberId, batch: number): readonly WriteRequest[] | null {
+    const sent = this.#batches.get(batch);
+    return sent === undefined || sent.peer !== peer ? null : this.#close(batch, sent);
+  }
+
+  /** Closes the unanswered batches of a disconnected peer, and returns their writes. */
+  abandonBatches(peer: MemberId): readonly WriteRequest[] {
+    return this.#batches
+      .entries()
+      .flatMap(([batch, sent]) => (sent.peer === peer ? this.#close(batch, sent) : []));
+  }
+
+  #close(batch: number, { peer, requests, bytes }: ForwardedBatch): readonly WriteRequest[] {
+    this.#batches.delete(batch);
+    this.#addInFlightBytes(peer, -bytes);
+    return requests;
+  }
+}

@@ -1,0 +1,395 @@
+/**
+ * The path of a write from admission to answer:
+ *
+ *   admitted ─┬─ this node leads ────────► proposed ──► appended (term, index, ordinal) ──► applied: answered
+ *             ├─ another node leads ─────► forwarded ─► appended                            overwritten: routed again
+ *             └─ no reachable leader ────► waiting ───► routed again when that changes
+ *
+ * If an entry of another term took the write's position, the write is known to be lost, and routing it again is safe.
+ * If the leader disconnects before it reports a position, the write may or may not be in the log, and the client gets
+ * the outcome `unknown` (Raft dissertation, section 6.3).
+ */
+import type { Raft } from '../../../raft/raft.ts';
+import { quotaWeightOf } from '../../../kv/contract/principal.ts';
+import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
+import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
+import type { RaftResult } from '../../../raft/contract/io.ts';
+import type { LogIndex, MemberId, Millis, RequestRef, Term } from '../../../raft/contract/types.ts';
+import type { EncodedRequest } from '../../../wire/log/envelope.ts';
+import type { ErrorCode } from '../../../wire/errors.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
+import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
+import type { ClusterClock } from '../leader/cluster-clock.ts';
+import { FairQueue } from '../../scheduling/fair-queue.ts';
+import { WriteForwarder } from './write-forwarder.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import { proposalCostBytes, LongWrites, mayAffectManyKeys } from './long-writes.ts';
+import type { LoopPorts } from '../../runtime/core/loop-types.ts';
+import { AppendedWrites } from './appended-writes.ts';
+import type { WriteRequest } from '../requests/request-table.ts';
+import { RequestQueue } from '../requests/request-queue.ts';
+import * as batches from './write-batches.ts';
+import type { WriteResponses, WritePathOptions } from './write-batches.ts';
+import type { InboundBatch, Proposal, ProposalOrigin } from './proposal.ts';
+import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+
+const OVERLOADED = 'the leader has too many writes that are not committed yet';
+const POSITION_TOO_LATE = "the write's entry was applied before the leader reported its position";
+const POSITION_WRONG = 'the leader reported a position for a write that its entry does not have';
+
+interface WritePathParts {
+  readonly raft: Raft;
+  readonly view: LeaderView;
+  readonly clock: ClusterClock;
+  readonly ports: LoopPorts;
+  readonly responses: WriteResponses;
+  readonly timers: TimerQueue;
+  readonly options: WritePathOptions;
+}
+
+export class WritePath {
+  readonly #raft: Raft;
+  readonly #view: LeaderView;
+  readonly #clock: ClusterClock;
+  readonly #ports: LoopPorts;
+  readonly #responses: WriteResponses;
+  readonly #options: WritePathOptions;
+
+  readonly #proposals = new FairQueue<Proposal>({
+    principalOf: ({ encoded }) => batches.queuePrincipalOf(encoded),
+    weightOf: ({ encoded }) => quotaWeightOf(this.#options.weights, encoded.principal),
+    ownerOf: batches.senderOf,
+    bytesOf: proposalCostBytes,
+    hasPriority: batches.hasPriority,
+    isObsolete: ({ origin }) => origin.type === 'client' && origin.request.settled,
+    staysWith: batches.areInSameBatch,
+  });
+  readonly #renewals: RenewalBatcher;
+  readonly #waiting = new RequestQueue<WriteRequest>();
+  readonly #retryTimer: Timer;
+  #nextRef: RequestRef = 1;
+  readonly #proposed = new SequenceMap<readonly (readonly Proposal[])[]>();
+  readonly #longWrites: LongWrites;
+  readonly #forwarding: WriteForwarder;
+  /** Writes with a position in the log, until they are applied. */
+  readonly appended: AppendedWrites;
+
+  constructor({ raft, view, clock, ports, responses, timers, options }: WritePathParts) {
+    this.#retryTimer = timers.add(() => this.routeWaiting());
+    this.#renewals = new RenewalBatcher(timers, (renewals) => this.#proposals.pushAll(renewals));
+    this.#raft = raft;
+    this.#view = view;
+    this.#clock = clock;
+    this.#ports = ports;
+    this.#responses = responses;
+    this.#options = options;
+    this.#longWrites = new LongWrites(options.machine, view);
+    this.#forwarding = new WriteForwarder(ports, options, view.firstBatch);
+    this.appended = new AppendedWrites({
+      respond: (request, term, response) => responses.respond(request, term, response),
+      lost: (requests) => this.#retryLost(requests),
+      missed: (request) => this.#failWithUnknownOutcome(request, 'UNAVAILABLE', POSITION_TOO_LATE),
+      missingFromEntry: (requests, by) => {
+        for (const request of requests) this.#failWithUnknownOutcome(request, 'INTERNAL', POSITION_WRONG);
+        // Close the connection to the faulty leader, as after any invalid frame.
+        ports.sendToPeer(by, { type: 'reject', code: 'FRAME_INVALID', message: POSITION_WRONG });
+      },
+    });
+  }
+
+  /**
+   * The number of proposals that are not in the log yet, plus the forwarded batches that the leader has not answered.
+   */
+  get pendingCount(): number {
+    return (
+      this.#proposals.length + this.#renewals.size + this.#proposed.size + this.#forwarding.inFlightCount
+    );
+  }
+
+  /**
+   * Queues the write as a proposal if this node leads, forwards it to the leader, or holds it until either is possible.
+   */
+  route(request: WriteRequest): void {
+    if (request.settled) return;
+    if (this.#hasOlderTermWrites) {
+      this.#holdWrite(request, 'a write that an earlier leader accepted may have to be repeated first');
+    } else if (this.#view.isLeader) {
+      this.#enqueueProposal({ type: 'client', request }, request);
+    } else if (this.#view.reachableLeader !== null) {
+      this.#forwarding.push(request);
+    } else {
+      this.#holdWrite(
+        request,
+        this.#view.leader === null ? 'there is no leader' : 'the leader is not connected',
+      );
+    }
+  }
+
+  #holdWrite(request: WriteRequest, reason: string): void {
+    if (this.#waiting.length === 0) this.#ports.explain?.({ about: 'writes' }, `writes wait: ${reason}`);
+    this.#waiting.push(request);
+  }
+
+  /**
+   * Whether new writes must wait to preserve the order of writes. A pending write from an earlier term may turn out to
+   * be lost, and must then be proposed again before newer writes. The wait ends when an entry of the current term is
+   * applied.
+   */
+  get #hasOlderTermWrites(): boolean {
+    return this.appended.hasOlderThan(this.#view.term);
+  }
+
+  /**
+   * Proposes an operation that the leader creates itself. No client waits for the operation, and it is never retried.
+   */
+  proposeInternal(operation: Operation, onAppended: (index: LogIndex | null) => void = () => {}): void {
+    const encoded = batches.toInternalRequest(operation);
+    if (isExpiry(encoded.operation)) this.#renewals.release();
+    const isLast = mayAffectManyKeys(encoded.operation);
+    this.#proposals.push({ origin: { type: 'own', onAppended }, encoded, mayTakeLong: isLast, keys: 0 });
+  }
+
+  #enqueueProposal(origin: ProposalOrigin, encoded: EncodedRequest): void {
+    const isLast = mayAffectManyKeys(encoded.operation);
+    const keys = isLast ? this.#longWrites.estimateKeys(encoded.operation) : 0;
+    const proposal = { origin, encoded, mayTakeLong: isLast, keys };
+    const full = this.#options.noSpaceReason(encoded.operation);
+    if (full !== null) return this.#reject(proposal, 'NO_SPACE', full);
+    if (!this.#renewals.addIfRenewal(proposal)) this.#proposals.push(proposal);
+  }
+
+  /** Routes all held writes again. Called when the leader or the connection to it has changed, and on retry. */
+  routeWaiting(): void {
+    this.#retryTimer.at = NEVER;
+    for (const request of this.#waiting.takeAll()) this.route(request);
+  }
+
+  /**
+   * Accepts a batch of writes that a peer has forwarded. The caller has validated them, and has replaced each invalid
+   * write with its rejection (a `ForwardResult`).
+   */
+  acceptForwarded(
+    peer: MemberId,
+    batch: number,
+    requests: readonly (EncodedRequest | ForwardResult)[],
+  ): void {
+    const inbound = batches.createInboundBatch(peer, this.#view.linkIdOf(peer), batch, requests);
+    if (!this.#view.isLeader) {
+      const count = `${requests.length} writes of the peer refused`;
+      this.#ports.explain?.({ about: 'writes', peer }, `${count}: this node does not lead (batch ${batch})`);
+    }
+    requests.forEach((request, slot) => {
+      if ('accepted' in request) return this.#recordForwardResult(inbound, slot, request);
+      if (!this.#view.isLeader) return this.#recordForwardResult(inbound, slot, batches.notLeaderResult());
+      this.#enqueueProposal({ type: 'peer', batch: inbound, slot }, request);
+    });
+  }
+
+  /**
+   * Passes the queued writes to the Raft core if this node leads, or else forwards them to the leader. The writes of
+   * many clients share one log entry or one message.
+   */
+  flush(now: Millis): void {
+    if (this.#proposals.length > 0) this.#flushProposals(now);
+    if (this.#forwarding.hasWaiting) this.#flushForwarded(now);
+  }
+
+  #flushForwarded(now: Millis): void {
+    const leader = this.#hasOlderTermWrites ? null : this.#view.reachableLeader;
+    if (leader !== null) return this.#forwarding.send(leader);
+    for (const request of this.#forwarding.takeWaiting())
+      this.#retryLater(request, now, 'the leader is not connected');
+  }
+
+  #flushProposals(now: Millis): void {
+    if (!this.#view.isLeader) {
+      for (const proposal of this.#proposals.takeAll()) this.#rerouteOrReject(proposal, now);
+      return;
+    }
+    const { maxProposedBytes, maxEntryBytes, weights } = this.#options;
+    const budgetBytes = this.#longWrites.isInProgress ? 0 : maxProposedBytes - this.#raft.uncommittedBytes;
+    const proposals = this.#proposals.take(budgetBytes);
+    if (proposals.length === 0) return;
+    const groups = batches.groupIntoEntries(proposals, maxEntryBytes);
+    const ref = this.#nextRef++;
+    const stamp = this.#clock.stamp(now);
+    this.#proposed.set(ref, groups);
+    const payloads = groups.map((group) => batches.encodeProposals(group, stamp, weights));
+    this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.forwardingPeersOf(proposals) }, now);
+  }
+
+  /** Handles the Raft core's response to a proposal: its position in the log, or a rejection. */
+  onProposalSettled(settled: Extract<RaftResult, { type: 'proposed' | 'rejected' }>, now: Millis): void {
+    const groups = this.#proposed.get(settled.ref);
+    if (groups === undefined)
+      throw new Error(`the Raft core returned a result for unknown proposal ${settled.ref}`);
+    this.#proposed.delete(settled.ref);
+    groups.forEach((group, offset) => {
+      if (settled.type === 'proposed')
+        this.#longWrites.recordAppended(group, settled.term, settled.first + offset);
+      group.forEach((proposal, ordinal) => {
+        if (settled.type === 'proposed') {
+          this.#onAppended(proposal, settled.term, settled.first + offset, ordinal);
+        } else if (settled.reason === 'overloaded') {
+          this.#reject(proposal, 'OVERLOADED', OVERLOADED);
+        } else {
+          this.#rerouteOrReject(proposal, now);
+        }
+      });
+    });
+  }
+
+  #onAppended({ origin }: Proposal, term: Term, index: LogIndex, ordinal: number): void {
+    if (origin.type === 'own') origin.onAppended(index);
+    else if (origin.type === 'client') this.#trackAppendedWrite(origin.request, term, index, ordinal, null);
+    else this.#recordForwardResult(origin.batch, origin.slot, { accepted: true, term, index, ordinal });
+  }
+
+  #trackAppendedWrite(
+    request: WriteRequest,
+    term: Term,
+    index: LogIndex,
+    ordinal: number,
+    by: MemberId | null,
+  ): void {
+    request.mayApply = true;
+    this.appended.add(request, term, index, ordinal, by);
+  }
+
+  /**
+   * Routes lost writes again, ahead of newer writes that are waiting. A write is lost if its entry can never commit.
+   */
+  #retryLost(requests: readonly WriteRequest[]): void {
+    if (requests.length > 0) {
+      const text = `${requests.length} writes are retried: another leader overwrote their log entries`;
+      this.#ports.explain?.({ about: 'writes' }, text);
+    }
+    const waiting = this.#waiting.takeAll();
+    for (const request of requests) request.mayApply = false;
+    for (const request of [...requests, ...waiting]) this.route(request);
+  }
+
+  /** Handles the leader's response to a batch that this node has forwarded. */
+  onForwardResponse(peer: MemberId, batch: number, results: readonly ForwardResult[], now: Millis): void {
+    this.#forwarding.completeBatch(peer, batch)?.forEach((request, slot) => {
+      if (request.settled) return;
+      const result = results[slot];
+      if (result === undefined)
+        return this.#failWithUnknownOutcome(request, 'INTERNAL', 'the response of the leader lacks a write');
+      if (result.accepted)
+        return this.#trackAppendedWrite(request, result.term, result.index, result.ordinal, peer);
+      request.mayApply = result.outcome === 'unknown';
+      if (result.code === 'NO_QUORUM' && !request.mayApply) this.#retryLater(request, now, result.message);
+      else this.#responses.failed(request, result.code, result.message, result.outcome);
+    });
+  }
+
+  /**
+   * Fails the unanswered writes that were forwarded to `peer`, with the outcome `unknown`. Called when the connection
+   * has closed or the peer's core has stopped.
+   */
+  peerDown(peer: MemberId): void {
+    const message = `the connection to the leader ${nodeNameOf(peer)} was lost before it answered`;
+    for (const request of this.#forwarding.abandonBatches(peer))
+      this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);
+  }
+
+  /** Fails the open writes of this node with NO_QUORUM. Called when there has been no leader for too long. */
+  failWithNoQuorum(message: string, now: Millis): void {
+    for (const request of this.#waiting.takeAll())
+      this.#responses.failed(request, 'NO_QUORUM', message, 'not-applied');
+    for (const request of this.appended.takeAll())
+      this.#failWithUnknownOutcome(request, 'NO_QUORUM', message);
+    this.#flushForwarded(now);
+  }
+
+  #reject(proposal: Proposal, code: ErrorCode, message: string): void {
+    this.#ports.explain?.({ about: 'writes' }, `write refused with ${code}: ${message}`);
+    if (proposal.origin.type === 'client') {
+      this.#responses.failed(proposal.origin.request, code, message, 'not-applied');
+    } else if (proposal.origin.type === 'peer') {
+      const { batch, slot } = proposal.origin;
+      this.#recordForwardResult(batch, slot, { accepted: false, code, message, outcome: 'not-applied' });
+    } else {
+      proposal.origin.onAppended(null);
+    }
+  }
+
+  /**
+   * Handles a proposal that this node cannot append, because it has lost or is transferring leadership. A write of this
+   * node's own client is retried, ahead of that client's later writes. A forwarded write is refused, so that the
+   * forwarding node retries it.
+   */
+  #rerouteOrReject(proposal: Proposal, now: Millis): void {
+    if (proposal.origin.type === 'client') {
+      // During a leadership transfer this node still leads but accepts no proposals, so the write must wait.
+      if (this.#view.isLeader)
+        this.#retryLater(proposal.origin.request, now, 'this node transfers its leadership');
+      else this.route(proposal.origin.request);
+    } else if (proposal.origin.type === 'peer')
+      this.#recordForwardResult(proposal.origin.batch, proposal.origin.slot, batches.notLeaderResult());
+    else proposal.origin.onAppended(null);
+  }
+
+  #retryLater(request: WriteRequest, now: Millis, reason: string): void {
+    if (request.settled) return;
+    this.#holdWrite(request, reason);
+    this.#retryTimer.runBy(now + this.#options.retryMs);
+  }
+
+  #failWithUnknownOutcome(request: WriteRequest, code: ErrorCode, message: string): void {
+    this.#responses.failed(request, code, message, 'unknown');
+  }
+
+  #recordForwardResult(inbound: InboundBatch, slot: number, result: ForwardResult): void {
+    const { peer, link, batch } = inbound;
+    const results = batches.recordResult(inbound, slot, result);
+    if (results === null || link !== this.#view.linkIdOf(peer)) return;
+    this.#ports.sendToPeer(peer, { type: 'forwarded', batch, results });
+  }
+}
+
+const RENEWAL_BATCH_INTERVAL_MS = 50;
+
+/**
+ * Batches renewals of leases and sessions. However many clients there are, renewals cause at most one log entry every
+ * 50 ms.
+ */
+class RenewalBatcher {
+  readonly #timer: Timer;
+  readonly #propose: (renewals: readonly Proposal[]) => void;
+  #batch: Proposal[] = [];
+  #notBefore: Millis = 0;
+
+  constructor(timers: TimerQueue, propose: (renewals: readonly Proposal[]) => void) {
+    this.#propose = propose;
+    this.#timer = timers.add((now) => {
+      this.#notBefore = now + RENEWAL_BATCH_INTERVAL_MS;
+      this.release();
+    });
+  }
+
+  get size(): number {
+    return this.#batch.length;
+  }
+
+  /** Holds the proposal back if it is a renewal of leases or sessions. Returns true if it did. */
+  addIfRenewal(proposal: Proposal): boolean {
+    if (!isRenewal(proposal.encoded.operation)) return false;
+    this.#batch.push(proposal);
+    this.#timer.runBy(this.#notBefore);
+    return true;
+  }
+
+  /**
+   * Proposes all renewals, due or not. They must be proposed before an entry that expires leases, so that renewals that
+   * arrived in time count.
+   */
+  release(): void {
+    const batch = this.#batch;
+    this.#batch = [];
+    this.#timer.at = NEVER;
+    this.#propose(batch);
+  }
+}

@@ -1,0 +1,161 @@
+/**
+ * Regularly reads the log and the snapshots from the disk, slowly enough not to disturb clients. Otherwise a damaged
+ * block would be found only when it is needed.
+ *
+ *   a chunk of a snapshot is damaged   the snapshot is removed and a new one made
+ *   a block of the log is damaged      a new snapshot replaces the log up to there (Snapshots.replaceLog)
+ *
+ * A snapshot cannot replace a damaged entry that is not applied yet. The next pass, which starts early after any
+ * damage, finds that entry again. If the node restarts before the log is replaced, the node finds the log incomplete
+ * and rejoins the cluster with an empty data directory (core-lifecycle.ts).
+ */
+import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
+import type { LogCheckCursor, LogStore, SnapshotManifest, SnapshotStore } from '../../../storage/index.ts';
+import type { Cancel } from '../../../transport/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { HostClock, ScrubSchedule } from '../../runtime/host/node-host.ts';
+
+export const SCRUB_SCHEDULE: ScrubSchedule = {
+  /** How fast the scrubber (a background check for damaged data) reads. Even a slow disk is 25 times as fast. */
+  bytesPerSecond: 4 * 1024 * 1024,
+  initialDelayMs: 60_000,
+  intervalMs: 3_600_000,
+  retryIntervalMs: 30_000,
+};
+
+/** The shortest pause between two reads of the scrubber. */
+const MIN_PAUSE_MS = 10;
+/** The node counts as busy if the scrubber's timer is delayed by more than this. */
+const LATE_MS = 20;
+/**
+ * The extra pause before the scrubber's next read when the node is busy. After the pause, the scrubber reads even if
+ * the node is still busy. Otherwise the data of an always busy node would never be checked.
+ */
+const BUSY_PAUSE_MS = 1_000;
+
+export interface ScrubberOptions {
+  readonly clock: HostClock;
+  readonly log: Pick<LogStore, 'check'>;
+  readonly store: Pick<SnapshotStore, 'manifests' | 'isManifestIntact' | 'read' | 'markDamaged'>;
+  readonly schedule: ScrubSchedule;
+  readonly isBusy: () => boolean;
+  /** Called when the log is damaged at the index `damagedAt`, to have a snapshot replace that part of the log. */
+  readonly replaceLog: (damagedAt: LogIndex) => void;
+  readonly warn: (message: string) => void;
+  readonly failed: (error: unknown) => void;
+}
+
+export interface ScrubStatus {
+  /** The time since the scrubber finished its last pass over the disk; -1 before the first pass has ended. */
+  readonly scrubbedMsAgo: Millis;
+  /** The number of bytes that the last pass read. */
+  readonly scrubbedBytes: number;
+  /** Describes each damaged snapshot or part of the log that the last pass found. */
+  readonly damaged: readonly string[];
+}
+
+export const NEVER_SCRUBBED: ScrubStatus = { scrubbedMsAgo: -1, scrubbedBytes: 0, damaged: [] };
+
+export class Scrubber {
+  readonly #options: ScrubberOptions;
+  #bytes = 0;
+  #found: string[] = [];
+  #last: { readonly endedAt: Millis; readonly bytes: number; readonly damaged: readonly string[] } | null =
+    null;
+  #cancel: Cancel = () => {};
+  #halted = false;
+
+  constructor(options: ScrubberOptions) {
+    this.#options = options;
+  }
+
+  get status(): ScrubStatus {
+    if (this.#last === null) return NEVER_SCRUBBED;
+    const { endedAt, bytes, damaged } = this.#last;
+    return { scrubbedMsAgo: this.#options.clock.now() - endedAt, scrubbedBytes: bytes, damaged };
+  }
+
+  start(): void {
+    this.#scheduleNextPass(this.#options.schedule.initialDelayMs);
+  }
+
+  halt(): void {
+    this.#halted = true;
+    this.#cancel();
+  }
+
+  #scheduleNextPass(delayMs: Millis): void {
+    this.#cancel = this.#options.clock.schedule(delayMs, () => {
+      this.#bytes = 0;
+      this.#found = [];
+      this.#checkLog(null);
+    });
+  }
+
+  #checkLog(cursor: LogCheckCursor | null): void {
+    const { log, store, failed, replaceLog } = this.#options;
+    log.check(cursor, (error, { bytes, next, damagedAt }) => {
+      if (this.#halted) return;
+      if (error !== null) return failed(error);
+      if (damagedAt !== null) {
+        this.#reportDamage(`the log at index ${damagedAt}`);
+        replaceLog(damagedAt);
+      }
+      this.#continueThrottled(bytes, () => {
+        if (next === null) this.#checkSnapshots(store.manifests, 0);
+        else this.#checkLog(next);
+      });
+    });
+  }
+
+  /** Checks the snapshots in the list one after another, beginning at `chunk` of the first one. */
+  #checkSnapshots([manifest, ...others]: readonly SnapshotManifest[], chunk: number): void {
+    if (manifest === undefined) return this.#finishPass();
+    const onRead = (bytes: Uint8Array | null): void => {
+      if (this.#halted) return;
+      // The snapshot was checked to its end, or was deleted meanwhile.
+      if (bytes === null) this.#checkSnapshots(others, 0);
+      else
+        this.#continueThrottled(bytes.length, () => this.#checkSnapshots([manifest, ...others], chunk + 1));
+    };
+    const onError = (error: unknown): void => {
+      if (this.#halted) return;
+      if (!QuorateError.is(error) || error.code !== 'CORRUPT') return this.#options.failed(error);
+      this.#reportDamage(`snapshot ${manifest.id}`);
+      this.#options.store.markDamaged(manifest);
+      this.#checkSnapshots(others, 0);
+    };
+    this.#read(manifest, chunk).then(onRead, onError);
+  }
+
+  async #read(manifest: SnapshotManifest, chunk: number): Promise<Uint8Array | null> {
+    const { store } = this.#options;
+    if (chunk > 0 || (await store.isManifestIntact(manifest))) return await store.read(manifest.id, chunk);
+    throw new QuorateError(
+      'CORRUPT',
+      `the manifest of snapshot ${manifest.id} differs from what was written`,
+    );
+  }
+
+  #reportDamage(what: string): void {
+    this.#found.push(what);
+    this.#options.warn(`${what} is damaged on disk; a new snapshot will replace it`);
+  }
+
+  #finishPass(): void {
+    const { clock, schedule } = this.#options;
+    this.#last = { endedAt: clock.now(), bytes: this.#bytes, damaged: this.#found };
+    this.#scheduleNextPass(this.#found.length === 0 ? schedule.intervalMs : schedule.retryIntervalMs);
+  }
+
+  #continueThrottled(bytes: number, next: () => void): void {
+    const { clock, schedule, isBusy } = this.#options;
+    this.#bytes += bytes;
+    const pauseMs = Math.max(MIN_PAUSE_MS, Math.ceil((bytes * 1_000) / schedule.bytesPerSecond));
+    const due = clock.now() + pauseMs;
+    this.#cancel = clock.schedule(pauseMs, () => {
+      if (isBusy() || clock.now() - due > LATE_MS) this.#cancel = clock.schedule(BUSY_PAUSE_MS, next);
+      else next();
+    });
+  }
+}

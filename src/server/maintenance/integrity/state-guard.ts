@@ -1,0 +1,170 @@
+/**
+ * Repairs a node whose state machine differs from the majority's (state-comparison.ts). The node stops serving at once,
+ * and fetches the state from a node of the majority:
+ *
+ *   1  disconnect clients, and transfer leadership
+ *   2  mark the state as wrong in the data directory, so that the repair resumes after a restart
+ *   3  fetch a snapshot from a node of the majority
+ *   4  restart Raft and the state machine from that snapshot, then delete the old snapshots and the mark
+ *
+ * The node's log and votes remain valid, because the state is derived from the log and never the reverse. So the node
+ * continues to vote and to acknowledge entries, and the cluster keeps its quorum during the repair.
+ */
+import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
+import type { Cancel } from '../../../transport/index.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { LoopEvent } from '../../runtime/core/loop-types.ts';
+import type { RunningCore } from '../../runtime/core/running-core.ts';
+import { StateComparison } from './state-comparison.ts';
+
+/**
+ * How long this node waits for a snapshot from one peer before it asks the next. The peer may have to make the snapshot
+ * first.
+ */
+const NEXT_PEER_AFTER_MS = 15_000;
+
+export interface StateGuardOptions {
+  readonly clock: HostClock;
+  readonly self: MemberId;
+  readonly voters: () => readonly MemberId[];
+  /** The interval at which the request for a snapshot is repeated while the state is wrong. */
+  readonly retryEveryMs: Millis;
+  readonly send: (peer: MemberId, message: PeerMessage) => void;
+  /** Called when this node's state is found to be wrong. The node must stop serving requests from it. */
+  readonly onDiverged: (reason: string) => void;
+  readonly warn: (message: string) => void;
+}
+
+interface Quarantine {
+  readonly reason: string;
+  readonly core: GuardedCore;
+  /** The snapshot that replaces the wrong state must contain at least the entry with this index. */
+  readonly minIndex: LogIndex;
+  readonly majority: readonly MemberId[];
+  readonly since: Millis;
+  from: MemberId | null;
+}
+
+type GuardedCore = Pick<RunningCore, 'machine' | 'markStateCorrupt' | 'refetchSnapshot'>;
+
+export interface ComparisonStatus {
+  /** The last index at which a majority, including this node, had the same state; 0 until there is one. */
+  readonly agreedIndex: LogIndex;
+  /**
+   * Describes a mismatch of state digests in which no state has a majority (logged as CORRUPT); null if there is none.
+   */
+  readonly undecided: string | null;
+}
+
+export class StateGuard {
+  readonly #options: StateGuardOptions;
+  readonly #comparison: StateComparison;
+  readonly #linked = new Set<MemberId>();
+  #core: GuardedCore | null = null;
+  #quarantine: Quarantine | null = null;
+  #cancelTick: Cancel = () => {};
+
+  constructor(options: StateGuardOptions) {
+    this.#options = options;
+    this.#comparison = new StateComparison({
+      ...options,
+      onDiverged: (index, majority) => this.#onDiverged(index, majority),
+    });
+  }
+
+  get isQuarantined(): boolean {
+    return this.#quarantine !== null;
+  }
+
+  /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
+  get waitingFor(): string | null {
+    if (this.#quarantine === null) return null;
+    const { reason, from } = this.#quarantine;
+    return `${reason}; ${from === null ? 'waiting for a connection to another node' : `fetching the state from ${nodeNameOf(from)}`}`;
+  }
+
+  /**
+   * True if the nodes' states differ and no majority has confirmed this node's state. The node then does not send its
+   * current state to peers, because a wrong state could spread to a majority.
+   */
+  get isUnconfirmed(): boolean {
+    return this.#comparison.isUnconfirmed;
+  }
+
+  get status(): ComparisonStatus {
+    const { agreedIndex, undecided } = this.#comparison;
+    return { agreedIndex, undecided };
+  }
+
+  /**
+   * Starts guarding the state of a newly started `NodeCore`. If the state was marked as wrong before a restart,
+   * `distrusted` is the reason and the repair resumes. Otherwise `distrusted` is null.
+   */
+  onCoreOpened(core: GuardedCore, distrusted: string | null): void {
+    this.#comparison.resetOwnDigests();
+    this.#core = core;
+    const { self, voters } = this.#options;
+    const others = voters().filter((id) => id !== self);
+    if (distrusted !== null) this.#beginQuarantine(core, distrusted, others);
+  }
+
+  /**
+   * Called when the consensus core has stopped. Forgets that its state machine was wrong, because the next core loads a
+   * new state machine.
+   */
+  onCoreClosed(): void {
+    this.halt();
+    this.#quarantine = null;
+  }
+
+  /** Stops reacting to a wrong state, and stops requesting snapshots. */
+  halt(): void {
+    this.#core = null;
+    this.#cancelTick();
+  }
+
+  publishDigest: StateComparison['publishDigest'] = (at, digest) => {
+    // Skip the comparison with other nodes if this node's state is already known to be wrong.
+    if (!this.isQuarantined) this.#comparison.publishDigest(at, digest);
+  };
+
+  handleEvent(event: LoopEvent): void {
+    if (event.type === 'peerUp') {
+      this.#linked.add(event.peer);
+      this.#comparison.peerUp(event.peer);
+    } else if (event.type === 'peerDown') {
+      this.#linked.delete(event.peer);
+      this.#comparison.peerDown(event.peer);
+    } else if (event.type === 'peerMessages') {
+      for (const message of event.messages) {
+        if (message.type === 'stateDigest') this.#comparison.receive(event.peer, message);
+      }
+    }
+  }
+
+  #onDiverged(index: LogIndex, majority: readonly MemberId[]): void {
+    if (this.#core === null || this.isQuarantined) return;
+    const reason = `its state at index ${index} differs from that of ${majority.map(nodeNameOf).join(' and ')}`;
+    this.#beginQuarantine(this.#core, reason, majority);
+    this.#options.onDiverged(reason);
+  }
+
+  #beginQuarantine(core: GuardedCore, reason: string, majority: readonly MemberId[]): void {
+    const minIndex = core.machine.appliedIndex;
+    this.#quarantine = { reason, core, minIndex, majority, since: this.#options.clock.now(), from: null };
+    core.markStateCorrupt();
+    this.#retrySnapshotFetch(this.#quarantine);
+  }
+
+  #retrySnapshotFetch(quarantine: Quarantine): void {
+    const { clock, retryEveryMs } = this.#options;
+    this.#cancelTick = clock.schedule(retryEveryMs, () => this.#retrySnapshotFetch(quarantine));
+    const { core, majority, minIndex, since } = quarantine;
+    const connected = majority.filter((id) => this.#linked.has(id));
+    const turn = Math.floor((clock.now() - since) / NEXT_PEER_AFTER_MS);
+    quarantine.from = connected[turn % connected.length] ?? null;
+    if (quarantine.from !== null) core.refetchSnapshot(quarantine.from, minIndex);
+  }
+}

@@ -1,0 +1,39 @@
+/** Decides when to repeat a failed operation. The pause doubles with each failure in a row. */
+import type { Millis } from '../../../raft/contract/types.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+
+const MIN_PAUSE_MS = 5_000;
+/**
+ * The longest pause between retries. A permanent failure needs an operator, and until then retries should not keep the
+ * disk and the network busy.
+ */
+const MAX_PAUSE_MS = 5 * 60_000;
+
+export class SnapshotBackoff {
+  readonly #clock: Pick<HostClock, 'now'>;
+  #pauseMs: Millis = MIN_PAUSE_MS;
+  #until: Millis = 0;
+
+  constructor(clock: Pick<HostClock, 'now'>) {
+    this.#clock = clock;
+  }
+
+  get isOver(): boolean {
+    return this.#clock.now() >= this.#until;
+  }
+
+  /**
+   * Records a failure and starts the next pause. Returns a text for the log that says when the next attempt follows.
+   */
+  failed(): string {
+    const pauseMs = this.#pauseMs;
+    this.#until = this.#clock.now() + pauseMs;
+    this.#pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
+    return `next attempt in ${pauseMs / 1_000} s`;
+  }
+
+  succeeded(): void {
+    this.#pauseMs = MIN_PAUSE_MS;
+    this.#until = 0;
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Provides snapshots to clients, as for backups. Each request names a log entry that the snapshot must include. If the
+ * snapshot in progress ends before that entry, the request waits for the next snapshot. A snapshot stays on disk until
+ * all its clients have released it.
+ */
+import type { Principal } from '../../../kv/contract/principal.ts';
+import type { LogIndex } from '../../../raft/contract/types.ts';
+import type { SnapshotStore } from '../../../storage/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
+import { Deferred } from '../../runtime/host/deferred.ts';
+
+/** The most snapshots that clients may hold at once. Each may keep an otherwise unneeded snapshot on disk. */
+const MAX_PINNED = 4;
+/** The most snapshots that one principal may hold at once, so that other principals can still make backups. */
+const MAX_PINNED_PER_PRINCIPAL = 2;
+
+export interface PinnedSnapshot {
+  readonly manifest: SnapshotManifest;
+  /** Reads one chunk of the snapshot. Rejects with CORRUPT if the chunk is missing or damaged. */
+  read(chunk: number): Promise<Uint8Array>;
+  release(): void;
+}
+
+interface SnapshotRequest {
+  readonly principal: Principal;
+  readonly through: LogIndex;
+  readonly made: Deferred<SnapshotManifest>;
+  id: string | null;
+}
+
+export class SnapshotsOnDemand {
+  readonly #store: Pick<SnapshotStore, 'manifests' | 'read'>;
+  readonly #requests = new Set<SnapshotRequest>();
+
+  constructor(store: Pick<SnapshotStore, 'manifests' | 'read'>) {
+    this.#store = store;
+  }
+
+  /** Whether a client waits for a snapshot that is not complete yet. */
+  get isAwaited(): boolean {
+    return [...this.#requests].some(({ id }) => id === null);
+  }
+
+  *inUse(): IterableIterator<string> {
+    for (const { id } of this.#requests) if (id !== null) yield id;
+  }
+
+  /**
+   * Resolves with a snapshot that contains the entry `through`, and keeps it on disk until it is released. Rejects with
+   * OVERLOADED, with the error of a failed snapshot, or with SHUTTING_DOWN if the node stops first.
+   */
+  async take(through: LogIndex, principal: Principal): Promise<PinnedSnapshot> {
+    if (this.#requests.size === MAX_PINNED) {
+      throw new QuorateError(
+        'OVERLOADED',
+        `${MAX_PINNED} snapshots of this node are being saved, which is the limit; try again later`,
+      );
+    }
+    const own = [...this.#requests].filter((request) => request.principal === principal).length;
+    if (own === MAX_PINNED_PER_PRINCIPAL) {
+      throw new QuorateError(
+        'OVERLOADED',
+        `${principal} is saving ${own} snapshots of this node, which is the limit for one principal`,
+      );
+    }
+    const request: SnapshotRequest = { principal, through, made: new Deferred(), id: null };
+    this.#requests.add(request);
+    const newest = this.#store.manifests[0];
+    if (newest !== undefined) this.made(newest);
+    const manifest = await request.made.promise;
+    return {
+      manifest,
+      read: async (chunk) => {
+        const bytes = await this.#store.read(manifest.id, chunk);
+        if (bytes !== null) return bytes;
+        throw new QuorateError('CORRUPT', `snapshot ${manifest.id} has lost its data`);
+      },
+      release: () => void this.#requests.delete(request),
+    };
+  }
+
+  made(manifest: SnapshotManifest): void {
+    for (const request of this.#requests) {
+      if (request.id !== null || manifest.last.index < request.through) continue;
+      request.id = manifest.id;
+      request.made.resolve(manifest);
+    }
+  }
+
+  /** Tells the waiting clients why there will be no snapshot. */
+  reject(error: QuorateError): void {
+    for (const request of this.#requests) {
+      if (request.id !== null) continue;
+      this.#requests.delete(request);
+      request.made.reject(error);
+    }
+  }
+
+  halt(): void {
+    this.reject(new QuorateError('SHUTTING_DOWN', 'the node stopped before the snapshot was made'));
+  }
+}

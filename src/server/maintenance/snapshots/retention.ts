@@ -1,0 +1,118 @@
+/**
+ * Decides which snapshots are kept, and which part of the log.
+ *
+ *   log            ├────────────────────────────────┤      begins at the oldest snapshot that is kept
+ *   snapshots      older           newest
+ *
+ * The older snapshot is used if the newest turns out to be damaged at a start. The log after the older snapshot serves
+ * followers that are behind. When disk space is low, the older snapshot and that part of the log are deleted. While two
+ * nodes have different states, the last snapshot from before the divergence is kept as well. A third node can replay
+ * the log from that snapshot, and so show which state is right.
+ */
+import type { LogIndex } from '../../../raft/contract/types.ts';
+import type { SnapshotManifest, SnapshotStore } from '../../../storage/index.ts';
+
+const RETAINED_SNAPSHOTS = 2;
+
+export interface RetentionOptions {
+  readonly store: SnapshotStore;
+  /** Returns the ids of the snapshots that are being sent to peers. The log after them must be kept too. */
+  readonly idsBeingSent: () => Iterable<string>;
+  /** Returns the ids of the snapshots that clients are downloading. The log after them need not be kept. */
+  readonly idsBeingSaved: () => Iterable<string>;
+  /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
+  readonly agreedIndex: () => LogIndex;
+  /** Deletes the log up to this index. */
+  readonly compact: (through: LogIndex) => void;
+  readonly warn: (message: string) => void;
+  readonly failed: (error: unknown) => void;
+}
+
+export class SnapshotRetention {
+  readonly #options: RetentionOptions;
+  #keepingNewest = false;
+  /**
+   * When disk space is low or the log is damaged, the node verifies its newest snapshot and deletes the older ones.
+   * This is the id of the snapshot that it last kept in that way; null if there is none.
+   */
+  #soleKeptId: string | null = null;
+  #halted = false;
+
+  constructor(options: RetentionOptions) {
+    this.#options = options;
+  }
+
+  halt(): void {
+    this.#halted = true;
+  }
+
+  /** Deletes the snapshots and the log that are no longer needed. Called after a new snapshot was made. */
+  prune(): void {
+    const { store, agreedIndex } = this.#options;
+    const kept = store.manifests.slice(0, RETAINED_SNAPSHOTS);
+    const agreed = store.manifests.find(({ last }) => last.index <= agreedIndex());
+    if (!this.#halted)
+      this.#deleteAllExcept(
+        agreed === undefined ? kept : [...kept, agreed],
+        kept.length === RETAINED_SNAPSHOTS,
+      );
+  }
+
+  /**
+   * Verifies the newest snapshot, and then deletes older snapshots and the log before it. Called repeatedly while disk
+   * space is low.
+   */
+  freeSpace(): void {
+    const { store, idsBeingSent, idsBeingSaved } = this.#options;
+    const [newest, ...older] = store.manifests;
+    if (newest?.id !== this.#soleKeptId) return this.#beginPruneToNewest('the disk is short of space');
+    if (newest === undefined || older.length === 0 || this.#halted) return;
+    // Delete older snapshots that were kept for a peer or a client, once those have finished reading them.
+    const inUse = new Set([...idsBeingSent(), ...idsBeingSaved()]);
+    if (older.some(({ id }) => !inUse.has(id))) this.#deleteAllExcept([newest], true);
+  }
+
+  /**
+   * Frees disk space after a new snapshot did not fit. Deletes the files of damaged snapshots even if no intact
+   * snapshot is left, because the new snapshot needs their space.
+   */
+  onNoSpace(): void {
+    if (this.#halted) return;
+    this.#deleteAllExcept(this.#options.store.manifests, false);
+    this.freeSpace();
+  }
+
+  /** Removes a damaged part of the log: verifies the newest snapshot, and then deletes everything before it. */
+  discardDamagedLog(): void {
+    this.#beginPruneToNewest('the log before the newest snapshot is damaged');
+  }
+
+  #beginPruneToNewest(why: string): void {
+    const [newest] = this.#options.store.manifests;
+    if (newest === undefined || this.#keepingNewest || this.#halted) return;
+    this.#keepingNewest = true;
+    this.#pruneToNewestIfIntact(newest, why).catch(this.#options.failed);
+  }
+
+  async #pruneToNewestIfIntact(newest: SnapshotManifest, why: string): Promise<void> {
+    const { store, warn } = this.#options;
+    const isWhole = await store.isIntact(newest);
+    this.#keepingNewest = false;
+    if (this.#halted || store.manifests[0] !== newest) return;
+    if (!isWhole) {
+      warn(`snapshot ${newest.id} is damaged`);
+      return store.markDamaged(newest);
+    }
+    this.#soleKeptId = newest.id;
+    warn(`${why}: only the newest snapshot is kept, ${newest.id}`);
+    this.#deleteAllExcept([newest], true);
+  }
+
+  #deleteAllExcept(kept: readonly SnapshotManifest[], compacts: boolean): void {
+    const { store, idsBeingSent, idsBeingSaved, compact, failed } = this.#options;
+    const withLog = new Set([...kept.map(({ id }) => id), ...idsBeingSent()]);
+    const oldest = store.manifests.findLast(({ id }) => withLog.has(id));
+    store.deleteAllExcept(new Set([...withLog, ...idsBeingSaved()])).catch(failed);
+    if (compacts && oldest !== undefined) compact(oldest.last.index);
+  }
+}

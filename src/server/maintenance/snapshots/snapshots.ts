@@ -1,0 +1,233 @@
+/** Manages the snapshots of a running node: makes them, sends them to peers, and fetches one if the node is behind. */
+import type { Principal } from '../../../kv/contract/principal.ts';
+import type { StateMachine } from '../../../kv/index.ts';
+import type { DecisionLogger } from '../../../raft/contract/io.ts';
+import type { LogIndex, MemberId, Term } from '../../../raft/contract/types.ts';
+import type { SnapshotStore } from '../../../storage/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
+import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
+import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
+import { type AppliedLogState, type AppliedLogTotals, SnapshotMaker } from './maker.ts';
+import { type PinnedSnapshot, SnapshotsOnDemand } from './on-demand.ts';
+import { SnapshotRetention } from './retention.ts';
+import { SnapshotSource } from './source.ts';
+import { AT_ONCE, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+
+/** How often snapshots are reviewed while one is wanted, made or fetched, or while disk space is low. */
+const ACTIVE_REVIEW_MS = 50;
+/** How often they are reviewed otherwise. Free disk space is measured at this interval. */
+const IDLE_REVIEW_MS = 1_000;
+
+export interface SnapshotsOptions {
+  readonly timers: TimerQueue;
+  /** Returns the position, term and membership of the state as it is now. */
+  readonly appliedState: () => AppliedLogState;
+  readonly store: SnapshotStore;
+  readonly machine: StateMachine;
+  readonly clock: HostClock;
+  readonly sendLimiter: BackgroundRateLimiter;
+  readonly writeLimiter: BackgroundRateLimiter;
+  readonly stages: StageTimer;
+  readonly clusterId: string;
+  readonly committedAtStart: LogIndex;
+  readonly everyLogBytes: number;
+  readonly installer: FetcherOptions['installer'];
+  readonly randomSuffix: () => string;
+  /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
+  readonly spaceFor: (freesBytes: number) => number;
+  /** Returns true while disk space is low. The node then deletes the snapshots and the log that it can do without. */
+  readonly isShortOfDisk: () => boolean;
+  /** Returns true while keys nearly fill this node's heap. */
+  readonly isShortOfMemory: () => boolean;
+  /** Returns the term that is stored on this node's disk. */
+  readonly durableTerm: () => Term;
+  /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
+  readonly isUnconfirmed: () => boolean;
+  /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
+  readonly agreedIndex: () => LogIndex;
+  readonly explain?: DecisionLogger | undefined;
+}
+
+export interface SnapshotsEffects {
+  /** Sends the message at once. */
+  send(peer: MemberId, message: PeerMessage): void;
+  made(manifest: SnapshotManifest): void;
+  compact(through: LogIndex): void;
+  fetching(manifest: SnapshotManifest, existingBytes: number): void;
+  /** Called when all chunks of a peer's snapshot are on disk. The core must be closed, and the snapshot installed. */
+  fetched(manifest: SnapshotManifest): void;
+  warn(message: string): void;
+  failed(error: unknown): void;
+}
+
+export class Snapshots {
+  readonly #options: SnapshotsOptions;
+  readonly #send: SnapshotsEffects['send'];
+  readonly #maker: SnapshotMaker;
+  readonly #source: SnapshotSource;
+  readonly #newFetcher: (machine: FetcherOptions['machine']) => SnapshotFetcher;
+  #fetcher: SnapshotFetcher;
+  readonly #retention: SnapshotRetention;
+  readonly #onDemand: SnapshotsOnDemand;
+  readonly #timer: Timer;
+  /** True if each applied entry leads to a review. Otherwise only the entry that makes a snapshot due does. */
+  #isActive = true;
+  #halted = false;
+  #isDistrusted = false;
+  /** True if the log is damaged: a snapshot is made as soon as possible, and the log before it is then deleted. */
+  #replacesLog = false;
+
+  constructor(options: SnapshotsOptions, effects: SnapshotsEffects) {
+    this.#options = options;
+    this.#send = effects.send.bind(effects);
+    this.#timer = options.timers.add(() => this.beginOrPruneIfDue());
+    this.#timer.runBy(AT_ONCE);
+    // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a majority has
+    // confirmed. Otherwise a wrong state could spread to a majority.
+    const isTrusted = ({ last }: SnapshotManifest): boolean =>
+      !options.isUnconfirmed() || last.index <= options.agreedIndex();
+    this.#source = new SnapshotSource({ ...options, ...effects, isTrusted });
+    this.#onDemand = new SnapshotsOnDemand(options.store);
+    this.#retention = new SnapshotRetention({
+      ...options,
+      ...effects,
+      idsBeingSent: () => this.#source.inUse(),
+      idsBeingSaved: () => this.#onDemand.inUse(),
+    });
+    const onNoSpace = (): void => this.#retention.onNoSpace();
+    // A fetched snapshot replaces this node's log and last snapshot, so their size counts as space that it frees.
+    const availableBytes = (): number => options.spaceFor(this.#maker.reclaimableBytes);
+    this.#newFetcher = (machine) =>
+      new SnapshotFetcher({ ...options, ...effects, availableBytes, onNoSpace, machine });
+    this.#fetcher = this.#newFetcher(options.machine);
+    const made = (manifest: SnapshotManifest): void => {
+      this.#onDemand.made(manifest);
+      this.#source.onSnapshotMade();
+      this.#retention.prune();
+      if (this.#replacesLog) this.#retention.discardDamagedLog();
+      this.#replacesLog = false;
+      effects.made(manifest);
+    };
+    const isAwaited = (appliedIndex: LogIndex): boolean =>
+      this.#replacesLog || this.#onDemand.isAwaited || this.#source.isAwaited(appliedIndex);
+    this.#maker = new SnapshotMaker({
+      ...options,
+      ...effects,
+      notMade: (error) => {
+        if (error.code === 'NO_SPACE') onNoSpace();
+        this.#onDemand.reject(error);
+      },
+      isAwaited,
+      isBackupAwaited: () => this.#onDemand.isAwaited,
+      made,
+    });
+  }
+
+  /** Called after each applied entry, so that all nodes make their regular snapshots at the same entries. */
+  onEntryApplied(log: AppliedLogTotals): void {
+    if (this.#maker.recordLogAndCheckDue(log) || this.#isActive) this.beginOrPruneIfDue();
+  }
+
+  /** Begins a snapshot if one is due, and deletes those that are no longer needed. */
+  beginOrPruneIfDue(): void {
+    const { machine, store, clock, isShortOfDisk, appliedState } = this.#options;
+    // The next applied entry repeats the review.
+    if (machine.isUnfinished) return void (this.#isActive = true);
+    const isShort = isShortOfDisk();
+    if (isShort) this.#retention.freeSpace();
+    this.#fetcher.discardObsolete();
+    this.#maker.beginIfDue(appliedState);
+    const isWanted =
+      store.hasLostSnapshot || this.#replacesLog || this.#onDemand.isAwaited || this.#source.hasWaitingPeers;
+    this.#isActive = isShort || isWanted || this.#maker.isRunning || this.#fetcher.isBehind;
+    this.#timer.at = clock.now() + (this.#isActive ? ACTIVE_REVIEW_MS : IDLE_REVIEW_MS);
+  }
+
+  /**
+   * Returns a snapshot that includes the log entry at index `through`, and waits for a new one if none does. Rejects
+   * with CORRUPT while this node's state differs from a peer's and no majority has confirmed it. Also rejects with
+   * OVERLOADED or SHUTTING_DOWN, and with NO_SPACE, IO_FAILED or INTERNAL if the snapshot cannot be made.
+   */
+  async take(through: LogIndex, principal: Principal): Promise<PinnedSnapshot> {
+    if (this.#options.isUnconfirmed()) {
+      const message =
+        'the state of this node differs from that of another one, and there is no majority for either';
+      throw new QuorateError('CORRUPT', message);
+    }
+    const taking = this.#onDemand.take(through, principal);
+    this.beginOrPruneIfDue();
+    return await taking;
+  }
+
+  get failure(): string | null {
+    return this.#maker.failure;
+  }
+
+  get isBehind(): boolean {
+    return this.#fetcher.isBehind;
+  }
+
+  requestSnapshot(leader: MemberId): void {
+    if (!this.#isDistrusted) this.#fetcher.requestSnapshot(leader);
+    this.#isActive = true;
+  }
+
+  /** Replaces a damaged log with a snapshot of the current state. If no such snapshot exists yet, one is made first. */
+  replaceLog(): void {
+    const { store, machine } = this.#options;
+    const exists = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;
+    if (exists) this.#retention.discardDamagedLog();
+    else this.#replacesLog = true;
+    this.#timer.runBy(AT_ONCE);
+  }
+
+  /** Stops making and sending snapshots, because this node's state is wrong. Existing snapshots stay on disk. */
+  markStateCorrupt(): void {
+    this.halt();
+    this.#halted = false;
+    this.#isDistrusted = true;
+    // The fetcher discards snapshots that end at or before the applied index. Give it an applied index of 0, because
+    // this node's wrong state must be replaced even by a snapshot that is no newer.
+    this.#fetcher = this.#newFetcher({ appliedIndex: 0 });
+  }
+
+  /**
+   * Asks the peer `from` for a snapshot that includes log index `minIndex`, to replace this node's wrong state. Call
+   * `markStateCorrupt` first.
+   */
+  refetch(from: MemberId, minIndex: LogIndex): void {
+    this.#fetcher.requestSnapshot(from, minIndex);
+  }
+
+  peerDown(peer: MemberId): void {
+    this.#fetcher.peerDown(peer);
+  }
+
+  /** Handles the peer's messages about snapshots, and ignores all others. */
+  receive(peer: MemberId, messages: readonly PeerMessage[]): void {
+    if (this.#halted) return;
+    for (const message of messages) {
+      if (this.#isDistrusted && message.type === 'snapshotRequest')
+        this.#send(peer, { type: 'snapshot', manifest: null });
+      else if (message.type === 'snapshotRequest') {
+        this.#source.onSnapshotRequest(peer, message.partialIds, message.minIndex);
+        this.#timer.runBy(AT_ONCE);
+      } else if (message.type === 'partRequest') this.#source.onPartRequest(peer, message.id, message.part);
+      else if (message.type === 'snapshot') this.#fetcher.onManifest(peer, message.manifest);
+      else if (message.type === 'part') this.#fetcher.onPart(peer, message.id, message.part, message.bytes);
+    }
+  }
+
+  /** Stops making, sending and fetching snapshots. Messages from peers are ignored after this call. */
+  halt(): void {
+    this.#halted = true;
+    this.#maker.halt();
+    this.#source.halt();
+    this.#fetcher.halt();
+    this.#retention.halt();
+    this.#onDemand.halt();
+  }
+}

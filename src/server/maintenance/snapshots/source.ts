@@ -1,0 +1,179 @@
+/**
+ * Sends a snapshot to a peer that lacks entries that this node has compacted. The receiver requests each part, so it
+ * controls the speed. The sender also limits the rate, so that clients are not delayed. Parts are sent in the order of
+ * their requests.
+ */
+import type { DecisionLogger } from '../../../raft/contract/io.ts';
+import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
+import { haveSameLastIndex, type SnapshotStore } from '../../../storage/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
+import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+import { chunkIndexOf, slicePart, countParts, MAX_PARTS } from './transfer-parts.ts';
+
+/** The most requests for parts that are queued for one receiver. Further requests are ignored. */
+const MAX_WAITING = 2 * MAX_PARTS;
+/**
+ * How long this node keeps a snapshot after a peer last requested a part of it. The time is long enough for the peer to
+ * restart and resume the download.
+ */
+const IN_USE_MS = 60_000;
+/**
+ * After a peer has received the last part of a snapshot, this node keeps the snapshot and the log after it for this
+ * long. The peer needs that time to install the snapshot and to resume replication.
+ */
+const INSTALLED_MS = 10_000;
+
+export interface SourceOptions {
+  readonly store: SnapshotStore;
+  readonly clock: HostClock;
+  readonly sendLimiter: BackgroundRateLimiter;
+  /** Whether the state in the snapshot is known to be right. */
+  readonly isTrusted: (manifest: SnapshotManifest) => boolean;
+  readonly send: (peer: MemberId, message: PeerMessage) => void;
+  readonly warn: (message: string) => void;
+  readonly failed: (error: unknown) => void;
+  readonly explain?: DecisionLogger | undefined;
+}
+
+interface OutgoingTransfer {
+  readonly peer: MemberId;
+  readonly manifest: SnapshotManifest;
+  requestedAt: Millis;
+  /** The numbers of the parts that the peer has requested and that are not sent yet. */
+  readonly waiting: number[];
+  isSending: boolean;
+  hasAll: boolean;
+  /** The last chunk that was read. */
+  chunk: { readonly chunkIndex: number; readonly bytes: Uint8Array } | null;
+}
+
+export class SnapshotSource {
+  readonly #options: SourceOptions;
+  readonly #transfers = new Map<string, OutgoingTransfer>();
+  /** The peers that wait for a new snapshot, each with the index that the snapshot must contain. */
+  readonly #waiting = new Map<MemberId, LogIndex>();
+  #halted = false;
+
+  constructor(options: SourceOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the snapshots that are being sent. */
+  *inUse(): IterableIterator<string> {
+    const now = this.#options.clock.now();
+    for (const { manifest, requestedAt, hasAll } of this.#transfers.values()) {
+      if (now - requestedAt <= (hasAll ? INSTALLED_MS : IN_USE_MS)) yield manifest.id;
+    }
+  }
+
+  halt(): void {
+    this.#halted = true;
+  }
+
+  /** Whether a peer waits for a new snapshot, and this node has applied enough of the log to make it. */
+  isAwaited(appliedIndex: LogIndex): boolean {
+    return [...this.#waiting.values()].some((minIndex) => minIndex <= appliedIndex);
+  }
+
+  get hasWaitingPeers(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** Offers a newly completed snapshot to the peers that wait for one. */
+  onSnapshotMade(): void {
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const [peer, least] of waiting) this.onSnapshotRequest(peer, [], least);
+  }
+
+  /**
+   * Answers a peer's request for a snapshot that includes log index `least`. `begun` lists the snapshots that the peer
+   * has partly received; one of those is preferred. If no snapshot is recent enough, answers once the next one is made.
+   */
+  onSnapshotRequest(peer: MemberId, begun: readonly string[], minIndex: LogIndex): void {
+    const { store, clock, send, isTrusted, explain } = this.#options;
+    const trusted = store.manifests.filter(isTrusted);
+    const manifests = trusted.filter(({ last }) => last.index >= minIndex);
+    const isBegun = ({ id }: SnapshotManifest): boolean => begun.some((each) => haveSameLastIndex(each, id));
+    const manifest = manifests.find(isBegun) ?? manifests[0] ?? null;
+    // If a new snapshot is needed, let the peer wait for it only if all existing snapshots are trusted. An untrusted
+    // snapshot means that this node's state may be wrong, and a new snapshot would contain the same error.
+    const mayCome = trusted.length === store.manifests.length;
+    if (manifest === null && mayCome) {
+      explain?.(
+        { about: 'snapshots', peer },
+        `the peer waits for a snapshot that contains entry ${minIndex}`,
+      );
+      return void this.#waiting.set(peer, minIndex);
+    }
+    explain?.(
+      { about: 'snapshots', peer },
+      manifest === null
+        ? 'no snapshot for the peer: the state of this node may be wrong'
+        : `the peer gets snapshot ${manifest.id}, ${manifest.bytes} bytes`,
+    );
+    if (manifest !== null) {
+      const transfer = { peer, manifest, waiting: [], isSending: false, hasAll: false, chunk: null };
+      this.#transfers.set(peer, { ...transfer, requestedAt: clock.now() });
+    }
+    send(peer, { type: 'snapshot', manifest });
+  }
+
+  onPartRequest(peer: MemberId, id: string, part: number): void {
+    const transfer = this.#transfers.get(peer);
+    // Refuse the part if this node has no record of the transfer, as after a restart, or if the snapshot may contain a
+    // wrong state. The receiver then starts again.
+    if (transfer?.manifest.id !== id || !this.#options.isTrusted(transfer.manifest))
+      return this.#options.send(peer, { type: 'part', id, part, bytes: null });
+    if (transfer.waiting.length === MAX_WAITING) return;
+    transfer.requestedAt = this.#options.clock.now();
+    transfer.waiting.push(part);
+    if (!transfer.isSending) this.#sendNextPart(transfer);
+  }
+
+  #sendNextPart(transfer: OutgoingTransfer): void {
+    const part = transfer.waiting.shift();
+    transfer.isSending = part !== undefined && !this.#halted;
+    if (part === undefined || this.#halted) return;
+    const chunkIndex = chunkIndexOf(part);
+    if (transfer.chunk?.chunkIndex === chunkIndex)
+      return this.#sendThrottled(transfer, part, transfer.chunk.bytes);
+    this.#readChunk(transfer, chunkIndex).then(
+      (bytes) => this.#sendThrottled(transfer, part, bytes),
+      (error: unknown) => this.#options.failed(error),
+    );
+  }
+
+  /** Returns null if the chunk is missing or damaged. The receiver then looks for another snapshot. */
+  async #readChunk(transfer: OutgoingTransfer, chunkIndex: number): Promise<Uint8Array | null> {
+    const { store, warn } = this.#options;
+    const { manifest } = transfer;
+    try {
+      const bytes = await store.read(manifest.id, chunkIndex);
+      transfer.chunk = bytes === null ? null : { chunkIndex, bytes };
+      return bytes;
+    } catch (error) {
+      if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
+      warn(`${error.message}; it is no longer used`);
+      store.markDamaged(manifest);
+      return null;
+    }
+  }
+
+  #sendThrottled(transfer: OutgoingTransfer, part: number, chunk: Uint8Array | null): void {
+    const { store, clock, sendLimiter, send } = this.#options;
+    const bytes = chunk === null ? null : slicePart(chunk, part, store.chunkBytes);
+    const waitMs = sendLimiter.waitMs();
+    sendLimiter.consume(bytes?.length ?? 0);
+    const sendPart = (): void => {
+      if (this.#halted || this.#transfers.get(transfer.peer) !== transfer) return;
+      send(transfer.peer, { type: 'part', id: transfer.manifest.id, part, bytes });
+      transfer.hasAll = part === countParts(transfer.manifest, store.chunkBytes) - 1;
+      this.#sendNextPart(transfer);
+    };
+    if (waitMs < 1) sendPart();
+    else clock.schedule(waitMs, sendPart);
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Checks the free disk space of a node once a second:
+ *
+ *   too little to start   the node waits, and starts as soon as there is enough
+ *   below the reserve     the node logs a warning and notifies all other nodes (shortage-tracker.ts)
+ *   nearly full           the node stops if the other nodes form a majority without it; after a restart it waits for
+ *                         space. If they do not form a majority, writes that grow the store are refused
+ *
+ * If the first check cannot determine the free space, no further checks are made.
+ */
+import type { Cancel } from '../../../transport/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
+import type { Logger } from '../../runtime/host/logger.ts';
+import type { LoopEvent } from '../../runtime/core/loop-types.ts';
+import type { NodeSettings } from '../../config/settings.ts';
+import { isNearlyFull, isDiskLow, minFreeBytesToStart } from './disk-thresholds.ts';
+import type { ShortageTracker } from './shortage-tracker.ts';
+
+export const POLL_INTERVAL_MS = 1_000;
+/**
+ * The node stops after this many consecutive checks have found its disk nearly full. It stops only if the other nodes
+ * have space and form a majority. Their disks often fill up at the same time, so the delay lets them report that first.
+ */
+const POLLS_BEFORE_STOPPING = 3;
+const MIB = 1_024 * 1_024;
+
+type DiskMonitorSettings = Pick<NodeSettings, 'dataDir' | 'diskReserveBytes'>;
+
+type MonitoredHost = Pick<NodeHost, 'freeBytes'> & { readonly clock: Pick<HostClock, 'schedule'> };
+
+export interface MonitoredNode {
+  post(event: LoopEvent): void;
+  /** Returns the object that tracks which nodes are short of space; null until this node has joined its cluster. */
+  shortages(): Pick<ShortageTracker, 'rejection' | 'hasQuorumWithoutSelf'> | null;
+  fail(error: QuorateError): void;
+}
+
+interface DiskMonitorParts {
+  readonly settings: DiskMonitorSettings;
+  readonly machine: MonitoredHost;
+  readonly log: Logger;
+  readonly node: MonitoredNode;
+}
+
+export class DiskMonitor {
+  readonly #settings: DiskMonitorSettings;
+  readonly #machine: MonitoredHost;
+  readonly #log: Logger;
+  readonly #node: MonitoredNode;
+  #freeBytes: number | null = null;
+  #isShort = false;
+  #nearlyFullPolls = 0;
+  /** The last logged reason for refusing writes that grow the store; null while they are accepted. */
+  #rejection: string | null = null;
+  #onEnoughSpace: (() => void) | null = null;
+  #cancelPoll: Cancel = () => {};
+  #stopped = false;
+
+  constructor({ settings, machine, log, node }: DiskMonitorParts) {
+    this.#settings = settings;
+    this.#machine = machine;
+    this.#log = log;
+    this.#node = node;
+  }
+
+  /** The free disk space at the last successful check; null while it is unknown. */
+  get freeBytes(): number | null {
+    return this.#freeBytes;
+  }
+
+  /**
+   * Describes the free disk space that the node needs before it can start; null if the node is not waiting for space.
+   */
+  get waitingFor(): string | null {
+    return this.#onEnoughSpace === null ? null : `it needs ${this.#spaceNeededMessage}`;
+  }
+
+  get #spaceNeededMessage(): string {
+    return `${formatMebibytes(minFreeBytesToStart(this.#settings.diskReserveBytes))} of free disk space`;
+  }
+
+  /**
+   * Makes the first check. Returns false if there is too little space to start; `onEnoughSpace` is called when there is
+   * enough.
+   */
+  async checkSpaceToStart(onEnoughSpace: () => void): Promise<boolean> {
+    const { diskReserveBytes } = this.#settings;
+    if (diskReserveBytes === 0) return true;
+    const freeBytes = await new Promise<number | null>((resolve) => {
+      this.#machine.freeBytes(this.#settings.dataDir, resolve);
+    });
+    if (freeBytes === null) return true;
+    if (freeBytes < minFreeBytesToStart(diskReserveBytes)) {
+      this.#onEnoughSpace = onEnoughSpace;
+      this.#log.warn({ freeBytes }, `waiting for ${this.#spaceNeededMessage}`);
+    }
+    this.#onPolled(freeBytes);
+    return this.#onEnoughSpace === null;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#cancelPoll();
+  }
+
+  readonly #poll = (): void =>
+    this.#machine.freeBytes(this.#settings.dataDir, (bytes) => this.#onPolled(bytes));
+
+  #onPolled(freeBytes: number | null): void {
+    if (this.#stopped) return;
+    this.#cancelPoll = this.#machine.clock.schedule(POLL_INTERVAL_MS, this.#poll);
+    // If this check could not determine the free space, keep the previous value.
+    if (freeBytes === null) return;
+    this.#freeBytes = freeBytes;
+    this.#updateShortage(freeBytes);
+  }
+
+  #updateShortage(freeBytes: number): void {
+    const { diskReserveBytes } = this.#settings;
+    if (this.#onEnoughSpace !== null) {
+      if (freeBytes < minFreeBytesToStart(diskReserveBytes)) return;
+      const goOn = this.#onEnoughSpace;
+      this.#onEnoughSpace = null;
+      return goOn();
+    }
+    const wasShort = this.#isShort;
+    this.#isShort = isDiskLow(freeBytes, diskReserveBytes, wasShort);
+    if (this.#isShort !== wasShort) this.#logShortage(freeBytes);
+    if (this.#isShort || wasShort) this.#node.post({ type: 'space', of: 'disk', isShort: this.#isShort });
+    this.#logWriteRejection();
+    this.#stopIfNearlyFull(freeBytes);
+  }
+
+  #logShortage(freeBytes: number): void {
+    const facts = { freeBytes, diskReserveBytes: this.#settings.diskReserveBytes };
+    if (this.#isShort) this.#log.warn(facts, 'free disk space is below diskReserveBytes');
+    else this.#log.info(facts, 'enough disk space is free again');
+  }
+
+  #logWriteRejection(): void {
+    const rejection = this.#node.shortages()?.rejection ?? null;
+    if (rejection === this.#rejection) return;
+    this.#rejection = rejection;
+    if (rejection === null) this.#log.info({}, 'writes that grow the store are accepted again');
+    else this.#log.warn({}, `writes that grow the store are refused: ${rejection}`);
+  }
+
+  #stopIfNearlyFull(freeBytes: number): void {
+    const isNearly = isNearlyFull(freeBytes, this.#settings.diskReserveBytes);
+    const leaves = isNearly && this.#node.shortages()?.hasQuorumWithoutSelf === true;
+    this.#nearlyFullPolls = leaves ? this.#nearlyFullPolls + 1 : 0;
+    if (this.#nearlyFullPolls < POLLS_BEFORE_STOPPING) return;
+    const message = `the disk has only ${formatMebibytes(freeBytes)} left: this node stops before it is full, and the others continue`;
+    const hint = `free some space and start the node again; it waits for ${this.#spaceNeededMessage}, then continues`;
+    this.#node.fail(new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } }));
+  }
+}
+
+function formatMebibytes(bytes: number): string {
+  return `${Math.floor(bytes / MIB)} MiB`;
+}

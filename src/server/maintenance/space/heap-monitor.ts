@@ -1,0 +1,112 @@
+/**
+ * Watches the heap of a node. A node whose memory is nearly full of keys reports a shortage, like a node whose disk is
+ * full. The leader then refuses writes that increase the amount of data, before a node runs out of memory
+ * (shortage-tracker.ts).
+ *
+ *   used after a collection   0 ────────────── 65 % ────── 75 % ────────── heap limit
+ *                                              no longer   short            V8 ends the process
+ *                                              short
+ */
+import type { Cancel } from '../../../transport/index.ts';
+import type { HeapMeter, HostClock } from '../../runtime/host/node-host.ts';
+import type { Logger } from '../../runtime/host/logger.ts';
+import type { LoopEvent } from '../../runtime/core/loop-types.ts';
+
+/** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
+export const POLL_INTERVAL_MS = 250;
+/**
+ * The interval between heap checks while heap usage is close to the level at which the node reports a shortage. The
+ * interval is very short, because writes could quickly use up the rest of a small heap.
+ */
+const FAST_POLL_INTERVAL_MS = 25;
+/**
+ * While memory is low, the node requests a full garbage collection after this many heap checks, to learn whether
+ * deleted keys have freed memory. The interval is long because a collection slows the node down. All nodes store the
+ * same keys, so they would all be slow together.
+ */
+const POLLS_BETWEEN_COLLECTIONS = 40;
+const POLLS_PER_REPORT = 4;
+export const SHORTAGE_START_SHARE = 0.75;
+const SHORTAGE_END_SHARE = 0.65;
+
+export interface HeapStatus {
+  readonly liveBytes: number;
+  readonly limitBytes: number;
+}
+
+interface HeapMonitorParts {
+  readonly heap: HeapMeter;
+  readonly clock: Pick<HostClock, 'schedule'>;
+  readonly log: Logger;
+  readonly post: (event: LoopEvent) => void;
+}
+
+export class HeapMonitor {
+  readonly #heap: HeapMeter;
+  readonly #clock: Pick<HostClock, 'schedule'>;
+  readonly #log: Logger;
+  readonly #post: (event: LoopEvent) => void;
+  #isShort = false;
+  /**
+   * While a requested full garbage collection is pending: the number of full collections that had run before the
+   * request. Otherwise null.
+   */
+  #awaitedSince: number | null = null;
+  #pollsSinceCollection = 0;
+  #cancelPoll: Cancel = () => {};
+
+  constructor({ heap, clock, log, post }: HeapMonitorParts) {
+    this.#heap = heap;
+    this.#clock = clock;
+    this.#log = log;
+    this.#post = post;
+  }
+
+  get status(): HeapStatus {
+    return { liveBytes: this.#heap.lastFullGc().bytes, limitBytes: this.#heap.limitBytes };
+  }
+
+  start(): void {
+    const isClose = !this.#isShort && this.#heap.usedBytes() >= SHORTAGE_END_SHARE * this.#heap.limitBytes;
+    this.#cancelPoll = this.#clock.schedule(isClose ? FAST_POLL_INTERVAL_MS : POLL_INTERVAL_MS, this.#poll);
+  }
+
+  stop(): void {
+    this.#cancelPoll();
+    this.#heap.stop();
+  }
+
+  readonly #poll = (): void => {
+    this.start();
+    this.#pollsSinceCollection += 1;
+    // Skip the garbage collection if heap usage, garbage included, is below the shortage threshold.
+    if (!this.#isShort && this.#heap.usedBytes() < SHORTAGE_START_SHARE * this.#heap.limitBytes) return;
+    const { bytes, collections } = this.#heap.lastFullGc();
+    if (this.#awaitedSince === null) {
+      if (this.#isShort && this.#pollsSinceCollection % POLLS_PER_REPORT === 0) this.#postShortageEvent();
+      if (this.#isShort && this.#pollsSinceCollection < POLLS_BETWEEN_COLLECTIONS) return;
+      this.#awaitedSince = collections;
+      this.#heap.collect();
+    } else if (collections > this.#awaitedSince) {
+      this.#awaitedSince = null;
+      this.#pollsSinceCollection = 0;
+      this.#updateShortage(bytes);
+    }
+  };
+
+  #updateShortage(bytes: number): void {
+    const { limitBytes } = this.#heap;
+    const wasShort = this.#isShort;
+    this.#isShort = bytes >= limitBytes * (wasShort ? SHORTAGE_END_SHARE : SHORTAGE_START_SHARE);
+    if (this.#isShort && !wasShort) {
+      this.#log.warn({ heapBytes: bytes, limitBytes }, 'little memory is left for more keys');
+    } else if (wasShort && !this.#isShort) {
+      this.#log.info({ heapBytes: bytes, limitBytes }, 'enough memory is left for more keys again');
+    }
+    if (this.#isShort || wasShort) this.#postShortageEvent();
+  }
+
+  #postShortageEvent(): void {
+    this.#post({ type: 'space', of: 'memory', isShort: this.#isShort });
+  }
+}

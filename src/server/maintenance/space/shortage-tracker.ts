@@ -1,0 +1,234 @@
+/**
+ * Tracks which nodes are short of disk space or memory. A node that is short notifies all other nodes repeatedly, and
+ * once more when the shortage ends. So a new leader knows of all shortages without asking.
+ *
+ *   no majority has enough space   the leader refuses writes that grow the store, before they enter the log
+ *   only the leader is short       the leader transfers leadership to a voter that has enough
+ *
+ * A disconnected voter's last report stays valid for `GONE_AFTER_MS`. After that, the voter counts as unable to store
+ * anything. Otherwise writes could fill the disk of a node that the remaining majority needs, and then not even a
+ * delete could be committed.
+ */
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
+import { touchedKeysOf } from '../../../ops/touched-keys.ts';
+import { membersOf, highestValueReachedByQuorum, votersOf } from '../../../raft/members/quorum.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { MemberId, Millis, RequestRef } from '../../../raft/contract/types.ts';
+import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import { RESOURCES, type StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LoopPorts } from '../../runtime/core/loop-types.ts';
+import type { NodeLimits } from '../../config/settings.ts';
+import { AT_ONCE, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
+import { stepsBesideJobMoves } from './job-moves.ts';
+
+/**
+ * How often the decision to refuse writes or transfer leadership is reviewed while a node is short of space. It matches
+ * the interval of the disk checks.
+ */
+const REVIEW_EVERY_MS = 1_000;
+/**
+ * A voter that is disconnected for this long counts as unable to store entries. The delay is longer than a restart. The
+ * writes accepted during the delay fit into the space that each node keeps free (`diskReserveBytes`).
+ */
+export const GONE_AFTER_MS = 10_000;
+/**
+ * The shortest interval between two attempts to transfer leadership for lack of space. It is long because writes wait
+ * during each attempt, and a failed attempt is likely to fail again.
+ */
+export const TRANSFER_RETRY_MS = 10_000;
+/**
+ * The request id (`ref`) of the leadership transfers that this class starts. It must differ from the ids in
+ * loop/graceful-shutdown.ts and leader/transfer-requests.ts.
+ */
+const TRANSFER_REF = 1;
+
+interface PeerShortage {
+  readonly of: ReadonlySet<StorageResourceKind>;
+  readonly link: number | null;
+}
+
+/** What this class needs of leader/transfer-requests.ts. */
+interface Transfers {
+  successor(now: Millis): MemberId | null;
+  transferTo(to: MemberId, ref: RequestRef, now: Millis): void;
+}
+
+interface ShortageTrackerParts {
+  readonly transfers: () => Transfers;
+  readonly raft: Raft;
+  readonly machine: StateMachine;
+  readonly view: LeaderView;
+  readonly limits: NodeLimits;
+  readonly ports: Pick<LoopPorts, 'sendToPeer'>;
+  readonly timers: TimerQueue;
+}
+
+export class ShortageTracker {
+  readonly #raft: Raft;
+  readonly #machine: StateMachine;
+  readonly #view: LeaderView;
+  readonly #limits: NodeLimits;
+  readonly #transfers: () => Transfers;
+  readonly #ports: Pick<LoopPorts, 'sendToPeer'>;
+  /** The resources (disk, memory) that this node is short of. */
+  readonly #own = new Set<StorageResourceKind>();
+  /**
+   * The peers that have reported a shortage of disk space or memory, each with the connection that carried its report.
+   */
+  readonly #shortPeers = new Map<MemberId, PeerShortage>();
+  /** The disconnected voters, each with the time at which it was first found disconnected. */
+  readonly #goneSince = new Map<MemberId, Millis>();
+  #rejection: string | null = null;
+  /** Set while a node is short of space. */
+  readonly #reviewTimer: Timer;
+  #nextTransferAt: Millis = 0;
+
+  constructor({ raft, machine, view, limits, ports, timers, transfers }: ShortageTrackerParts) {
+    this.#reviewTimer = timers.add((now) => this.#reactToShortages(now));
+    this.#raft = raft;
+    this.#machine = machine;
+    this.#view = view;
+    this.#limits = limits;
+    this.#transfers = transfers;
+    this.#ports = ports;
+  }
+
+  /** The members that are known to be short of disk space or memory, including this node; sorted. */
+  get shortMembers(): readonly MemberId[] {
+    return [...this.#shortPeers.keys(), ...(this.#own.size > 0 ? [this.#view.self] : [])].toSorted();
+  }
+
+  /** Whether this node itself is short of memory for keys. */
+  get isShortOfMemory(): boolean {
+    return this.#own.has('memory');
+  }
+
+  /** Returns the members that are known to be short of `resource`, including this node; sorted. */
+  membersShortOf(resource: StorageResourceKind): readonly MemberId[] {
+    const peers = [...this.#shortPeers].filter(([, { of }]) => of.has(resource)).map(([id]) => id);
+    return [...peers, ...(this.#own.has(resource) ? [this.#view.self] : [])].toSorted();
+  }
+
+  /**
+   * The reason why this node, as leader, would refuse writes that increase the amount of data; null if it would accept
+   * them.
+   */
+  get rejection(): string | null {
+    return this.#rejection;
+  }
+
+  /** Whether the other nodes that are connected and have enough space form a majority without this node. */
+  get hasQuorumWithoutSelf(): boolean {
+    return (
+      highestValueReachedByQuorum(this.#raft.membership, (id) => (this.#isConnectedWithSpace(id) ? 1 : 0)) ===
+      1
+    );
+  }
+
+  /** Whether the peer is connected to this node. */
+  #isConnected(id: MemberId): boolean {
+    return this.#view.linkIdOf(id) !== null;
+  }
+
+  #isConnectedWithSpace(id: MemberId): boolean {
+    return this.#isConnected(id) && !this.#shortPeers.has(id);
+  }
+
+  /** Records the result of this node's own disk or memory check, and sends it to all other members. */
+  reportOwnShortage(of: StorageResourceKind, isShort: boolean): void {
+    if (isShort) this.#own.add(of);
+    else this.#own.delete(of);
+    for (const peer of membersOf(this.#raft.membership)) {
+      if (peer !== this.#view.self) this.#ports.sendToPeer(peer, { type: 'space', of, isShort });
+    }
+    this.#reviewTimer.runBy(AT_ONCE);
+  }
+
+  onPeerReport(peer: MemberId, of: StorageResourceKind, isShort: boolean): void {
+    const resources = new Set(this.#shortPeers.get(peer)?.of);
+    if (isShort) resources.add(of);
+    else resources.delete(of);
+    if (resources.size === 0) this.#shortPeers.delete(peer);
+    else this.#shortPeers.set(peer, { of: resources, link: this.#view.linkIdOf(peer) });
+    this.#reviewTimer.runBy(AT_ONCE);
+  }
+
+  /** Returns why this operation must not enter the log now, or null if it may. */
+  rejectionOf(operation: Uint8Array): string | null {
+    if (this.#rejection === null) return null;
+    const decoded = decodeOperationWithAck(operation, this.#limits);
+    return decoded.ok && mayGrowStore(decoded.value.operation, this.#keyExists) ? this.#rejection : null;
+  }
+
+  readonly #keyExists = (key: Bytes): boolean => this.#machine.hasKey(key);
+
+  /** Decides whether to refuse writes that grow the store, and whether to transfer leadership. */
+  #reactToShortages(now: Millis): void {
+    this.#dropStaleReports();
+    if (this.shortMembers.length === 0) {
+      this.#goneSince.clear();
+      this.#rejection = null;
+      return;
+    }
+    this.#reviewTimer.runBy(now + REVIEW_EVERY_MS);
+    const { membership } = this.#raft;
+    const gone = this.#longDisconnected(votersOf(membership), now);
+    const unable = new Set([...this.shortMembers, ...gone]);
+    const isFull = highestValueReachedByQuorum(membership, (id) => (unable.has(id) ? 0 : 1)) === 0;
+    this.#rejection = isFull ? this.#shortageMessage(gone) : null;
+    if (this.#own.size > 0 && !isFull && this.#view.isLeader) this.#transferLeadership(now);
+  }
+
+  /**
+   * Forgets the shortage reports of removed members and of peers that have reconnected. A reconnected peer may have
+   * restarted with a larger disk, and reports again if it is still short.
+   */
+  #dropStaleReports(): void {
+    const members = membersOf(this.#raft.membership);
+    for (const [peer, { link }] of this.#shortPeers) {
+      const present = this.#view.linkIdOf(peer);
+      const isAnother = present !== null && present !== link;
+      if (isAnother || !members.includes(peer)) this.#shortPeers.delete(peer);
+    }
+  }
+
+  /** Returns the voters that have been disconnected for at least `GONE_AFTER_MS`. */
+  #longDisconnected(voters: readonly MemberId[], now: Millis): readonly MemberId[] {
+    for (const id of voters) {
+      if (id === this.#view.self || this.#isConnected(id)) this.#goneSince.delete(id);
+      else if (!this.#goneSince.has(id)) this.#goneSince.set(id, now);
+    }
+    return voters.filter((id) => now - (this.#goneSince.get(id) ?? now) >= GONE_AFTER_MS);
+  }
+
+  #transferLeadership(now: Millis): void {
+    if (now < this.#nextTransferAt || this.#raft.status().transferTarget !== null) return;
+    const successor = this.#transfers().successor(now);
+    if (successor === null) return;
+    this.#nextTransferAt = now + TRANSFER_RETRY_MS;
+    this.#transfers().transferTo(successor, TRANSFER_REF, now);
+  }
+
+  #shortageMessage(gone: readonly MemberId[]): string {
+    const names = { disk: 'disk space', memory: 'memory' } as const;
+    const what = RESOURCES.filter((resource) => this.membersShortOf(resource).length > 0);
+    const others = gone.length === 0 ? '' : `, not connected: ${gone.map(nodeNameOf).join(', ')}`;
+    const lack = what.map((resource) => names[resource]).join(' or ');
+    return `too few nodes have enough ${lack} (short: ${this.shortMembers.map(nodeNameOf).join(', ')}${others})`;
+  }
+}
+
+/**
+ * Whether the operation may increase the amount of stored data: it writes a key, in any branch. A write that keeps
+ * the size of a record, such as an increment, counts only if its key is missing. Operations on leases, sessions and
+ * fenced prefixes do not count, because these are small and have their own limits. Nor do the moves of jobs (job-moves.ts).
+ */
+export function mayGrowStore(operation: Operation | TxnStep, exists: (key: Bytes) => boolean): boolean {
+  if (operation.type === 'importBatch') return operation.records.length > 0;
+  return stepsBesideJobMoves(operation)
+    .flatMap(touchedKeysOf)
+    .some((touch) => touch.does === 'write' && !(touch.keepsSize && exists(touch.key)));
+}

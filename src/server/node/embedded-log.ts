@@ -1,0 +1,34 @@
+/** Chooses the log of a node that runs inside another program. */
+import { Writable } from 'node:stream';
+import { QuorateError } from '../../wire/errors.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+
+const LEVELS = ['error', 'warn', 'info', 'debug'] as const;
+const ignore = (): void => {};
+const SILENT: Logger = { error: ignore, warn: ignore, info: ignore, debug: ignore };
+
+/** Throws CONFIG_INVALID unless the option `log` is missing, or is a logger that comes without `logLevel`. */
+export function checkLogOptions(log: unknown, logLevel: unknown): void {
+  if (log === undefined) return;
+  if (!LEVELS.every((level) => typeof Object(log)[level] === 'function')) {
+    const hint =
+      "pass a logger of pino or console; for lines on standard error, set logLevel: 'info' instead";
+    throw new QuorateError('CONFIG_INVALID', `log must have the methods ${LEVELS.join(', ')}`, {
+      details: { hint },
+    });
+  }
+  if (logLevel !== undefined) {
+    const hint = 'set the level in your logger, and leave logLevel out';
+    throw new QuorateError('CONFIG_INVALID', 'log and logLevel exclude each other', { details: { hint } });
+  }
+}
+
+/** Returns a logger that writes JSON lines to standard error. A silent node does not load pino. */
+export async function openStderrLog(settings: Pick<NodeSettings, 'id' | 'logLevel'>): Promise<Logger> {
+  if (settings.logLevel === 'silent') return SILENT;
+  const { createLogger } = await import('../runtime/host/json-logger.ts');
+  // The logger adds a listener to its stream. On `process.stderr` that listener would outlive the node.
+  const stream = new Writable({ write: (line, _encoding, done) => process.stderr.write(line, () => done()) });
+  return createLogger(settings, stream);
+}

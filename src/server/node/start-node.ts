@@ -1,0 +1,123 @@
+/** Starts a node inside another program, from plain options. */
+import { inspect } from 'node:util';
+import { QuorateError } from '../../wire/errors.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import type { InitOptions, InitResult } from '../cluster/founding/init-requests.ts';
+import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';
+import { resolveForMachine } from '../config/machine-memory.ts';
+import { isStandalone } from '../config/resolve.ts';
+import type { NodeSettingOptions } from '../config/setting-options.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import { Deferred } from '../runtime/host/deferred.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+import type { RunningNode } from '../node/node.ts';
+import { openNode } from '../node/open-node.ts';
+import type { NodeStatus } from '../status/node-status.ts';
+import { checkLogOptions, openStderrLog } from './embedded-log.ts';
+import { foundAndAwaitReady } from './founding.ts';
+
+export interface NodeOptions extends NodeSettingOptions {
+  /** The port for clients on 127.0.0.1; 0 takes a free one. Short for `client: '127.0.0.1:PORT'`. @default 7400 */
+  readonly port?: number | undefined;
+  /** Receives the log in place of standard error: a logger of pino, or `console`. */
+  readonly log?: Logger | undefined;
+}
+
+export interface EmbeddedNode extends AsyncDisposable {
+  readonly id: string;
+  /** The URL for `connect`, such as `quorate://127.0.0.1:7400`. */
+  readonly url: string;
+  /** The address of the dashboard and the HTTP API, such as `http://127.0.0.1:7400/`. */
+  readonly dashboardUrl: string;
+  /** Resolves when the node first has a leader and has caught up. Rejects if the node fails or stops before that. */
+  readonly ready: Promise<void>;
+  /** Resolves with the error if the node fails, as after a failed write to its disk. It has stopped by then. */
+  readonly failed: Promise<QuorateError>;
+  /**
+   * Founds a new cluster of all nodes in `peers`, as `quorate init` does. Call it once, on any one of them, and never
+   * at every start: nodes that have lost their data would found a second cluster.
+   */
+  init(options?: InitOptions): Promise<InitResult>;
+  status(): NodeStatus;
+  /** Transfers leadership, answers open requests, and closes ports and files. It may be called more than once. */
+  stop(): Promise<void>;
+}
+
+/**
+ * Starts a node in this process. Without `peers`, the node is a cluster of its own, and the promise resolves when it
+ * serves. With `peers`, the promise resolves when the node listens, and `ready` when it serves.
+ *
+ * Rejects with CONFIG_INVALID for an unknown or invalid option, and with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE,
+ * WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED, CORRUPT or RESOURCE_UNAVAILABLE. Nothing is left open then.
+ */
+export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
+  if (typeof options !== 'object' || options === null) {
+    const message = `the options of startNode are ${inspect(options)}; allowed: an object`;
+    const hint = "for example startNode({ id: 'n1', data: './data' })";
+    throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+  }
+  const { port, log, ...given } = options;
+  checkLogOptions(log, given.logLevel);
+  const values = {
+    ...given,
+    client: clientAddressOf(port, given.client),
+    logLevel: given.logLevel ?? 'warn',
+  };
+  const input = { options: { name: 'the options of startNode', values, otherKeys: ['port', 'log'] } };
+  const settings = resolveForMachine(input);
+  const node = await openNode(settings, { log: log ?? (await openStderrLog(settings)) });
+  try {
+    if (isStandalone(input)) await serveAlone(node, settings);
+  } catch (error) {
+    await node.close();
+    throw error;
+  }
+  return toEmbeddedNode(node, withBoundPorts(settings, node));
+}
+
+function clientAddressOf(port: number | undefined, client: string | undefined): string | undefined {
+  if (port === undefined) return client;
+  if (client !== undefined) {
+    const details = { hint: "give the port in client: 'HOST:PORT'" };
+    throw new QuorateError('CONFIG_INVALID', 'port and client exclude each other', { details });
+  }
+  if (Number.isInteger(port) && port >= 0 && port <= 65_535) return formatEndpoint({ ...FREE_PORT, port });
+  const message = `port is ${inspect(port)} in the options of startNode; allowed: a whole number from 0 to 65535`;
+  throw new QuorateError('CONFIG_INVALID', message);
+}
+
+async function serveAlone(node: RunningNode, { id, dataDir }: NodeSettings): Promise<void> {
+  const others = node.status().members.flatMap((member) => (member.id === id ? [] : member.id));
+  if (others.length > 0) {
+    const message = `peers is not set, but the cluster of ${dataDir} also has ${others.join(', ')}`;
+    throw new QuorateError('CONFIG_INVALID', message, { details: { hint: 'give all members in peers' } });
+  }
+  await foundAndAwaitReady(node);
+}
+
+function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls = null }: NodeSettings): EmbeddedNode {
+  const address = formatEndpoint(clientAdvertise);
+  let stopping: Promise<void> | null = null;
+  const ready = new Deferred<void>();
+  node.ready.then(
+    () => ready.resolve(),
+    (error: unknown) => ready.reject(error),
+  );
+  // Avoid an unhandled rejection if the program does not await `ready`.
+  ready.promise.catch(() => {});
+  const stop = (): Promise<void> => {
+    ready.reject(new QuorateError('SHUTTING_DOWN', `${node.id} was stopped before it was ready`));
+    return (stopping ??= node.stop());
+  };
+  return {
+    id: node.id,
+    url: `${tls === null ? 'quorate' : 'quorates'}://${address}`,
+    dashboardUrl: `${tls === null ? 'http' : 'https'}://${address}/`,
+    ready: ready.promise,
+    failed: node.failed,
+    init: (options) => node.init(options),
+    status: () => node.status(),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}

@@ -1,0 +1,246 @@
+/** Serves etcd clients. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { OpenConnection } from '../../../api/connection.ts';
+import { EtcdAdapter, EtcdError, GRPC, LeaderPresence, METHODS_BY_GRPC_PATH } from '../../../etcd/index.ts';
+import type {
+  IdentifySender,
+  EtcdCluster,
+  EtcdNode,
+  OpenMemoryAccount,
+  CallSender,
+  LeaderState,
+  PasswordCall,
+} from '../../../etcd/index.ts';
+import type { ClientPrincipal, Principal } from '../../../kv/contract/principal.ts';
+import type { Authenticator } from '../../access/authentication/authenticator.ts';
+import type { ClientMemory } from '../../loop/clients/client-memory.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { AuthenticateCall, Caller, LoginClient } from '../../runtime/host/listening.ts';
+import type { HttpNode } from '../../admin/http-node.ts';
+import { type GrpcTraffic, MethodMetrics } from '../../runtime/metrics/grpc-metrics.ts';
+import type { IoLane } from '../../scheduling/io-lane.ts';
+import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
+import type { NodeStatus } from '../../status/node-status.ts';
+import { isCoreReady } from '../../node/describe-node.ts';
+import { notReadyReason, withoutBacklog } from '../../status/readiness.ts';
+import { createClusterActions } from './etcd-actions.ts';
+import type { NodeCore } from '../../node/node-core.ts';
+import { WaitingConnections } from './waiting-connections.ts';
+import { etcdMemberId, etcdMembers } from './etcd-members.ts';
+import { hashToUint64, type Numbering } from '../../cluster/members/member-numbers.ts';
+
+export interface EtcdPortDeps {
+  /** The name of this node. */
+  readonly name: string;
+  /** Returns undefined while the node does not know its members. */
+  readonly numbering: () => Numbering | undefined;
+  readonly connect: OpenConnection;
+  /** Returns null while the node does not serve. */
+  readonly core: () => NodeCore | null;
+  readonly watchProgressMs: number;
+  readonly askedBy: (caller: Caller) => HttpNode;
+  readonly authenticator: Authenticator;
+  readonly limits: EtcdNode['limits'];
+  readonly clock: HostClock;
+  /** Whether the ports use TLS. */
+  readonly isSecure: boolean;
+  readonly io: IoLane;
+  readonly memory: ClientMemory;
+  status(): NodeStatus;
+}
+
+/** How long `close` waits for open etcd calls to finish before it destroys their connections. */
+const CLOSE_TIMEOUT_MS = 1_000;
+
+/** The codes of the calls that the client port refuses, where they are not UNAUTHENTICATED. */
+const GRPC_CODES_BY_STATUS: ReadonlyMap<number, EtcdError['code']> = new Map([
+  [400, GRPC.INVALID_ARGUMENT],
+  [503, GRPC.UNAVAILABLE],
+]);
+
+export class EtcdPort implements EtcdNode {
+  readonly leader = new LeaderPresence();
+  readonly #deps: EtcdPortDeps;
+  readonly #waiting: WaitingConnections;
+  readonly #methods = new Map(
+    Array.from(METHODS_BY_GRPC_PATH, ([path, method]) => [path, new MethodMetrics(method)]),
+  );
+  /** null until the first etcd client connects. */
+  #adapter: EtcdAdapter | null = null;
+  /** New gRPC connections wait while the port is `starting`, and are closed from the goodbye on. */
+  #phase: 'starting' | 'open' | 'draining' | 'closed' = 'starting';
+  #term = 0;
+  /** The ids for the header of every response. They change if the node joins anew, or after a recovery. */
+  #identity: { readonly numbering: Numbering; readonly ids: ReturnType<EtcdNode['identity']> } | null = null;
+
+  constructor(owner: EtcdPortDeps) {
+    this.#deps = owner;
+    this.#waiting = new WaitingConnections(owner.clock);
+  }
+
+  /**
+   * Follows the state of the node. Call it at the end of each turn, and when the core has stopped. The port opens when
+   * the node is ready, or has waited in vain for a leader: it then serves serializable reads and its status.
+   */
+  followNode(): void {
+    const core = this.#deps.core();
+    const leader = core === null ? 'no state' : leaderStateOf(core, this.#deps.clock.now());
+    this.leader.update(leader);
+    if (this.#phase === 'open' && core === null) this.#phase = 'starting';
+    if (this.#phase !== 'starting' || (leader !== 'lost' && !isCoreReady(core))) return;
+    this.#phase = 'open';
+    this.#waiting.serveAll();
+  }
+
+  get traffic(): GrpcTraffic {
+    return { methods: this.#methods, ...(this.#adapter?.grpcBytes ?? { sentBytes: 0, receivedBytes: 0 }) };
+  }
+
+  serve(socket: Socket, authenticate: AuthenticateCall, owner: ClientPrincipal | null): void {
+    // An 'error' event without a listener would end the process.
+    socket.on('error', () => socket.destroy());
+    if (this.#phase === 'draining' || this.#phase === 'closed') return void socket.destroy();
+    const admit: IdentifySender = (headers) => {
+      const sender = authenticate(headers);
+      if ('code' in sender)
+        return new EtcdError(GRPC_CODES_BY_STATUS.get(sender.status) ?? GRPC.UNAUTHENTICATED, sender.message);
+      return this.#createSender(sender.caller, sender.follow);
+    };
+    const serve = (): void => this.#ensureAdapter().serveGrpcConnection(socket, admit, owner);
+    if (this.#phase === 'open') serve();
+    else this.#waiting.add(socket, serve);
+  }
+
+  /** Answers an HTTP request to etcd's JSON gateway. */
+  handleRequest(request: IncomingMessage, response: ServerResponse, caller: Caller): void {
+    if (this.#phase === 'closed') return void response.destroy();
+    // HTTP/1.1 has no GOAWAY. The node stops when its clients have closed their connections.
+    if (this.#phase === 'draining') response.setHeader('connection', 'close');
+    this.#ensureAdapter().serveGateway(request, response, this.#createSender(caller));
+  }
+
+  #createSender(caller: Caller, follow?: CallSender['watchCredentials']): CallSender {
+    const { principal, credential, address } = caller;
+    return {
+      principal,
+      credential,
+      address,
+      watchCredentials: follow,
+      connect: (adapter) => this.#deps.connect({ principal, credential, address, protocol: 'etcd' }, adapter),
+      actions: () => ({
+        ...createClusterActions(this.#deps.askedBy(caller)),
+        logIn: (name, password, call) =>
+          this.#deps.authenticator.logIn(name, password, loginClientOf(call, address)),
+        hashPassword: (password, call) =>
+          this.#deps.authenticator.hashPassword(password, loginClientOf(call, address)),
+      }),
+    };
+  }
+
+  #ensureAdapter(): EtcdAdapter {
+    if (this.#adapter !== null) return this.#adapter;
+    const { clock, io } = this.#deps;
+    const { wait } = new AsyncWorkMeter(io, clock);
+    const remainingUs = (principal: Principal): number => io.remainingUs(principal);
+    const host = {
+      schedule: clock.schedule,
+      now: clock.now,
+      wait,
+      remainingUs,
+      openAccount: this.#openAccount,
+      counters: this.#methods,
+    };
+    this.#adapter = new EtcdAdapter(this, host);
+    return this.#adapter;
+  }
+
+  readonly #openAccount: OpenMemoryAccount = (principal, disconnect) => {
+    const { memory } = this.#deps;
+    const held = memory.open(principal, disconnect, 'requests');
+    return { setHeldBytes: (bytes) => memory.setRequestBytes(held, bytes), close: () => memory.close(held) };
+  };
+
+  identity(): { readonly clusterId: bigint; readonly memberId: bigint } {
+    const known = this.#identity?.numbering;
+    const numbering = this.#deps.numbering() ?? known ?? { clusterId: null };
+    const { clusterId, registrations } = numbering;
+    if (this.#identity === null || known?.clusterId !== clusterId || known.registrations !== registrations) {
+      const memberId = etcdMemberId(this.#deps.name, numbering);
+      this.#identity = { numbering, ids: { clusterId: hashToUint64(clusterId ?? ''), memberId } };
+    }
+    return this.#identity.ids;
+  }
+
+  term(): number {
+    this.#term = Math.max(this.#term, this.#deps.core()?.loop.view.term ?? 0);
+    return this.#term;
+  }
+
+  revision(): number {
+    return this.#deps.core()?.machine.revision ?? 0;
+  }
+
+  get watchProgressMs(): number {
+    return this.#deps.watchProgressMs;
+  }
+
+  get limits(): EtcdNode['limits'] {
+    return this.#deps.limits;
+  }
+
+  get needsCredentials(): boolean {
+    return this.#deps.authenticator.access.needsLogin;
+  }
+
+  cluster(): EtcdCluster {
+    const status = this.#deps.status();
+    const { term, leader, values } = status;
+    const full = status.rejectsGrowth ? new Set([...status.shortOfSpace, ...status.shortOfMemory]) : [];
+    return {
+      term,
+      revision: status.revision,
+      leader: leader === null ? 0n : etcdMemberId(leader, status),
+      commitIndex: status.commitIndex,
+      appliedIndex: status.appliedIndex,
+      valueBytes: values.memoryBytes + values.coldBytes,
+      isMember: status.hasVote || status.isReplica,
+      notReady: notReadyReason(withoutBacklog(status), null),
+      membersOutOfSpace: Array.from(full, (name) => etcdMemberId(name, status)),
+      members: etcdMembers(status, this.#deps.isSecure ? 'https' : 'http'),
+    };
+  }
+
+  /** Tells etcd clients to use other nodes (HTTP/2 GOAWAY). Calls in progress are still answered. */
+  sayGoodbye(): void {
+    this.#phase = 'draining';
+    this.#waiting.closeAll();
+    this.#adapter?.sendGoaway();
+  }
+
+  /** Resolves when all connections are closed. */
+  async close(): Promise<void> {
+    this.#phase = 'closed';
+    this.#waiting.closeAll();
+    this.leader.update('no state');
+    const adapter = this.#adapter;
+    if (adapter === null) return;
+    const cancel = this.#deps.clock.schedule(CLOSE_TIMEOUT_MS, () => adapter.destroyConnections());
+    await adapter.close();
+    cancel();
+  }
+}
+
+function loginClientOf(call: PasswordCall, address: string): LoginClient {
+  return { address, connection: call.link, hasLeft: () => call.signal.aborted };
+}
+
+function leaderStateOf({ loop }: NodeCore, now: number): LeaderState {
+  if (loop.view.leader !== null) return 'known';
+  return loop.leaderless.hasExpired(now) ? 'lost' : 'awaited';
+}
+
+/** Returns true for a request to etcd's JSON gateway. */
+export function isGatewayRequest({ url = '' }: Pick<IncomingMessage, 'url'>): boolean {
+  return url.startsWith('/v3/') || url.startsWith('/v3beta/');
+}

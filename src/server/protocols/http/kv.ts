@@ -1,0 +1,252 @@
+/** `/v1/kv/…`: one operation for each request. Values are raw bytes, and everything else is JSON. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { KvClient, LocalReadResponse } from '../../../api/local-client.ts';
+import type {
+  Bytes,
+  GetQuery,
+  GetResult,
+  KeyRange,
+  Operation,
+  OperationResponse,
+  ScanQuery,
+  ScanResult,
+} from '../../../kv/contract/operation-and-query-types.ts';
+import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { prefixRange } from '../../../wire/keys/ranges.ts';
+import { sendBody, sendError, sendNotAllowed } from './responses.ts';
+import type { ResponseBody } from './bodies.ts';
+import {
+  checkParamNames,
+  conditionsOf,
+  revisionFilterOf,
+  booleanParam,
+  bigintParam,
+  invalidArgumentError,
+  leaseOf,
+  readLevelOf,
+  timeoutOf,
+  ttlOf,
+  ttlOrKeepOf,
+  integerParam,
+} from './params.ts';
+import { bytesJson, recordsBody, valueBody } from './record-bodies.ts';
+import { type HttpTarget, percentDecode } from './request-target.ts';
+import { readBody } from './bodies.ts';
+import type { HttpNode } from '../../admin/http-node.ts';
+
+const PATH_PREFIX = '/v1/kv/';
+const JSON_TYPE = 'application/json';
+/** The special revision number with which a query reads the current state instead of a past revision. */
+const CURRENT_REVISION = 0;
+
+/** A request for a key or a scan, apart from how it has arrived. */
+interface KeyRequest {
+  readonly method: string;
+  readonly url: HttpTarget;
+  /** Reads the body. It is called only for a PUT whose parameters are valid. */
+  readonly body: () => Promise<Bytes>;
+}
+
+export interface KeyResponse {
+  readonly headers: Readonly<Record<string, string | number>>;
+  /** The body of a response with the status 200, or the error that is sent in its place. */
+  readonly content: { readonly type: string; readonly body: ResponseBody } | QuorateError;
+}
+
+const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
+
+export async function serveKey(
+  request: IncomingMessage,
+  response: ServerResponse,
+  url: HttpTarget,
+  node: HttpNode,
+): Promise<void> {
+  const { method = '' } = request;
+  if (method !== 'GET' && method !== 'HEAD') rejectUnsupportedHeaders(request);
+  if (!METHODS.includes(method)) return sendNotAllowed(response, METHODS.join(', '));
+  const body = async (): Promise<Bytes> => await readBody(request, node, node.limits.maxRequestBytes);
+  send(response, await handleKeyRequest({ method, url, body }, node.client(response)), node);
+}
+
+function send(response: ServerResponse, { headers, content }: KeyResponse, node: HttpNode): void {
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
+  if (QuorateError.is(content)) sendError(response, content);
+  else sendBody(response, content.type, content.body, node);
+}
+
+/** Passes a request to the node, and translates the response. It needs no socket, so the simulator can run it. */
+export async function handleKeyRequest(
+  { method, url, body }: KeyRequest,
+  client: KvClient,
+): Promise<KeyResponse> {
+  const key = percentDecode(url.path.slice(PATH_PREFIX.length));
+  switch (method) {
+    case 'PUT': {
+      checkParamNames('put', url);
+      const lifetime = { ...leaseOf(url), ...ttlOrKeepOf(url) };
+      const conditions = conditionsOf(url);
+      const value = await body();
+      return write(url, client, { type: 'put', key, value, conditions, returnPrevious: false, ...lifetime });
+    }
+    case 'POST': {
+      checkParamNames('increment', url);
+      const by = bigintParam(url, 'increment');
+      if (by === null) throw invalidArgumentError('POST needs ?increment=N; a value is written with PUT');
+      return write(url, client, { type: 'increment', key, by, ...ttlOf(url) });
+    }
+    case 'DELETE': {
+      checkParamNames('delete', url);
+      const target = { start: key, end: null };
+      const conditions = conditionsOf(url);
+      return write(url, client, { type: 'delete', target, conditions, returnPrevious: false });
+    }
+    default:
+      return key.length === 0 ? scan(url, client) : get(url, client, key);
+  }
+}
+
+/**
+ * Refuses requests with `If-Match`, `If-None-Match` or `Content-Range`, which are not supported. Ignoring these headers
+ * would make a conditional write unconditional, or overwrite a value with a fragment (`curl -C`).
+ */
+function rejectUnsupportedHeaders({ headers }: IncomingMessage): void {
+  if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined) {
+    throw invalidArgumentError(
+      'put conditions into the query, as ?ifAbsent or ?ifRevision=N, not into a header',
+    );
+  }
+  if (headers['content-range'] !== undefined)
+    throw invalidArgumentError('PUT writes the whole value; ranges are not supported');
+}
+
+async function get(url: HttpTarget, client: KvClient, key: Bytes): Promise<KeyResponse> {
+  checkParamNames('get', url);
+  const { response, result } = await read(url, client, { type: 'get', keys: [key] });
+  const record = result.type === 'get' ? (result.records[0] ?? null) : null;
+  const headers = readResponseHeaders(response);
+  if (record === null) return { headers, content: new QuorateError('NOT_FOUND', 'the key does not exist') };
+  headers['quorate-mod-revision'] = record.modRevision;
+  headers['quorate-create-revision'] = record.createRevision;
+  headers['quorate-version'] = record.version;
+  if (record.remainingMs !== undefined) headers['quorate-remaining-ms'] = record.remainingMs;
+  headers['content-length'] = record.value.length;
+  return { headers, content: { type: 'application/octet-stream', body: valueBody(record.value) } };
+}
+
+async function scan(url: HttpTarget, client: KvClient): Promise<KeyResponse> {
+  checkParamNames('scan', url);
+  const reverse = booleanParam(url, 'reverse');
+  const countOnly = booleanParam(url, 'countOnly');
+  const { response, revision, result, resume } = await read(url, client, {
+    type: 'scan',
+    range: scanRangeOf(url, reverse),
+    limit: integerParam(url, 'limit', 1) ?? 0,
+    reverse,
+    keysOnly: booleanParam(url, 'keysOnly'),
+    countOnly,
+  });
+  if (result.type !== 'scan') throw new QuorateError('INTERNAL', 'a scan was answered as a get');
+  const { records, count, more } = result;
+  const last = resume ?? (more ? (records.at(-1)?.key ?? null) : null);
+  const head = { revision, count, more, ...(last === null ? {} : { resume: bytesJson(last) }) };
+  return {
+    headers: readResponseHeaders(response),
+    content: { type: JSON_TYPE, body: recordsBody(head, records) },
+  };
+}
+
+/**
+ * Returns the key range of a scan: the keys with `prefix` that follow the key `after`, or precede it in a reverse scan.
+ * A client passes the `resume` key of the previous page as `after`.
+ */
+function scanRangeOf(url: HttpTarget, reverse: boolean): KeyRange {
+  const range = prefixRange(url.paramBytes('prefix') ?? new Uint8Array(0));
+  const after = url.paramBytes('after') ?? new Uint8Array(0);
+  if (after.length === 0) return range;
+  const { start, end } = range;
+  if (reverse) return isBeforeRangeEnd(after, end) ? { start, end: after } : range;
+  // Continue at the smallest key that is greater than `after`, which is `after` followed by a zero byte.
+  const next = Buffer.concat([after, Buffer.of(0)]);
+  return Buffer.compare(next, start) > 0 ? { start: next, end } : range;
+}
+
+/**
+ * Returns true if the key sorts before the end of a range. An empty or null `end` means that there is no upper bound.
+ */
+function isBeforeRangeEnd(key: Bytes, end: Bytes | null): boolean {
+  return end === null || end.length === 0 || Buffer.compare(key, end) < 0;
+}
+
+function readResponseHeaders({
+  revision,
+  term,
+  level,
+  ageMs,
+}: LocalReadResponse): Record<string, string | number> {
+  const headers = { 'quorate-revision': revision, 'quorate-term': term, 'quorate-level': level };
+  return ageMs >= 0 ? { ...headers, 'quorate-age-ms': ageMs } : headers;
+}
+
+interface ReadOutcome {
+  readonly response: LocalReadResponse;
+  /** The revision that was read: `atRevision` if the request has that parameter, otherwise the current revision. */
+  readonly revision: number;
+  readonly result: GetResult | ScanResult;
+  /**
+   * The key after which the next page of the scan begins. Set only for scans with `atRevision` or a revision filter.
+   */
+  readonly resume: Bytes | null;
+}
+
+async function read(url: HttpTarget, client: KvClient, query: GetQuery | ScanQuery): Promise<ReadOutcome> {
+  const level = readLevelOf(url);
+  const revision = integerParam(url, 'atRevision', 1);
+  const filter = revisionFilterOf(url);
+  const isPlain = revision === null && filter === undefined;
+  const response = await client.read({
+    timeoutMs: timeoutOf(url),
+    level,
+    minRevision: integerParam(url, 'minRevision', 0) ?? 0,
+    query: isPlain
+      ? query
+      : { type: 'historical', revision: revision ?? CURRENT_REVISION, read: query, filter },
+  });
+  const { result } = response;
+  const of = revision ?? response.revision;
+  if (result.type === 'historical')
+    return { response, revision: of, result: result.result, resume: result.resume };
+  if (result.type === 'txn' || !isRecordQueryResult(result)) {
+    throw new QuorateError('INTERNAL', 'a read was answered as something else');
+  }
+  return { response, revision: of, result, resume: null };
+}
+
+async function write(url: HttpTarget, client: KvClient, operation: Operation): Promise<KeyResponse> {
+  const { response } = await client.write({ operation, timeoutMs: timeoutOf(url) });
+  const body = valueBody(Buffer.from(`${JSON.stringify(responseJson(response))}\n`));
+  return { headers: {}, content: { type: JSON_TYPE, body } };
+}
+
+/** Serves `/v1/compact`. The path is not under `/v1/kv`, because compaction applies to the whole store. */
+export async function serveCompact(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
+  checkParamNames('compact', url);
+  const revision = integerParam(url, 'revision', 1);
+  if (revision === null) throw invalidArgumentError('POST needs ?revision=N');
+  send(response, await write(url, node.client(response), { type: 'compact', revision }), node);
+}
+
+function responseJson(response: Exclude<OperationResponse, { type: 'failure' }>): Record<string, unknown> {
+  if (response.type === 'put') return { revision: response.revision };
+  if (response.type === 'delete') return { deleted: response.deleted, revision: response.revision };
+  // The counter is sent as a string, because many JSON parsers lose precision with 64-bit numbers.
+  if (response.type === 'increment')
+    return {
+      value: response.value.toString(),
+      revision: response.revision,
+      remainingMs: response.remainingMs,
+    };
+  if (response.type === 'compact')
+    return { compactRevision: response.compactRevision, revision: response.revision };
+  throw new QuorateError('INTERNAL', `no path asks for ${response.type}`);
+}

@@ -1,0 +1,92 @@
+/**
+ * `GET /v1/log?after=INDEX`: sends the committed entries after an index as one page (archive/log-page.ts). The node
+ * first confirms with the leader that it has every acknowledged write. So an empty page proves that nothing was
+ * written, and a node that is cut off fails instead of sending old news.
+ */
+import type { ServerResponse } from 'node:http';
+import type { Principal } from '../../../kv/contract/principal.ts';
+import type { Entry } from '../../../raft/contract/entry.ts';
+import type { LogIndex } from '../../../raft/contract/types.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { encodedEntriesBytes } from '../../../wire/log/entry-codec.ts';
+import { encodeLogPage, endOfPage, isSamePosition, type LogPage } from '../../restore/archive/log-page.ts';
+import type { HttpNode } from '../../admin/http-node.ts';
+import { checkParamNames, integerParam, invalidArgumentError, timeoutOf } from './params.ts';
+import type { HttpTarget } from './request-target.ts';
+import { sendBody } from './responses.ts';
+import { runAudited } from '../../admin/run-audited.ts';
+
+export interface PageSizes {
+  /** A page ends with the piece that reaches this size. */
+  readonly pageBytes: number;
+  /** How much is read from the log, or sent, in one task of the lane `io`. */
+  readonly pieceBytes: number;
+}
+
+const SIZES: PageSizes = { pageBytes: 4 * 1024 * 1024, pieceBytes: 128 * 1024 };
+
+/** The principal whose reading of the log was last audited, for each connection. A job asks four times a second. */
+const auditedReaders = new WeakMap<object, Principal>();
+
+export async function serveLog(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
+  checkParamNames('log', url);
+  const after = integerParam(url, 'after', 0);
+  if (after === null) throw invalidArgumentError('GET /v1/log needs ?after=INDEX');
+  const request = { after, timeoutMs: timeoutOf(url), ...SIZES };
+  const send = (): Promise<void> => sendPage(response, node, request);
+  const { socket } = response.req;
+  if (auditedReaders.get(socket) === node.principal) return await send();
+  await runAudited(node, 'log', `entries after ${after}`, send);
+  auditedReaders.set(socket, node.principal);
+}
+
+async function sendPage(response: ServerResponse, node: HttpNode, request: PageRequest): Promise<void> {
+  const { bodies, principal } = node;
+  const { memory } = bodies;
+  if (!memory.hasBudgetFor(principal))
+    throw new QuorateError('OVERLOADED', `the unread responses of ${principal} fill its share of the memory`);
+  const reservation = memory.open(principal, () => response.destroy());
+  const beforePiece = async (bytes: number): Promise<void> => {
+    memory.setUsage(reservation, 0, bytes + request.pieceBytes);
+    memory.enforceLimit();
+    await bodies.waitForTurn(principal);
+    if (response.destroyed) throw new QuorateError('ABORTED', 'the client has hung up');
+  };
+  const page = await readLogPage(node, request, beforePiece).finally(() => memory.close(reservation));
+  node.recordArchivedIndex(request.after);
+  const bytes = encodeLogPage(page);
+  const pieces = Array.from({ length: Math.ceil(bytes.length / request.pieceBytes) }, (_, piece) =>
+    bytes.subarray(piece * request.pieceBytes, (piece + 1) * request.pieceBytes),
+  );
+  sendBody(response, 'application/octet-stream', { bytes: bytes.length, pieces }, node);
+}
+
+export interface PageRequest extends PageSizes {
+  readonly after: LogIndex;
+  readonly timeoutMs: number;
+}
+
+/** Reads a page. `beforePiece` gets the bytes that were read so far, and resolves when the next piece may be read. */
+export async function readLogPage(
+  node: Pick<HttpNode, 'catchUp' | 'readLog'>,
+  { after: index, timeoutMs, pageBytes, pieceBytes }: PageRequest,
+  beforePiece: (bytes: number) => Promise<void>,
+): Promise<LogPage> {
+  await beforePiece(0);
+  const revision = await node.catchUp(timeoutMs);
+  const first = await node.readLog(index, pieceBytes);
+  const entries: Entry[] = [...first.entries];
+  let bytes = encodedEntriesBytes(entries);
+  let last = endOfPage(first);
+  while (last.index < first.lastIndex && bytes < pageBytes) {
+    await beforePiece(bytes);
+    const piece = await node.readLog(last.index, pieceBytes);
+    // The node may have replaced its data meanwhile.
+    if (piece.entries.length === 0 || !isSamePosition(piece.after, last)) break;
+    for (const entry of piece.entries) entries.push(entry);
+    bytes += encodedEntriesBytes(piece.entries);
+    last = endOfPage(piece);
+  }
+  const currentRevision = last.index >= first.lastIndex ? revision : null;
+  return { after: first.after, entries, currentRevision, receivedAtMs: 0 };
+}

@@ -1,0 +1,191 @@
+/**
+ * Finds out what an archive folder contains. A *range* is a snapshot with the log files that continue it. Files are
+ * joined by the positions in them, so neither wrong clocks nor files of other clusters can join what does not belong:
+ *
+ *   snapshots   A           B                 C
+ *   log files   ├──┼──┼──┼──┼──┼──┤    gap    ├──┼──┼─
+ *   ranges      └─────────────────┘           └───────┘
+ */
+import type { Revision } from '../../../kv/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { Lineage } from '../../../wire/names/lineage.ts';
+import { type ArchiveFolder, filesOfKind } from './archive-folder.ts';
+import {
+  type ArchiveMark,
+  closedName,
+  containsPosition,
+  type LogSummary,
+  readFooter,
+  readLogFile,
+} from './log-file.ts';
+import { type ArchivePosition, endOfSnapshot, isSamePosition } from './log-page.ts';
+
+export interface SnapshotInfo {
+  readonly name: string;
+  readonly last: ArchivePosition;
+  readonly revision: Revision;
+  readonly predecessors: readonly string[];
+}
+
+export interface LogFileInfo extends LogSummary {
+  readonly name: string;
+}
+
+export interface ArchiveDamage {
+  readonly name: string;
+  readonly error: QuorateError;
+}
+
+export interface Catalog {
+  /** The readable snapshots, and the log files with at least one intact page; both oldest first. */
+  readonly snapshots: readonly SnapshotInfo[];
+  readonly logs: readonly LogFileInfo[];
+  readonly damage: readonly ArchiveDamage[];
+}
+
+export interface ArchiveRange {
+  /** The snapshot with which the range begins. */
+  readonly first: SnapshotInfo;
+  /** All snapshots in the range, by index. */
+  readonly snapshots: readonly SnapshotInfo[];
+  readonly logs: readonly LogFileInfo[];
+  readonly last: ArchivePosition;
+  /** The highest revision that the range is known to reach. */
+  readonly lastRevision: Revision;
+  /** null if the job was never current in this range. */
+  readonly times: { readonly fromMs: number; readonly toMs: number } | null;
+}
+
+export interface CatalogOptions {
+  /** `summaries` trusts the manifests of snapshots and the footers of closed log files. */
+  readonly check: 'summaries' | 'every byte';
+  /** The name of the only snapshot to use. By default, all with the name of a scheduled one. */
+  readonly snapshot?: string | undefined;
+  /** The only files to read. By default, all in the folder. */
+  readonly names?: readonly string[];
+  readonly interrupt?: AbortSignal | undefined;
+}
+
+export async function readCatalog(folder: ArchiveFolder, options: CatalogOptions): Promise<Catalog> {
+  const { check, snapshot, interrupt } = options;
+  const names = options.names ?? (await folder.list());
+  const snapshots: SnapshotInfo[] = [];
+  const logs: LogFileInfo[] = [];
+  const damage: ArchiveDamage[] = [];
+  const noteFailure = async (name: string, error: unknown): Promise<void> => {
+    if (!QuorateError.is(error)) throw error;
+    // The job may have deleted the file since the folder was listed.
+    if ((await folder.list()).includes(name)) damage.push({ name, error });
+  };
+  for (const name of snapshot === undefined ? filesOfKind(names, 'snapshot') : [snapshot]) {
+    try {
+      await using backup = await folder.openSnapshot(name);
+      if (check === 'every byte') await backup.check(() => interrupt?.throwIfAborted());
+      const { revision, predecessors = [] } = backup.manifest;
+      snapshots.push({ name, last: endOfSnapshot(backup.manifest), revision, predecessors });
+    } catch (error) {
+      await noteFailure(name, error);
+    }
+  }
+  const closed = new Set(filesOfKind(names, 'log'));
+  for (const name of filesOfKind(names, 'log', 'log.open')) {
+    interrupt?.throwIfAborted();
+    // A copy of the folder may have a file under both of its names.
+    if (!closed.has(name) && closed.has(closedName(name))) continue;
+    try {
+      const footer = check === 'summaries' ? await readFooter(folder, name) : null;
+      const content = footer === null ? await readLogFile(folder, name) : { summary: footer, damage: null };
+      if (content === null) continue;
+      if (content.summary !== null) logs.push({ name, ...content.summary });
+      if (content.damage !== null) damage.push(corruptFile(name, content.damage));
+    } catch (error) {
+      await noteFailure(name, error);
+    }
+  }
+  // The job deletes a snapshot before its log files. So those are not missed if it did that during this call.
+  const left = new Set(await folder.list());
+  const found = { snapshots: snapshots.filter(({ name }) => left.has(name)), logs, damage };
+  return { ...found, damage: [...damage, ...findMissingFiles(found)] };
+}
+
+/** Returns each cluster that has a snapshot, oldest first. */
+export function lineagesOf({ snapshots }: Catalog): readonly Lineage[] {
+  const byId = new Map(snapshots.map(({ last, predecessors }) => [last.clusterId, predecessors]));
+  return [...byId].map(([clusterId, predecessors]) => ({ clusterId, predecessors }));
+}
+
+export function corruptFile(name: string, what: string): ArchiveDamage {
+  return { name, error: new QuorateError('CORRUPT', `${name} ${what}`) };
+}
+
+/**
+ * The job begins each log file at the end of a snapshot or of another log file. If there is neither, a file is lost.
+ * The exception is the oldest file of a cluster, whose predecessor was deleted with an old snapshot.
+ */
+function findMissingFiles({ snapshots, logs, damage }: Catalog): readonly ArchiveDamage[] {
+  const ends = new Set(snapshots.map(({ last }) => keyOf(last)));
+  const missing: ArchiveDamage[] = [];
+  let previous = '';
+  for (const { name, after, last } of logs) {
+    const isNeededBy = (each: SnapshotInfo): boolean =>
+      each.name < name && each.last.clusterId === after.clusterId && each.last.index < after.index;
+    const isReported = damage.some((each) => each.name >= previous && each.name < name);
+    if (!ends.has(keyOf(after)) && !isReported && snapshots.some(isNeededBy))
+      missing.push(corruptFile(name, `follows a file that is missing, which ends at index ${after.index}`));
+    ends.add(keyOf(last));
+    previous = name;
+  }
+  return missing;
+}
+
+function keyOf({ clusterId, index, term }: ArchivePosition): string {
+  return `${clusterId} ${index} ${term}`;
+}
+
+/** Returns the ranges that can be restored, oldest first. */
+export function findRanges({ snapshots, logs }: Catalog): readonly ArchiveRange[] {
+  const ranges: ArchiveRange[] = [];
+  let rest = snapshots.toSorted((a, b) => a.last.index - b.last.index);
+  for (let first = rest[0]; first !== undefined; first = rest[0]) {
+    const range = followLog(first, rest, logs);
+    ranges.push(range);
+    rest = rest.filter((snapshot) => !range.snapshots.includes(snapshot));
+  }
+  return ranges.toSorted((a, b) => (a.first.name < b.first.name ? -1 : 1));
+}
+
+function followLog(
+  first: SnapshotInfo,
+  candidates: readonly SnapshotInfo[],
+  files: readonly LogFileInfo[],
+): ArchiveRange {
+  const logs: LogFileInfo[] = [];
+  let { last } = first;
+  for (const file of files) {
+    if (!containsPosition(file, last)) continue;
+    logs.push(file);
+    ({ last } = file);
+  }
+  const snapshots = candidates.filter(
+    (each) => isSamePosition(each.last, first.last) || logs.some((file) => containsPosition(file, each.last)),
+  );
+  const marks = logs.flatMap((file) => file.marks).filter(({ index }) => index >= first.last.index);
+  const lastRevision = Math.max(marks.at(-1)?.revision ?? 0, ...snapshots.map(({ revision }) => revision));
+  return { first, snapshots, logs, last, lastRevision, times: timesOf(marks) };
+}
+
+function timesOf(marks: readonly ArchiveMark[]): ArchiveRange['times'] {
+  const [from, to] = [marks[0], marks.at(-1)];
+  return from === undefined || to === undefined ? null : { fromMs: from.timeMs, toMs: to.timeMs };
+}
+
+const MAX_LISTED = 10;
+
+/** Returns one error for all damage, or null if there is none. It has the code of the first. */
+export function damageError(damage: readonly ArchiveDamage[], hint: string): QuorateError | null {
+  const [first] = damage;
+  if (first === undefined) return null;
+  const listed = damage.slice(0, MAX_LISTED).map(({ error }) => error.message);
+  if (damage.length > MAX_LISTED) listed.push(`and ${damage.length - MAX_LISTED} more`);
+  return new QuorateError(first.error.code, listed.join('; '), { outcome: 'not-applied', details: { hint } });
+}

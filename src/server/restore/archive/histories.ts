@@ -1,0 +1,63 @@
+/** Makes the operator choose if a folder has several histories: each may have writes that the others lack. */
+import path from 'node:path';
+import { QuorateError } from '../../../wire/errors.ts';
+import { successorAmong } from '../../../wire/names/lineage.ts';
+import { type ArchiveRange, type Catalog, findRanges, lineagesOf } from './catalog.ts';
+
+/** Returns the files of the cluster `chosen`, or all. Throws INVALID_ARGUMENT unless they are of one history. */
+export function chooseHistory(folder: string, whole: Catalog, chosen: string | undefined): Catalog {
+  const ids = lineagesOf(whole).map(({ clusterId }) => clusterId);
+  if (ids.length === 0) return whole;
+  if (chosen === undefined ? ids.length > 1 : !ids.includes(chosen)) {
+    const what =
+      chosen === undefined ? `the histories of ${ids.length} clusters` : `no snapshot of cluster ${chosen}`;
+    throw choiceError(`${folder} has ${what}`, describeClusters(whole));
+  }
+  const catalog = chosen === undefined ? whole : filesOfCluster(whole, chosen);
+  const ranges = findRanges(catalog);
+  const ends = ranges.filter((range, place) => {
+    const next = ranges[place + 1];
+    return next === undefined || !mayFollow(next, range);
+  });
+  if (ends.length === 1) return catalog;
+  throw choiceError(
+    `${folder} has ${ends.length} histories of one cluster, which was started on an older copy of its data`,
+    ends.map(
+      ({ first, snapshots, lastRevision }) =>
+        `${path.join(folder, (snapshots.at(-1) ?? first).name)} --revision ${lastRevision} in place of the folder`,
+    ),
+  );
+}
+
+/** Two ranges of one history share a revision if nothing was written in the gap between them. */
+export function mayFollow({ first }: ArchiveRange, before: ArchiveRange | undefined): boolean {
+  if (before === undefined) return true;
+  const { clusterId, index } = before.last;
+  return (
+    clusterId === first.last.clusterId && index <= first.last.index && before.lastRevision <= first.revision
+  );
+}
+
+function filesOfCluster({ snapshots, logs, damage }: Catalog, clusterId: string): Catalog {
+  const others = new Set(
+    [...snapshots, ...logs].flatMap(({ name, last }) => (last.clusterId === clusterId ? [] : name)),
+  );
+  const isOwn = ({ name }: { readonly name: string }): boolean => !others.has(name);
+  return { snapshots: snapshots.filter(isOwn), logs: logs.filter(isOwn), damage: damage.filter(isOwn) };
+}
+
+function describeClusters(catalog: Catalog): readonly string[] {
+  const lineages = lineagesOf(catalog);
+  const newest = new Map(findRanges(catalog).map((range) => [range.last.clusterId, range]));
+  return [...newest].map(([clusterId, { lastRevision, times }]) => {
+    const until = times === null ? '' : ` at ${new Date(times.toMs).toISOString()}`;
+    const fate = successorAmong(lineages, clusterId) === undefined ? '' : ', replaced by a recovery';
+    return `--history ${clusterId} (up to revision ${lastRevision}${until}${fate})`;
+  });
+}
+
+function choiceError(message: string, choices: readonly string[]): QuorateError {
+  return new QuorateError('INVALID_ARGUMENT', message, {
+    details: { hint: `choose ${choices.join(', or ')}` },
+  });
+}

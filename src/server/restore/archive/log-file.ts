@@ -1,0 +1,163 @@
+/**
+ * The format of a log file. The footer lets a reader learn what a closed file contains without reading its pages, and
+ * reveals a file that was cut short between two pages.
+ *
+ *   pages            one or more, each continuing the one before (log-page.ts)
+ *   summary          `LogSummary` as JSON with a checksum; only in a closed file
+ *   summary length   4 bytes, big-endian
+ */
+import type { Revision } from '../../../kv/index.ts';
+import type { LogIndex } from '../../../raft/contract/types.ts';
+import { verifyChecksumHeader } from '../../../storage/contract/checksum-header.ts';
+import {
+  encodeChecksummedJson,
+  isHexId,
+  isObject,
+  parseChecksummedJson,
+} from '../../../storage/contract/checksummed-json.ts';
+import { type ArchiveFolder, archiveFileName, timeOfFile } from './archive-folder.ts';
+import {
+  type ArchivePosition,
+  decodeLogPage,
+  isSamePosition,
+  type LogPage,
+  nextPosition,
+} from './log-page.ts';
+
+const VERSION = 1;
+const LENGTH_BYTES = 4;
+/** A summary has this many bytes at most, unless the file has the entries of very many leaders. */
+const USUAL_FOOTER_BYTES = 4_096;
+
+/** The end of a current page: at `timeMs` the job had the log up to `index`, which reaches `revision`. */
+export interface ArchiveMark {
+  readonly index: LogIndex;
+  readonly revision: Revision;
+  readonly timeMs: number;
+}
+
+export interface LogSummary {
+  /** The entry before the first one of the file. */
+  readonly after: ArchivePosition;
+  /** The first entry of each term that begins in the file. */
+  readonly termStarts: readonly ArchivePosition[];
+  readonly last: ArchivePosition;
+  /** The first and the last mark; empty if no page is current. */
+  readonly marks: readonly ArchiveMark[];
+}
+
+export interface LogFileContent {
+  /** The pages before the first damage. */
+  readonly pages: readonly LogPage[];
+  readonly pageBytes: Uint8Array;
+  /** Describes `pages`; null if there are none. */
+  readonly summary: LogSummary | null;
+  readonly damage: string | null;
+}
+
+/** Returns the summary of a file after `page` was appended. `summary` is null for the first page. */
+export function summaryWithPage(summary: LogSummary | null, page: LogPage): LogSummary {
+  const termStarts = [...(summary?.termStarts ?? [])];
+  let last = page.after;
+  for (const entry of page.entries) {
+    const isNewTerm = entry.term !== last.term;
+    last = nextPosition(last, entry);
+    if (isNewTerm) termStarts.push(last);
+  }
+  const earlier = summary?.marks ?? [];
+  const mark = markOfPage(page);
+  const marks = mark === null ? earlier : [earlier[0] ?? mark, mark];
+  return { after: summary?.after ?? page.after, termStarts, last, marks };
+}
+
+export function markOfPage({ after, entries, currentRevision, receivedAtMs }: LogPage): ArchiveMark | null {
+  if (currentRevision === null) return null;
+  return { index: after.index + entries.length, revision: currentRevision, timeMs: receivedAtMs };
+}
+
+/** Whether the file has the entry at `position`, or begins right after it. */
+export function containsPosition(
+  { after, termStarts, last }: LogSummary,
+  position: ArchivePosition,
+): boolean {
+  const { index } = position;
+  if (index < after.index || index > last.index) return false;
+  const run = termStarts.findLast((start) => start.index <= index) ?? after;
+  return isSamePosition({ ...run, index }, position);
+}
+
+export function encodeFooter(summary: LogSummary): Uint8Array {
+  const record = encodeChecksummedJson(summary, VERSION);
+  const length = Buffer.alloc(LENGTH_BYTES);
+  length.writeUInt32BE(record.length);
+  return Buffer.concat([record, length]);
+}
+
+/** Returns the name that a log file has once it is closed. */
+export function closedName(name: string): string {
+  return archiveFileName('log', timeOfFile(name));
+}
+
+/** Reads and checks a whole log file. Returns null if it does not exist. */
+export async function readLogFile(folder: ArchiveFolder, name: string): Promise<LogFileContent | null> {
+  const bytes = await folder.read(name);
+  const isClosed = name === closedName(name);
+  if (bytes !== null) return parseLogFile(bytes, { isClosed });
+  // The job may have closed the file since the folder was listed.
+  return isClosed ? null : await readLogFile(folder, closedName(name));
+}
+
+/** Reads only the summary of a closed file. Returns null if that is not enough to know it. */
+export async function readFooter(folder: ArchiveFolder, name: string): Promise<LogSummary | null> {
+  const end = name === closedName(name) ? await folder.read(name, USUAL_FOOTER_BYTES) : null;
+  return end === null ? null : decodeFooter(end);
+}
+
+function parseLogFile(file: Uint8Array, { isClosed }: { readonly isClosed: boolean }): LogFileContent {
+  const pages: LogPage[] = [];
+  let summary: LogSummary | null = null;
+  let at = 0;
+  let next = decodeLogPage(file);
+  while (next.type === 'page' && isSamePosition(next.page.after, summary?.last ?? next.page.after)) {
+    pages.push(next.page);
+    summary = summaryWithPage(summary, next.page);
+    at += next.bytes;
+    next = decodeLogPage(file.subarray(at));
+  }
+  const rest = file.subarray(at);
+  const footer = summary === null ? new Uint8Array(0) : encodeFooter(summary);
+  const beginsFooter = Buffer.compare(footer.subarray(0, rest.length), rest) === 0;
+  const isWhole = summary !== null && beginsFooter && rest.length === footer.length;
+  // An open file may end in the middle of a page or of its footer, because the job is writing it or was killed.
+  const isCutShort = beginsFooter || next.type === 'cut short';
+  const what = isCutShort ? 'is cut short' : 'fails its check';
+  const damage = isWhole || (isCutShort && !isClosed) ? null : `${what} (at byte ${at})`;
+  return { pages, pageBytes: file.subarray(0, at), summary, damage };
+}
+
+function decodeFooter(end: Uint8Array): LogSummary | null {
+  if (end.length < LENGTH_BYTES) return null;
+  const view = new DataView(end.buffer, end.byteOffset, end.byteLength);
+  const bytes = view.getUint32(end.length - LENGTH_BYTES) + LENGTH_BYTES;
+  if (bytes > end.length) return null;
+  const record = end.subarray(end.length - bytes, end.length - LENGTH_BYTES);
+  const summary =
+    verifyChecksumHeader(record, VERSION).kind === 'valid' ? parseChecksummedJson(record) : null;
+  return isSummary(summary) ? summary : null;
+}
+
+function isSummary(value: unknown): value is LogSummary {
+  if (!isObject(value)) return false;
+  const { after, termStarts, last, marks } = value;
+  if (!Array.isArray(termStarts) || !Array.isArray(marks)) return false;
+  const areMarks = marks.every((mark) => hasIntegers(mark, 'index', 'revision', 'timeMs'));
+  return areMarks && isPosition(after) && isPosition(last) && termStarts.every(isPosition);
+}
+
+function isPosition(value: unknown): boolean {
+  return hasIntegers(value, 'index', 'term', 'termId') && isObject(value) && isHexId(value['clusterId']);
+}
+
+function hasIntegers(value: unknown, ...fields: readonly string[]): boolean {
+  return isObject(value) && fields.every((field) => Number.isSafeInteger(value[field]));
+}

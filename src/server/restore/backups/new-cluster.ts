@@ -1,0 +1,144 @@
+/**
+ * Creates the data directories of a new cluster from a backup:
+ *
+ *   1  check every chunk and the digest of the backup, and load the state
+ *   2  change the state into that of a new cluster (kv/state/new-cluster.ts), and write a snapshot of it
+ *   3  create a directory for each member, with a random directory id, the genesis record (cluster id and first
+ *      voters), the snapshot, and a log that begins after the snapshot
+ */
+import { randomBytes } from 'node:crypto';
+import path from 'node:path';
+import type { AccessRules } from '../../../kv/access/rules.ts';
+import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../../storage/index.ts';
+import { type PeerEndpoint, systemClock } from '../../../transport/index.ts';
+import { SnapshotDecoder } from '../../maintenance/snapshots/chunks.ts';
+import { type RestoreOptions, type RestoredCluster, restoreIntoDirectories } from './restored-directories.ts';
+import { withScratchFile } from '../inspection/offline-state.ts';
+import type { BackupManifest } from './backup-file.ts';
+import { StagingFolder } from './staging-folder.ts';
+import { type BackupFile, openBackup } from './read-backup.ts';
+import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
+
+export type { SnapshotManifest };
+
+/** A state from which a new cluster can be made. The caller must close the state machine. */
+export type LoadedBackup = Pick<RestoreOptions, 'machine' | 'manifest' | 'issuedRevision'>;
+
+export interface LoadedSnapshot extends LoadedBackup {
+  readonly manifest: BackupManifest;
+}
+
+/** Loads a backup from something else than a single file. */
+export type BackupSource<T = LoadedBackup> = (options: StateOptions) => Promise<T>;
+
+export interface NewClusterOptions extends Pick<RestoreOptions, 'keepsTimes'> {
+  /** The path of a backup file, or another source. */
+  readonly backup: string | BackupSource;
+  /** The directory of member `n1` will be `<output>/n1`. */
+  readonly output: string;
+  readonly clusterName: string;
+  /**
+   * The members of the new cluster: at least one, with distinct names. Their addresses are stored in the membership, so
+   * the nodes find each other even if their settings list fewer peers.
+   */
+  readonly members: readonly PeerEndpoint[];
+  /** The new cluster begins at least this many revisions above the backup, whatever the time of day is. */
+  readonly bumpRevision?: number | undefined;
+  /** Aborting this signal stops the restore and deletes everything that it has created. */
+  readonly interrupt?: AbortSignal;
+}
+
+export interface NewCluster extends RestoredCluster {
+  /** The paths of the new data directories, in the order of `members`. */
+  readonly directories: readonly string[];
+  /** The access rules of the restored state. */
+  readonly access: AccessRules;
+  /** What the backup holds. The new cluster begins at a higher revision. */
+  readonly restored: { readonly revision: number; readonly keyCount: number };
+}
+
+/**
+ * Restores a backup into new data directories. Never overwrites existing files. Rejects with CORRUPT,
+ * FORMAT_UNSUPPORTED, INVALID_ARGUMENT, DATA_DIR_UNUSABLE or IO_FAILED, and then leaves nothing behind.
+ */
+export async function restoreNewCluster(options: NewClusterOptions): Promise<NewCluster> {
+  const { output, members } = options;
+  const ids = members.map(({ id }) => id);
+  await StagingFolder.assertMissingOrEmpty(output, ids);
+  return await withScratchFile(output, (state) => restoreWithStateOptions(options, state));
+}
+
+async function restoreWithStateOptions(options: NewClusterOptions, state: StateOptions): Promise<NewCluster> {
+  const { backup, output, members, interrupt } = options;
+  await using staging = await StagingFolder.create(output);
+  const loaded = await (typeof backup === 'string'
+    ? loadBackupState(backup, state, interrupt)
+    : backup(state));
+  try {
+    const { revision, keyCount } = loaded.machine;
+    const restore = { ...options, ...loaded, randomBytes, timeOfDayMs: Date.now() };
+    const made = await restoreDataDirectories(staging.folder, restore);
+    interrupt?.throwIfAborted();
+    const ids = members.map(({ id }) => id);
+    await staging.publish(ids);
+    return {
+      ...made,
+      restored: { revision, keyCount },
+      access: loaded.machine.access.rules,
+      directories: ids.map((id) => path.join(output, id)),
+    };
+  } finally {
+    loaded.machine.close();
+  }
+}
+
+/**
+ * Loads the state from a backup file. Rejects with CORRUPT if a chunk is damaged, or if the digest of the state differs
+ * from the one in the manifest.
+ */
+export async function loadBackupState(
+  file: string,
+  options: StateOptions,
+  interrupt?: AbortSignal,
+): Promise<LoadedSnapshot> {
+  await using backup = await openBackup(file);
+  return await decodeBackup(backup, options, interrupt);
+}
+
+/** Like `loadBackupState`, for a backup that is open. */
+export async function decodeBackup(
+  backup: Pick<BackupFile, 'manifest' | 'check'>,
+  options: StateOptions,
+  interrupt?: AbortSignal,
+): Promise<LoadedSnapshot> {
+  const { manifest } = backup;
+  const state = new SnapshotDecoder(manifest, options);
+  try {
+    await backup.check((chunk) => {
+      interrupt?.throwIfAborted();
+      state.add(chunk);
+    });
+  } catch (error) {
+    state.abandon();
+    throw error;
+  }
+  return { machine: state.finish(), manifest };
+}
+
+async function restoreDataDirectories(folder: string, restore: RestoreOptions): Promise<RestoredCluster> {
+  const directories: DataDirectory[] = [];
+  try {
+    for (const { id: nodeId } of restore.members) {
+      const options = {
+        path: path.join(folder, nodeId),
+        nodeId,
+        randomBytes,
+        schedule: systemClock.schedule,
+      };
+      directories.push(await openDataDirectory(options));
+    }
+    return await restoreIntoDirectories(directories, restore);
+  } finally {
+    await Promise.all(directories.map((directory) => directory.close()));
+  }
+}

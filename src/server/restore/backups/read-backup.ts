@@ -1,0 +1,160 @@
+/** Reads a backup file and reports damage, with the number of the chunk and its position in the file. */
+import { createHash, type Hash } from 'node:crypto';
+import { open, stat } from 'node:fs/promises';
+import {
+  assertFeatureLevel,
+  chunkRange,
+  decodeManifest,
+  isValidChunk,
+  SNAPSHOT_CHUNK_BYTES,
+} from '../../../storage/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { ETCD_HEAD_BYTES, rejectEtcdSnapshot } from '../../../wire/snapshots/etcd-file.ts';
+import { FEATURE_LEVELS } from '../../../wire/versions.ts';
+import { messageOf } from '../../../wire/thrown.ts';
+import {
+  type BackupManifest,
+  hasValidBackupFields,
+  HASH,
+  HASH_BYTES,
+  HEADER_BYTES,
+  MAGIC,
+  paddingAfter,
+} from './backup-file.ts';
+import { type ByteSource, fileSource } from './byte-source.ts';
+
+/** The size limit for a backup's manifest. With 12 bytes per chunk, it allows a state of about 1.4 TB. */
+const MAX_MANIFEST_BYTES = 64 * 1024 * 1024;
+
+/** A damaged part of the file. */
+export interface BackupDamage {
+  /** The number of the chunk, from 0; null if another part is damaged. */
+  readonly chunk: number | null;
+  /** The offset of the damaged part in the file, in bytes. */
+  readonly offset: number;
+  readonly what: string;
+}
+
+/**
+ * Opens a backup file and reads its manifest. The caller must dispose of the result. Rejects with INVALID_ARGUMENT if
+ * the file cannot be read, with CORRUPT, or with FORMAT_UNSUPPORTED.
+ */
+export async function openBackup(path: string): Promise<BackupFile> {
+  const unreadable = (cause: unknown): never => {
+    const why = messageOf(cause);
+    throw new QuorateError('INVALID_ARGUMENT', `${path} cannot be read: ${why}`, { cause });
+  };
+  // Only regular files are accepted: opening a pipe would block until it has a writer.
+  if (!(await stat(path).catch(unreadable)).isFile()) unreadable('it is not a regular file');
+  return await readBackup(path, fileSource(await open(path, 'r').catch(unreadable)));
+}
+
+/** Like `openBackup`, for a backup from any source. `path` names it in errors. */
+export async function readBackup(path: string, file: ByteSource): Promise<BackupFile> {
+  try {
+    const head = await file.read(HEADER_BYTES);
+    if (head.length === 0) throw corruptBackupError(path, 'is not a snapshot: it is empty');
+    if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
+      rejectEtcdSnapshot(Buffer.concat([head, await file.read(ETCD_HEAD_BYTES)]), path);
+      const message = `${path} is not a snapshot made by quorate snapshot save, or its header is damaged`;
+      const hint = 'If it is compressed or encrypted, undo that first; otherwise use another snapshot file.';
+      throw new QuorateError('CORRUPT', message, { details: { hint } });
+    }
+    const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
+    const record = await file.read(Math.min(length, MAX_MANIFEST_BYTES));
+    const manifest = record.length === length ? decodeManifest(record, SNAPSHOT_CHUNK_BYTES) : null;
+    if (manifest === null || !hasValidBackupFields(manifest))
+      throw corruptBackupError(path, `is damaged: invalid manifest at byte ${HEADER_BYTES}`);
+    assertFeatureLevel(manifest.membership, FEATURE_LEVELS, path);
+    return new BackupFile(path, file, manifest, Buffer.concat([head, record]));
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
+}
+
+/** An open backup. Its content can be read once, by `findDamage` or `check`. */
+export class BackupFile implements AsyncDisposable {
+  readonly path: string;
+  readonly manifest: BackupManifest;
+  readonly #file: ByteSource;
+  readonly #head: Buffer;
+
+  constructor(path: string, file: ByteSource, manifest: BackupManifest, head: Buffer) {
+    this.path = path;
+    this.manifest = manifest;
+    this.#file = file;
+    this.#head = head;
+  }
+
+  /** The file offset just after the last chunk. */
+  get #chunksEndOffset(): number {
+    return this.#head.length + this.manifest.bytes;
+  }
+
+  /**
+   * Reads the whole file and yields each damaged part. `onIntactChunk` is called with each intact chunk, until the
+   * first damaged chunk is found.
+   */
+  async *findDamage(onIntactChunk: (chunk: Uint8Array) => void = () => {}): AsyncGenerator<BackupDamage> {
+    const hash = createHash(HASH).update(this.#head);
+    let isSound = true;
+    for (const index of this.manifest.chunks.keys()) {
+      const [from, to] = chunkRange(this.manifest, index, SNAPSHOT_CHUNK_BYTES);
+      const offset = this.#head.length + from;
+      const chunk = await this.#file.read(to - from);
+      hash.update(chunk);
+      if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {
+        if (isSound) onIntactChunk(chunk);
+        continue;
+      }
+      isSound = false;
+      const what = chunk.length < to - from ? 'is cut short' : 'fails its check';
+      yield { chunk: index, offset, what: `chunk ${index} ${what}` };
+    }
+    // Check the file's hash only if all chunks are intact. A damaged chunk is already reported, and always causes a
+    // hash mismatch too.
+    if (isSound) yield* this.#findTrailerDamage(hash);
+  }
+
+  async *#findTrailerDamage(hash: Hash): AsyncGenerator<BackupDamage> {
+    const rest = await this.#file.read(paddingAfter(this.#chunksEndOffset) + HASH_BYTES + 1);
+    // Backups of version 0.2 have no padding before the hash.
+    const padding = rest.length === HASH_BYTES ? 0 : paddingAfter(this.#chunksEndOffset);
+    const end = padding + HASH_BYTES;
+    if (rest.length > end) {
+      yield { chunk: null, offset: this.#chunksEndOffset + end, what: 'extra data at the end' };
+    }
+    hash.update(rest.subarray(0, padding));
+    if (!rest.subarray(padding, end).equals(hash.digest())) {
+      yield { chunk: null, offset: this.#chunksEndOffset, what: 'the file checksum does not match' };
+    }
+  }
+
+  /**
+   * Verifies the file. Rejects with CORRUPT and one message that lists the damaged parts. `onIntactChunk` is called
+   * with each chunk up to the first damaged one.
+   */
+  async check(onIntactChunk?: (chunk: Uint8Array) => void): Promise<void> {
+    const found: string[] = [];
+    for await (const { what, offset } of this.findDamage(onIntactChunk))
+      found.push(`${what} (at byte ${offset})`);
+    if (found.length > 0) throw corruptBackupError(this.path, `is damaged: ${formatList(found)}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#file.close();
+  }
+}
+
+const MAX_LISTED = 10;
+
+function formatList(findDamage: readonly string[]): string {
+  const rest = findDamage.length - MAX_LISTED;
+  return [...findDamage.slice(0, MAX_LISTED), ...(rest > 0 ? [`and ${rest} more`] : [])].join(', ');
+}
+
+function corruptBackupError(path: string, what: string): QuorateError {
+  const hint = 'Nothing can be restored from it; use another snapshot file.';
+  return new QuorateError('CORRUPT', `${path} ${what}`, { details: { hint } });
+}

@@ -1,0 +1,116 @@
+/**
+ * Examines the data directory of a stopped node, without modifying it: reads the node's identity, and checks whether
+ * the node could start.
+ */
+import { randomBytes } from 'node:crypto';
+import { stat } from 'node:fs/promises';
+import path from 'node:path';
+import type { Membership } from '../../../raft/contract/membership.ts';
+import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
+import { readLostFolders } from '../../../storage/directory/lost-folders.ts';
+import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
+import { assertFeatureLevel, type IdentityRecord, openDataDirectory } from '../../../storage/index.ts';
+import { systemClock } from '../../../transport/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { FEATURE_LEVELS } from '../../../wire/versions.ts';
+import { genesisMembership } from '../../cluster/members/genesis-members.ts';
+
+export type { IdentityRecord };
+
+/** Whether a node could start from the directory, as decided by the checks in recovery-checks.ts and log-opening.ts. */
+export type StartCheck =
+  | { readonly verdict: 'sound' }
+  /** The node would start, after repairing the damage that `how` describes, such as a damaged snapshot. */
+  | { readonly verdict: 'repaired'; readonly how: readonly string[] }
+  | { readonly verdict: 'rejected'; readonly error: QuorateError };
+
+/** Rejects with DATA_LOCKED while a node uses the directory, or DATA_DIR_UNUSABLE if it is not a data directory. */
+export async function openOfflineDirectory(folder: string): Promise<OfflineDirectory> {
+  if ((await stat(folder).catch(() => null))?.isDirectory() === false) throw notADataDirectoryError(folder);
+  const offline = await OfflineDirectory.open(folder);
+  const names = await offline.list().catch(async (error: unknown) => {
+    await offline[Symbol.asyncDispose]();
+    throw error;
+  });
+  // A damaged directory may lack some files, so any `quorate.*` file or the `log` folder is enough to identify it.
+  if (names?.some((name) => name.startsWith('quorate.') || name === 'log') === true) return offline;
+  await offline[Symbol.asyncDispose]();
+  throw notADataDirectoryError(folder);
+}
+
+export const NOT_A_DATA_DIRECTORY_HINT = 'Name the folder that a node was started with (--data).';
+
+function notADataDirectoryError(folder: string): QuorateError {
+  const details = { hint: NOT_A_DATA_DIRECTORY_HINT };
+  return new QuorateError('DATA_DIR_UNUSABLE', `${folder} is not a data directory of Quorate`, { details });
+}
+
+/**
+ * Opens the data directory of a stopped node, like `openOfflineDirectory`. A node that finds its data unusable moves
+ * the data aside and rejoins its cluster (storage/directory/data-loss.ts). If the node has not rejoined yet, this
+ * function opens the moved data instead, because that may be the last copy in the cluster.
+ */
+export async function openLatestData(folder: string): Promise<OfflineDirectory> {
+  const offline = await openOfflineDirectory(folder);
+  const identity = await readIdentity(offline).catch(() => null);
+  if ((identity?.replaces ?? null) === null) return offline;
+  const folders = await readLostFolders(offline, await offline.list().catch(() => null));
+  const newest =
+    folders.findLast(({ former }) => former !== null && former.genesis !== null) ?? folders.at(-1);
+  if (newest === undefined) return offline;
+  await offline[Symbol.asyncDispose]();
+  return await openOfflineDirectory(path.join(folder, newest.name));
+}
+
+/** Reads the identity file of the directory. Rejects with CORRUPT or FORMAT_UNSUPPORTED. */
+export async function readIdentity({ files, path: folder }: OfflineDirectory): Promise<IdentityRecord> {
+  const record = await files.read(IDENTITY_FILE);
+  if (record !== null) {
+    const identity = decodeIdentity(record, folder);
+    assertFeatureLevel(identity.membership?.membership ?? {}, FEATURE_LEVELS, folder);
+    return identity;
+  }
+  throw new QuorateError('CORRUPT', `${folder} has lost its file ${IDENTITY_FILE}`);
+}
+
+/**
+ * Returns a RECOVERING error if the node has lost its data and has not rejoined its cluster yet; otherwise null. The
+ * log of such a node is empty.
+ */
+export function dataLossError({ nodeId, replaces }: IdentityRecord): QuorateError | null {
+  if (replaces === null) return null;
+  return new QuorateError(
+    'RECOVERING',
+    `${nodeId} has no data: it is waiting to join its cluster again, because ${replaces.reason}`,
+  );
+}
+
+/** The empty membership, used to open the log of a directory whose cluster was never founded. */
+const EMPTY_MEMBERSHIP: Membership = { voters: [], outgoing: [], learners: [] };
+
+/** Runs the checks of a real start on the directory, and returns whether the node would start. */
+export async function checkNodeCanStart(offline: OfflineDirectory): Promise<StartCheck> {
+  try {
+    const identity = await readIdentity(offline);
+    const loss = dataLossError(identity);
+    if (loss !== null) throw loss;
+    const { nodeId, genesis } = identity;
+    const directory = await openDataDirectory({
+      path: offline.path,
+      nodeId,
+      randomBytes,
+      schedule: systemClock.schedule,
+      disk: { at: () => offline },
+    });
+    try {
+      await directory.openLog(genesis === null ? EMPTY_MEMBERSHIP : genesisMembership(genesis).membership);
+    } finally {
+      await directory.close();
+    }
+    const how = directory.warnings;
+    return how.length === 0 ? { verdict: 'sound' } : { verdict: 'repaired', how };
+  } catch (error) {
+    if (QuorateError.is(error)) return { verdict: 'rejected', error };
+    throw error;
+  }
+}

@@ -1,0 +1,187 @@
+/** Judges the reports of the nodes: which cluster they belong to, whose log is the newest, and whether it is complete. */
+import type { LogPosition } from '../../../raft/contract/types.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { Succession } from '../../../wire/messages/peer-protocol.ts';
+import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
+import type { LogSummary, Outlook, SurvivorReport, SurvivorState } from './steps.ts';
+
+/** The report of a node, with the client address at which it answers. */
+export interface Answer extends SurvivorReport {
+  readonly client: string;
+}
+
+export interface LogHolder extends Answer {
+  readonly state: Extract<SurvivorState, { log: LogSummary }>;
+}
+
+/** What the command knows of the nodes that take no part in the recovery. */
+export interface Bystanders {
+  /** The answers of the nodes that `--without` names. */
+  readonly leftOut: readonly Answer[];
+  /** The names of the members at whose last known client address the command has asked. */
+  readonly asked: readonly string[];
+}
+
+/** Why a member takes no part. `peers-only`: it answers another node, but not the command. */
+export type Absence = 'left-out' | 'peers-only' | 'no-answer' | 'not-asked';
+
+export interface Assessment extends Outlook {
+  /** The newest cluster that the nodes know of; null if they know of none. */
+  readonly clusterId: string | null;
+  readonly succession: Succession | null;
+  readonly answers: readonly Answer[];
+  /** The nodes with a log of that cluster, the newest log first. */
+  readonly survivors: readonly LogHolder[];
+  /** The survivor with the newest log among those that have data and a trusted state; null if there is none. */
+  readonly chosen: LogHolder | null;
+  /** The members that have no such log, but answer and can join a successor. */
+  readonly empty: readonly Answer[];
+  /** The names of the members that do not answer. */
+  readonly missing: readonly string[];
+  readonly absences: readonly { readonly id: string; readonly why: Absence }[];
+  /** The missing voters if they are exactly half, and so could be recovered too without any warning of a loss. */
+  readonly otherHalf: readonly string[];
+  /** Why the cluster must not be replaced; null if no node has given a reason. */
+  readonly obstacle: string | null;
+  /** The names of nodes that an earlier attempt has chosen as founder, and that do not answer with their log. */
+  readonly missingFounders: readonly string[];
+  readonly leader: string | null;
+  /** True if the survivors that are not retired are a majority of the voters. */
+  readonly hasMajority: boolean;
+}
+
+/** Throws WRONG_CLUSTER if the nodes belong to clusters of which none has replaced the other. */
+export function assess(
+  answers: readonly Answer[],
+  bystanders: Bystanders = { leftOut: [], asked: [] },
+): Assessment {
+  const clusterId = newestClusterOf(answers);
+  const own = answers.filter((each) => each.clusterId === clusterId);
+  const survivors = own
+    .filter((each): each is LogHolder => 'log' in each.state)
+    .toSorted((a, b) => compareLogs(b.state.log.last, a.state.log.last) || (a.id < b.id ? -1 : 1));
+  const chosen = survivors.find(({ state }) => state.log.isTrusted && hasData(state.log)) ?? null;
+  const { names = [], voterLists = [] } = survivors[0]?.state.log ?? {};
+  const running = survivors.flatMap(({ member, state }) => (state.kind === 'running' ? member : []));
+  const canJoin = (each: Answer): boolean => each.state.kind === 'empty' || each.clusterId !== clusterId;
+  const founders = new Set(survivors.flatMap((each) => founderOf(each) ?? []));
+  const missingFounders = [...founders].filter(
+    (founder) => !survivors.some(({ member }) => member === founder),
+  );
+  const outlook = outlookOf(chosen, survivors);
+  const missing = names.filter((name) => !answers.some(({ id }) => id === name)).toSorted();
+  const halves = voterLists
+    .flat()
+    .map(namesOfMembers)
+    .filter((voters) => 2 * countIn(voters, missing) === voters.length);
+  const found = {
+    clusterId,
+    succession: own[0]?.succession ?? null,
+    answers,
+    survivors,
+    chosen,
+    empty: answers.filter((each) => canJoin(each) && names.includes(each.id)),
+    missing,
+    absences: missing.map((id) => ({ id, why: absenceOf(id, answers, bystanders) })),
+    otherHalf: missing.filter((name) => halves.flat().includes(name)),
+    leader:
+      survivors.flatMap(({ state }) => (state.kind === 'running' ? (state.leader ?? []) : []))[0] ?? null,
+    hasMajority: voterLists.at(-1)?.every((voters) => 2 * countIn(voters, running) > voters.length) ?? false,
+    missingFounders: namesOfMembers(missingFounders),
+    ...outlook,
+    // A missing founder may have acknowledged writes as the leader of a successor.
+    isLossless: outlook.isLossless && missingFounders.length === 0,
+  };
+  return { ...found, obstacle: obstacleOf(found, bystanders) };
+}
+
+/** Nodes that are left out count too. Only if they have no majority, as the other half behind a cut link, may they run. */
+function obstacleOf(
+  { clusterId, answers, survivors, leader, hasMajority }: Omit<Assessment, 'obstacle'>,
+  { leftOut }: Bystanders,
+): string | null {
+  if (leader !== null) return `${leader} leads it`;
+  if (hasMajority) return 'a majority of its voters runs';
+  const [reported] = [...answers, ...leftOut].flatMap((each) =>
+    each.clusterId === clusterId ? (each.peers?.obstacle ?? []) : [],
+  );
+  if (reported !== undefined) return reported;
+  const running = leftOut.filter(({ state }) => state.kind === 'running' || state.kind === 'busy');
+  const successor = running.find(({ succession }) => succession?.predecessors.some((id) => id === clusterId));
+  if (successor !== undefined) return `${successor.id} runs in its successor ${successor.clusterId}`;
+  // A node that still opens its directory knows no cluster yet.
+  const names = running.flatMap((each) => ((each.clusterId ?? clusterId) === clusterId ? each.id : []));
+  const lists = survivors[0]?.state.log.voterLists.at(-1)?.map(namesOfMembers);
+  const isMajority = lists?.every((voters) => 2 * countIn(voters, names) > voters.length) === true;
+  return isMajority ? `a majority of its voters runs (${names.join(', ')})` : null;
+}
+
+function absenceOf(name: string, answers: readonly Answer[], { leftOut, asked }: Bystanders): Absence {
+  if (leftOut.some(({ id }) => id === name)) return 'left-out';
+  if (answers.some(({ peers }) => peers?.running.includes(name))) return 'peers-only';
+  return asked.includes(name) ? 'no-answer' : 'not-asked';
+}
+
+function namesOfMembers(members: readonly string[]): readonly string[] {
+  return members.map((member) => nodeNameOf(asMemberId(member)));
+}
+
+/**
+ * False for a node that has joined, but has not fetched its first snapshot yet. It would found an empty successor, for
+ * which it and every other node would then delete their former data.
+ */
+export function hasData({ last }: LogSummary): boolean {
+  return last.index > 0;
+}
+
+/** Returns the member id of the founder that a survivor has on record; null if it has none. */
+export function founderOf({ state }: LogHolder): string | null {
+  return state.kind === 'retired' ? state.founder : null;
+}
+
+function newestClusterOf(answers: readonly Answer[]): string | null {
+  const replaced = new Set(answers.flatMap(({ succession }) => succession?.predecessors ?? []));
+  const current = answers.filter(({ clusterId }) => clusterId !== null && !replaced.has(clusterId));
+  const [first] = current;
+  const other = current.find(({ clusterId }) => clusterId !== first?.clusterId);
+  if (first === undefined || other === undefined) return first?.clusterId ?? null;
+  const message = `the nodes belong to different clusters: ${first.id} to ${first.clusterId}, ${other.id} to ${other.clusterId}`;
+  const hint = 'stop the nodes of the cluster that is not wanted, or leave them out with --without';
+  throw new QuorateError('WRONG_CLUSTER', message, { details: { hint } });
+}
+
+/**
+ * Nothing is lost if the survivors are at least half of every list of voters that may be in force. Every majority then
+ * includes one of them, so the newest of their logs has every committed entry (Raft §5.4.1). And once they are retired,
+ * the others are no majority. A survivor with a newer log than the chosen one does not count.
+ *
+ *   voters      survivors    lossless
+ *   A B C       A            no: B and C may have committed an entry, and may go on
+ *   A B C D     A B          yes
+ *   A B C D E   A B          no
+ */
+function outlookOf(chosen: LogHolder | null, survivors: readonly LogHolder[]): Outlook {
+  const leaderLostAtMs = latest(survivors.map(({ state }) => state.log.leaderLostAtMs));
+  if (chosen === null) return { isLossless: false, completeUntilMs: null, leaderLostAtMs };
+  const { last, voterLists } = chosen.state.log;
+  const covered = survivors.filter(({ state }) => compareLogs(state.log.last, last) <= 0);
+  const members = covered.map(({ member }) => member);
+  return {
+    isLossless: voterLists.flat().every((voters) => 2 * countIn(voters, members) >= voters.length),
+    completeUntilMs: latest(covered.map(({ state }) => state.log.completeUntilMs)),
+    leaderLostAtMs,
+  };
+}
+
+function compareLogs(one: LogPosition, other: LogPosition): number {
+  return one.term - other.term || one.index - other.index;
+}
+
+function countIn(voters: readonly string[], members: readonly string[]): number {
+  return voters.filter((voter) => members.includes(voter)).length;
+}
+
+function latest(times: readonly (number | null)[]): number | null {
+  const known = times.filter((time) => time !== null);
+  return known.length === 0 ? null : Math.max(...known);
+}

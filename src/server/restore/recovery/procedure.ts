@@ -1,0 +1,354 @@
+/**
+ * The procedure of `quorate recover`. It keeps no state of its own: it asks all nodes, takes the first step that their
+ * reports still call for, and asks again. So it can be repeated after an interruption at any point.
+ *
+ *   retire   every survivor stops for good. Only from then on is its log final
+ *   choose   every survivor records the one with the newest log, so that no later attempt founds a second successor
+ *   found    that one founds the successor, and invites the others
+ *   join     the procedure waits until they vote
+ *
+ * The conditions are checked before every step. `retire` and `found` cannot be undone, so a search directly precedes
+ * each: the command asks every member at its last known address, and every node that answers asks its peers.
+ * The caller supplies network and clocks, so the simulator runs this code.
+ */
+import type { Millis } from '../../../raft/contract/types.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { Succession } from '../../../wire/messages/peer-protocol.ts';
+import { firstRevision } from '../backups/restored-directories.ts';
+import { type Answer, assess, type Assessment, founderOf, type LogHolder } from './assessment.ts';
+import { search } from './search.ts';
+import {
+  notNeededError,
+  type Outlook,
+  type RecoveryRequest,
+  type RecoveryStep,
+  type SurvivorReport,
+} from './steps.ts';
+
+/** How long a node may take to report. One that is silent for so long at the beginning counts as lost. */
+const ANSWER_MS: Millis = 2_000;
+/** The same for a request for which the node first asks its peers. */
+const CANVASS_MS: Millis = 3 * ANSWER_MS;
+const POLL_MS: Millis = 100;
+/** How long the survivors may still name a leader that has lost its majority, or a link to a node that is gone. */
+const STALE_LEADER_MS: Millis = 3_000;
+
+export interface RecoveryOptions {
+  /** The client addresses to begin with. The nodes there name further ones. */
+  readonly endpoints: readonly string[];
+  readonly isDryRun: boolean;
+  readonly acceptsLoss: boolean;
+  /** The names of nodes that take no part. The operator confirms that they are off, and are not recovered too. */
+  readonly without: readonly string[];
+  readonly bumpRevision: number | null;
+  readonly timeoutMs: Millis;
+}
+
+export interface RecoveryPorts {
+  /** Sends a request to the node at a client address. Resolves with null if none answers; rejects with its error. */
+  ask(client: string, request: RecoveryRequest, timeoutMs: Millis): Promise<SurvivorReport | null>;
+  sleep(ms: Millis): Promise<void>;
+  /** Returns the time of a monotonic clock. */
+  now(): Millis;
+  timeOfDayMs(): number;
+  /** Called once, before anything is changed or refused. */
+  assessed(assessment: Assessment): void | Promise<void>;
+  /** Called with a sentence whenever the procedure begins a step, or waits for something else than before. */
+  progress(text: string): void;
+}
+
+export type RecoveryResult =
+  | { readonly kind: 'possible' }
+  | {
+      readonly kind: 'recovered';
+      readonly clusterId: string;
+      readonly succession: Succession;
+      readonly members: readonly string[];
+      /** What the founder was told; null if an earlier command has founded the successor. */
+      readonly outlook: Outlook | null;
+    };
+
+/** Rejects with RECOVERY_REJECTED, WRONG_CLUSTER, UNAVAILABLE, TIMEOUT, or the error of a node. */
+export async function recover(options: RecoveryOptions, ports: RecoveryPorts): Promise<RecoveryResult> {
+  return await new Recovery(options, ports).run();
+}
+
+class Recovery {
+  readonly #options: RecoveryOptions;
+  readonly #ports: RecoveryPorts;
+  readonly #deadline: Millis;
+  /** The nodes that have answered a search. If one falls silent, the procedure waits, since its log may be the best. */
+  #participants: readonly Answer[] = [];
+  #founding: { readonly predecessor: string; readonly outlook: Outlook } | null = null;
+  #isAssessed = false;
+  /** Whether the current answers come from a search, or the next ones must. */
+  #searchState: 'fresh' | 'stale' | 'due' = 'due';
+  #hasDroppedFounder = false;
+  #activity = '';
+
+  constructor(options: RecoveryOptions, ports: RecoveryPorts) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#deadline = ports.now() + options.timeoutMs;
+  }
+
+  async run(): Promise<RecoveryResult> {
+    let assessment = await this.#search();
+    const patientUntil = this.#ports.now() + STALE_LEADER_MS;
+    for (;;) {
+      const result = await this.#advance(assessment, patientUntil);
+      if (result !== null) return result;
+      if (this.#ports.now() >= this.#deadline) {
+        const details = { hint: 'repeat quorate recover: it finishes what has begun' };
+        throw new QuorateError('TIMEOUT', `the recovery has not finished in time: ${this.#activity}`, {
+          details,
+        });
+      }
+      assessment = this.#searchState === 'due' ? await this.#search() : await this.#survey();
+    }
+  }
+
+  async #search(): Promise<Assessment> {
+    const { endpoints, without } = this.#options;
+    const known = this.#participants;
+    const { found, tried, asked } = await search(endpoints, known, (client, step) => this.#ask(client, step));
+    const answers = found.filter(({ id }) => !without.includes(id));
+    if (known.length === 0) {
+      requireKnownNames(without, found);
+      if (answers.length === 0)
+        throw new QuorateError('UNAVAILABLE', `no survivor answers (tried ${tried.join(', ')})`);
+    }
+    const silent = known.filter(
+      ({ id, client }) => !answers.some((each) => each.id === id || each.client === client),
+    );
+    this.#participants = [...answers, ...silent];
+    this.#searchState = 'fresh';
+    return assess(answers, { leftOut: found.filter(({ id }) => without.includes(id)), asked });
+  }
+
+  async #survey(): Promise<Assessment> {
+    this.#searchState = 'stale';
+    const answers = await Promise.all(
+      this.#participants.map(async ({ client }) => {
+        const report = await this.#ask(client, { step: 'survey' });
+        return report === null ? [] : [{ ...report, client }];
+      }),
+    );
+    return assess(answers.flat());
+  }
+
+  /** Takes the next step, or waits a moment. Returns null if the procedure must go on. */
+  async #advance(assessment: Assessment, patientUntil: Millis): Promise<RecoveryResult | null> {
+    const { clusterId, succession, answers, obstacle, hasMajority } = assessment;
+    if (clusterId !== null && succession !== null && this.#isRecovered(assessment, succession))
+      return await this.#awaitSurvivors(assessment, clusterId, succession);
+    const silent = this.#participants.find(({ client }) => !answers.some((each) => each.client === client));
+    if (silent !== undefined) return await this.#wait(`waiting for ${silent.id}, which no longer answers`);
+    for (const { id, state } of answers)
+      if (state.kind === 'busy') return await this.#wait(`waiting for ${id}: ${state.reason}`);
+    if (obstacle !== null && !hasMajority && this.#ports.now() < patientUntil)
+      return await this.#wait(`checking whether the cluster still works: ${obstacle}`);
+    if (this.#searchState === 'fresh' || (this.#isAssessed && isChoosing(assessment)))
+      return await this.#decide(assessment);
+    this.#searchState = 'due';
+    return null;
+  }
+
+  async #decide(assessment: Assessment): Promise<RecoveryResult | null> {
+    if (!this.#isAssessed) await this.#ports.assessed(assessment);
+    this.#isAssessed = true;
+    const chosen = requireRecoverable(assessment, this.#options);
+    const bumpRevision = this.#options.bumpRevision ?? undefined;
+    firstRevision(chosen.state.log.revision, { timeOfDayMs: this.#ports.timeOfDayMs(), bumpRevision });
+    if (this.#options.isDryRun) return { kind: 'possible' };
+    if (!assessment.isLossless && !this.#options.acceptsLoss) throw lossError(assessment);
+    requireOtherHalfOff(assessment, this.#options);
+    this.#hasDroppedFounder ||= assessment.missingFounders.length > 0;
+    const isTaken = await this.#takeStep(assessment, chosen, assessment.clusterId ?? '');
+    if (!isTaken) await this.#ports.sleep(POLL_MS);
+    return null;
+  }
+
+  /** Whether the cluster is the successor that this command has founded, or one that only the survivors have joined. */
+  #isRecovered({ survivors, hasMajority }: Assessment, succession: Succession): boolean {
+    if (this.#founding !== null && succession.predecessors.includes(this.#founding.predecessor)) return true;
+    const names = survivors[0]?.state.log.names ?? [];
+    return hasMajority && names.every((name) => succession.survivors.includes(name));
+  }
+
+  async #awaitSurvivors(
+    { survivors, missing }: Assessment,
+    clusterId: string,
+    succession: Succession,
+  ): Promise<RecoveryResult | null> {
+    const leading = survivors.find(({ id, state }) => state.kind === 'running' && state.leader === id)?.state;
+    if (leading?.kind !== 'running') return await this.#wait('waiting until the successor has a leader');
+    const members = leading.log.names.toSorted();
+    if (leading.isSettled || this.#options.isDryRun)
+      return { kind: 'recovered', clusterId, succession, members, outlook: this.#founding?.outlook ?? null };
+    const lost = missing.find((name) => this.#options.without.includes(name));
+    if (lost !== undefined) throw lostSurvivorError(clusterId, lost);
+    const silent = missing.length === 0 ? '' : `. No answer from ${missing.join(', ')}`;
+    return await this.#wait(
+      `cluster ${clusterId} serves; waiting until ${members.join(', ')} vote. Until then a write may be on one disk only${silent}`,
+    );
+  }
+
+  /** Returns false if a node has not taken the step. The next survey then shows why. */
+  async #takeStep(assessment: Assessment, chosen: LogHolder, clusterId: string): Promise<boolean> {
+    const { survivors, empty, isLossless, completeUntilMs, leaderLostAtMs } = assessment;
+    const running = survivors.filter(({ state }) => state.kind === 'running');
+    if (running.length > 0) {
+      this.#report(`retiring ${namesOf(running)}`);
+      const clients = this.#participants.map(({ client }) => client);
+      return await this.#askAll(running, () => ({ step: 'retire', clusterId, clients }));
+    }
+    const undecided = survivors.filter((each) => founderOf(each) !== chosen.member);
+    if (undecided.length > 0) {
+      this.#report(`choosing the log of ${chosen.id}`);
+      // An earlier founder withdraws first. Until it has, the others must remember that it may have founded.
+      const earlier = undecided.filter(({ member }) => survivors.some((each) => founderOf(each) === member));
+      const founder = { id: chosen.member, address: chosen.peer };
+      const choose = (each: LogHolder): RecoveryStep => ({
+        step: 'choose',
+        clusterId,
+        founder,
+        replaces: founderOf(each),
+      });
+      return await this.#askAll(earlier.length > 0 ? earlier : undecided, choose);
+    }
+    this.#report(`founding the successor on ${chosen.id}`);
+    const outlook = { isLossless: isLossless && !this.#hasDroppedFounder, completeUntilMs, leaderLostAtMs };
+    this.#founding = { predecessor: clusterId, outlook };
+    const invited = [...survivors, ...empty].flatMap(({ id, zone }) =>
+      id === chosen.id ? [] : { id, zone },
+    );
+    const { bumpRevision } = this.#options;
+    return await this.#askAll([chosen], () => ({
+      step: 'found',
+      clusterId,
+      invited,
+      bumpRevision,
+      ...outlook,
+    }));
+  }
+
+  async #askAll(nodes: readonly LogHolder[], stepFor: (node: LogHolder) => RecoveryStep): Promise<boolean> {
+    const reports = await Promise.all(nodes.map((node) => this.#ask(node.client, stepFor(node))));
+    return !reports.includes(null);
+  }
+
+  /** Resolves with null if the node does not answer, or if its state has changed since its last report. */
+  async #ask(client: string, step: RecoveryStep): Promise<SurvivorReport | null> {
+    const isQuick = step.step === 'choose' || (step.step === 'survey' && step.asksPeers !== true);
+    const answerMs = isQuick ? ANSWER_MS : CANVASS_MS;
+    // Founding takes as long as the state is large, and only its response says why it has failed.
+    const timeoutMs =
+      step.step === 'found' ? Math.max(answerMs, this.#deadline - this.#ports.now()) : answerMs;
+    try {
+      return await this.#ports.ask(client, { ...step, timeOfDayMs: this.#ports.timeOfDayMs() }, timeoutMs);
+    } catch (error) {
+      if (QuorateError.is(error) && step.step !== 'survey' && PASSING_CODES.has(error.code)) return null;
+      throw error;
+    }
+  }
+
+  async #wait(activity: string): Promise<null> {
+    this.#report(activity);
+    await this.#ports.sleep(POLL_MS);
+    return null;
+  }
+
+  #report(activity: string): void {
+    if (activity !== this.#activity) this.#ports.progress(activity);
+    this.#activity = activity;
+  }
+}
+
+/** The errors after which the node's next report differs: it has changed, restarts, or has found its data damaged. */
+const PASSING_CODES: ReadonlySet<string> = new Set([
+  'CONFLICT',
+  'UNAVAILABLE',
+  'SHUTTING_DOWN',
+  'CORRUPT',
+  'RECOVERING',
+]);
+
+/** Returns the survivor that must found the successor. Throws RECOVERY_REJECTED if no recovery may take place. */
+function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions): LogHolder {
+  const { chosen, obstacle, missingFounders } = assessment;
+  if (obstacle !== null) throw notNeededError(obstacle);
+  if (chosen === null) throw noDataError(assessment);
+  const name = missingFounders.find((each) => !without.includes(each));
+  if (name !== undefined)
+    throw rejection(
+      `an earlier attempt chose ${name}, which may have founded a successor and does not answer with its data`,
+      `start ${name} and repeat the command. If it is lost for good, keep it off and add --without ${name} --accept-loss`,
+    );
+  return chosen;
+}
+
+/** Whether the next step is `choose`, which a later one can undo. */
+function isChoosing({ survivors, chosen }: Assessment): boolean {
+  return (
+    survivors.every(({ state }) => state.kind === 'retired') &&
+    survivors.some((each) => founderOf(each) !== chosen?.member)
+  );
+}
+
+function requireKnownNames(without: readonly string[], found: readonly Answer[]): void {
+  const names = found.flatMap(({ id, state }) => [id, ...('log' in state ? state.log.names : [])]);
+  const unknown = without.find((name) => !names.includes(name));
+  // A node that is starting knows no names yet. A successor no longer has those of a command that is repeated.
+  const isFormer = found.some(({ succession }) => succession?.formerPeers.some(({ id }) => id === unknown));
+  if (unknown !== undefined && !isFormer && found.some(({ state }) => 'log' in state))
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      `--without names "${unknown}", which no node knows as a member`,
+    );
+}
+
+function requireOtherHalfOff({ otherHalf }: Assessment, { without }: RecoveryOptions): void {
+  if (otherHalf.every((name) => without.includes(name))) return;
+  throw rejection(
+    `the other half of the voters (${otherHalf.join(', ')}) may only be cut off, and could be recovered too: two clusters would then grant the same locks`,
+    `make sure that those nodes are off, and confirm it with --without ${[...new Set([...without, ...otherHalf])].join(',')}`,
+  );
+}
+
+function noDataError({ succession, clusterId }: Assessment): QuorateError {
+  const data = succession === null ? 'DIR' : 'DIR/lost';
+  const restore = `otherwise quorate snapshot save --data ${data} saves what a stopped node has left, and quorate snapshot restore makes a cluster of that or of a backup`;
+  if (succession === null)
+    return rejection('no node that answers has usable data', `start a node that has; ${restore}`);
+  return rejection(
+    `no node that answers has the data of the successor ${clusterId}`,
+    `add one of ${succession.survivors.join(', ')} to --endpoints, or start it; ${restore}`,
+  );
+}
+
+function lossError({ survivors }: Assessment): QuorateError {
+  return rejection(
+    `acknowledged writes may be lost: the survivors (${namesOf(survivors)}) cannot prove that they have them all`,
+    'start more of the voters if you can. Otherwise make sure that the other nodes are off, and confirm it with --accept-loss',
+  );
+}
+
+/** The successor would wait for the node for ever. With a placement, the other survivors get no vote until then. */
+function lostSurvivorError(clusterId: string, name: string): QuorateError {
+  return rejection(
+    `the successor ${clusterId} serves already, and waits for ${name}: a write may be on one disk only`,
+    `run quorate member remove ${name}. If quorate placement shows a placement, first set one that does not need ${name}`,
+  );
+}
+
+function rejection(message: string, hint: string): QuorateError {
+  return new QuorateError('RECOVERY_REJECTED', message, { details: { hint } });
+}
+
+function namesOf(nodes: readonly Answer[]): string {
+  return nodes
+    .map(({ id }) => id)
+    .toSorted()
+    .join(', ');
+}

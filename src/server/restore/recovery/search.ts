@@ -1,0 +1,74 @@
+/** Finds the nodes for a recovery: asks at every address that the operator or a node knows, and lets each ask its peers. */
+import { QuorateError } from '../../../wire/errors.ts';
+import type { Answer } from './assessment.ts';
+import type { RecoveryStep, SurvivorReport } from './steps.ts';
+
+export interface SearchResult {
+  /** One answer for each node, sorted by name. */
+  readonly found: readonly Answer[];
+  /** The client addresses that were tried, and the names of the members that were expected there. */
+  readonly tried: readonly string[];
+  readonly asked: readonly string[];
+}
+
+type Ask = (client: string, step: RecoveryStep) => Promise<SurvivorReport | null>;
+
+/** `known` has the answers of an earlier search. Rejects with the error of a node. */
+export async function search(
+  endpoints: readonly string[],
+  known: readonly Answer[],
+  ask: Ask,
+): Promise<SearchResult> {
+  const tried = new Set<string>();
+  const asked = new Set<string>();
+  const found = new Map<string, Answer>();
+  const follow = async (report: SurvivorReport): Promise<void> => {
+    for (const { id } of report.lastClients) asked.add(id);
+    const clients = [...report.clients, ...report.lastClients.map(({ address }) => address)];
+    await Promise.all(clients.map((client) => visit(client, report)));
+  };
+  const canvass = async (client: string, first: SurvivorReport): Promise<void> => {
+    const report = await ask(client, { step: 'survey', asksPeers: true });
+    const state = { kind: 'busy', reason: 'it has not asked its peers yet' } as const;
+    const isComplete = report !== null && report.peers !== null;
+    found.set(first.member, isComplete ? { ...report, client } : { ...first, state, client });
+    if (report !== null) await follow(report);
+  };
+  const visit = async (client: string, source: SurvivorReport | null): Promise<void> => {
+    if (tried.has(client)) return;
+    tried.add(client);
+    const report =
+      source === null ? await ask(client, { step: 'survey' }) : await askFormerAddress(ask, client, source);
+    if (report === null || found.has(report.member)) return;
+    found.set(report.member, { ...report, client });
+    await Promise.all([follow(report), canvass(client, report)]);
+  };
+  await Promise.all(
+    [...known.map(({ client }) => client), ...endpoints].map((client) => visit(client, null)),
+  );
+  const sorted = [...found.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  return { found: sorted, tried: [...tried], asked: [...asked] };
+}
+
+/** Asks at an address that `source` remembers. Another program or an unrelated cluster may have that address by now. */
+async function askFormerAddress(
+  ask: Ask,
+  client: string,
+  source: SurvivorReport,
+): Promise<SurvivorReport | null> {
+  try {
+    const report = await ask(client, { step: 'survey' });
+    if (report === null || report.clusterId === null || source.clusterId === null) return report;
+    return clustersOf(report).some((id) => clustersOf(source).includes(id)) ? report : null;
+  } catch (error) {
+    if (!QuorateError.is(error)) throw error;
+    if (error.code === 'PROTOCOL_MISMATCH') return null;
+    // No flag skips such a node: it may belong to a majority that has revoked these credentials.
+    const hint = `${source.id} accepts this command, but the node at ${client} does not, and may have other access rules. Use credentials that both accept, or stop that node`;
+    throw new QuorateError(error.code, error.message, { details: { ...error.details, hint } });
+  }
+}
+
+function clustersOf({ clusterId, succession }: SurvivorReport): readonly (string | null)[] {
+  return [clusterId, ...(succession?.predecessors ?? [])];
+}

@@ -1,0 +1,307 @@
+/**
+ * A node's side of `quorate recover`. Every change is durable before the node reports it:
+ *
+ *   running ── retire ──► retired ── choose ──► retired, with a founder ── found ──► running in the successor
+ *
+ * Before `retire` and `found` the node asks its peers, and refuses if they show a working majority.
+ *
+ * The other survivors need no further step. Like every old node, they learn of the successor from the response to a
+ * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
+ */
+import type { Membership, MembershipAt } from '../../../raft/contract/membership.ts';
+import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import {
+  type IdentityRecord,
+  isDataLoss,
+  type KeptFolder,
+  type SurvivorRecord,
+} from '../../../storage/index.ts';
+import { shellQuote } from '../../../wire/bytes/printable.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
+import { asMemberId, memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
+import { clusterIdOf, genesisMembership, newestGenesisOf } from '../../cluster/members/genesis-members.ts';
+import { ownPeerAddress } from '../../cluster/members/link-options.ts';
+import { isAddress, nodeNamesOf } from '../../cluster/members/membership-plans.ts';
+import { type Canvass, obstacleToRecovery } from '../../cluster/members/standings.ts';
+import type { NodeSettings } from '../../config/settings.ts';
+import type { Logger } from '../../runtime/host/logger.ts';
+import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { NodeStatus } from '../../status/node-status.ts';
+import { foundSuccessor } from './found-successor.ts';
+import {
+  type FoundStep,
+  type LogSummary,
+  notNeededError,
+  type PeerFindings,
+  type RecoveryRequest,
+  type SurvivorReport,
+  type SurvivorState,
+} from './steps.ts';
+
+interface SurvivorCore {
+  readonly raft: Pick<Raft, 'status' | 'membershipAt'>;
+  readonly loop: { readonly view: LeaderView };
+}
+
+export interface SurvivorNode {
+  settings(): NodeSettings;
+  readonly host: NodeHost;
+  readonly log: Logger;
+  /** Returns null while the node starts, stops or restarts. */
+  directory(): NodeDirectory | null;
+  running(): SurvivorCore | null;
+  status(): NodeStatus;
+  /** Asks the node's peers now. Resolves with null if the node restarts or stops meanwhile. */
+  canvass(): Promise<Canvass | null>;
+  /** Halts the node at once, runs `work`, and starts the node again from its directory. It fails if `work` rejects. */
+  restart(work: () => Promise<void>): Promise<void>;
+}
+
+type LogShape = Pick<LogSummary, 'last' | 'committedIndex' | 'voterLists' | 'names'>;
+
+export class Survivor {
+  readonly #node: SurvivorNode;
+  readonly #stopping = new AbortController();
+  /** The log of a retired node as it is on disk, or why it cannot be opened. */
+  #retiredLog: LogShape | string = 'its log has not been read';
+
+  constructor(node: SurvivorNode) {
+    this.#node = node;
+  }
+
+  /** Continues after the start of a retired node. */
+  async resume(directory: NodeDirectory): Promise<void> {
+    const { retired, genesis } = directory.identity;
+    if (retired?.kind === 'succeeded') await directory.yieldToSuccessor(retired.successor, retired.roster);
+    else if (genesis !== null) await this.#readRetiredLog(directory, genesis);
+  }
+
+  close(): void {
+    this.#stopping.abort(new QuorateError('SHUTTING_DOWN', 'the node is stopping'));
+  }
+
+  /**
+   * Rejects with CONFLICT or UNAVAILABLE if the step does not fit the node's state, with RECOVERY_REJECTED if the
+   * cluster works, or as `foundSuccessor` does.
+   */
+  async handle(request: RecoveryRequest): Promise<SurvivorReport> {
+    const { clock } = this.#node.host;
+    const offsetMs = request.timeOfDayMs - clock.now();
+    const timeOfDayMs = (): number => offsetMs + clock.now();
+    const asksPeers = request.step === 'survey' ? request.asksPeers === true : request.step !== 'choose';
+    const canvass = asksPeers && this.#node.directory() !== null ? await this.#node.canvass() : null;
+    if (request.step !== 'survey') await this.#take(request, canvass, timeOfDayMs);
+    return this.#report(canvass, timeOfDayMs());
+  }
+
+  async #take(
+    request: Exclude<RecoveryRequest, { step: 'survey' }>,
+    canvass: Canvass | null,
+    timeOfDayMs: () => number,
+  ): Promise<void> {
+    const { id } = this.#node.settings();
+    const directory = this.#node.directory();
+    if (directory === null) throw new QuorateError('UNAVAILABLE', `${id} is restarting`);
+    const { genesis, retired, incarnation } = directory.identity;
+    if (genesis?.clusterId !== request.clusterId)
+      throw new QuorateError('CONFLICT', `${id} does not belong to cluster ${request.clusterId}`);
+    if (request.step !== 'choose') requireNoObstacle(id, canvass);
+    if (request.step === 'retire') {
+      if (retired === null) await this.#retire(directory, genesis, request.clients, timeOfDayMs());
+      return;
+    }
+    if (retired?.kind !== 'survivor') throw new QuorateError('CONFLICT', `${id} is not retired`);
+    const chosen = retired.founder?.id ?? null;
+    if (chosen !== (request.step === 'choose' ? request.replaces : memberId(id, incarnation)))
+      throw new QuorateError('CONFLICT', `${id} has another founder on record`);
+    if (request.step === 'found') return await this.#found(directory, genesis, request, timeOfDayMs);
+    const founder = { id: asMemberId(request.founder.id), address: request.founder.address };
+    await this.#node.restart(() => directory.retire({ ...retired, founder }));
+  }
+
+  async #retire(
+    directory: NodeDirectory,
+    genesis: Genesis,
+    clients: readonly string[],
+    timeOfDayMs: number,
+  ): Promise<void> {
+    const state = this.#stateOf(directory.identity, timeOfDayMs);
+    if (state.kind !== 'running' || state.leader !== null)
+      throw new QuorateError('CONFLICT', `${this.#node.settings().id} has a leader, or its log is not open`);
+    const { completeUntilMs, leaderLostAtMs } = state.log;
+    const record: SurvivorRecord = {
+      kind: 'survivor',
+      clients,
+      founder: null,
+      completeUntilMs,
+      leaderLostAtMs,
+    };
+    await this.#node.restart(async () => {
+      await directory.retire(record);
+      await this.#readRetiredLog(directory, genesis);
+    });
+  }
+
+  async #readRetiredLog(directory: NodeDirectory, genesis: Genesis): Promise<void> {
+    try {
+      const log = await directory.openLog(genesisMembership(genesis).membership);
+      await log.close();
+      const { last, commitHint, memberships } = log.recovered;
+      const membershipAt = (index: LogIndex): MembershipAt =>
+        memberships.findLast((each) => each.index <= index) ?? genesisMembership(genesis);
+      this.#retiredLog = shapeOf(last, commitHint, membershipAt);
+    } catch (error) {
+      if (!isDataLoss(error)) throw error;
+      this.#retiredLog = error.message;
+    }
+  }
+
+  async #found(
+    directory: NodeDirectory,
+    predecessor: Genesis,
+    step: FoundStep,
+    timeOfDayMs: () => number,
+  ): Promise<void> {
+    const { host, log } = this.#node;
+    const settings = this.#node.settings();
+    const interrupt = this.#stopping.signal;
+    let refusal: unknown = null;
+    await this.#node.restart(async () => {
+      try {
+        await foundSuccessor({ settings, host, log, directory, predecessor, step, timeOfDayMs, interrupt });
+      } catch (error) {
+        if (!QuorateError.is(error) || error.code === 'IO_FAILED') throw error;
+        refusal = error;
+        // With this mark the next attempt chooses another survivor.
+        if (isDataLoss(error)) await directory.markSnapshotsUntrusted(error.message);
+        for (const id of directory.snapshots.unfinished) await directory.snapshots.discard(id);
+      }
+    });
+    if (refusal !== null) throw refusal;
+  }
+
+  #report(canvass: Canvass | null, timeOfDayMs: number): SurvivorReport {
+    const settings = this.#node.settings();
+    const { members, incarnation, waitingFor } = this.#node.status();
+    const identity = this.#node.directory()?.identity ?? null;
+    const survivors = identity?.retired?.kind === 'survivor' ? identity.retired.clients : [];
+    const lastClients = [
+      ...members.map(({ id, client, lastClient }) => ({ id, address: lastClient ?? client })),
+      ...(canvass?.heard ?? []).map(({ member, client }) => ({ id: nodeNameOf(member), address: client })),
+    ];
+    return {
+      id: settings.id,
+      member: `${settings.id}#${incarnation}`,
+      zone: settings.zone ?? null,
+      peer: ownPeerAddress(settings),
+      clients: survivors,
+      lastClients: lastClients.filter(({ id, address }) => id !== settings.id && isAddress(address)),
+      peers: canvass === null ? null : findingsOf(canvass),
+      clusterId: identity === null ? null : clusterIdOf(identity),
+      succession: (identity === null ? null : newestGenesisOf(identity))?.succession ?? null,
+      state: identity === null ? { kind: 'busy', reason: waitingFor } : this.#stateOf(identity, timeOfDayMs),
+    };
+  }
+
+  #stateOf({ genesis, retired, forked, distrusted }: IdentityRecord, timeOfDayMs: number): SurvivorState {
+    if (genesis === null) return { kind: 'empty' };
+    const isTrusted = distrusted === null;
+    if (retired?.kind === 'survivor') {
+      if (typeof this.#retiredLog === 'string') return { kind: 'unusable', reason: this.#retiredLog };
+      const { completeUntilMs, leaderLostAtMs, founder } = retired;
+      const log = { ...this.#retiredLog, revision: 0, isTrusted, completeUntilMs, leaderLostAtMs };
+      return { kind: 'retired', log, founder: founder?.id ?? null };
+    }
+    if (forked !== null)
+      return { kind: 'unusable', reason: `its history has forked at index ${forked.index}` };
+    const core = this.#node.running();
+    if (core === null) return { kind: 'busy', reason: this.#node.status().waitingFor };
+    return this.#runningState(core, { isTrusted }, timeOfDayMs);
+  }
+
+  #runningState(
+    { raft, loop: { view } }: SurvivorCore,
+    { isTrusted }: Pick<LogSummary, 'isTrusted'>,
+    timeOfDayMs: number,
+  ): SurvivorState {
+    const { last, committed, membership, membershipIndex } = raft.status();
+    const { revision, stateAgeMs, leaderChanges } = this.#node.status();
+    const leaderlessMs = view.leaderlessMs(this.#node.host.clock.now());
+    const log = {
+      ...shapeOf(last, committed, (index) => raft.membershipAt(index)),
+      revision,
+      isTrusted,
+      completeUntilMs: stateAgeMs === null ? null : timeOfDayMs - stateAgeMs,
+      leaderLostAtMs: leaderChanges.length === 0 ? null : timeOfDayMs - leaderlessMs,
+    };
+    const leader = view.hasReachableLeader && view.leader !== null ? nodeNameOf(view.leader) : null;
+    return { kind: 'running', log, leader, isSettled: committed >= membershipIndex && isSettled(membership) };
+  }
+}
+
+function requireNoObstacle(id: string, canvass: Canvass | null): void {
+  if (canvass === null) throw new QuorateError('UNAVAILABLE', `${id} has restarted while it asked its peers`);
+  const obstacle = obstacleToRecovery(canvass);
+  if (obstacle !== null) throw notNeededError(obstacle);
+}
+
+function findingsOf(canvass: Canvass): PeerFindings {
+  const running = [...canvass.heard.map(({ member }) => nodeNameOf(member)), ...canvass.busy];
+  return { running, obstacle: obstacleToRecovery(canvass) };
+}
+
+function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['retired']>): string {
+  const founder =
+    retired.kind === 'survivor' && retired.founder !== null ? nodeNameOf(retired.founder.id) : nodeId;
+  const condition =
+    founder === nodeId
+      ? ''
+      : `, once ${founder}, which may have founded a successor, answers or is removed with quorate member remove ${founder}`;
+  return `If that command was interrupted, repeat it. If the cluster serves again, ${nodeId} joins it by itself${condition}`;
+}
+
+/** Returns why a node with this identity is retired and what the operator can do, or null if it is not retired. */
+export function describeRetirement(
+  { nodeId, retired, replaces }: IdentityRecord,
+  keptFolders: readonly KeptFolder[],
+): string | null {
+  if (retired !== null) return `quorate recover has retired ${nodeId}. ${describeWayOn(nodeId, retired)}`;
+  const succession = replaces?.successor?.succession;
+  if (replaces === null || succession === undefined) return null;
+  const kept = keptFolders.map(
+    ({ path, fromIndex }) =>
+      `${nodeId} keeps writes that may be lost${fromIndex === null ? '' : `, from index ${fromIndex} on`}: ` +
+      `quorate export lost.jsonl --lost ${shellQuote(path)} saves them`,
+  );
+  const next = succession.survivors.includes(nodeId)
+    ? `${nodeId} asks to join the successor`
+    : `To bring ${nodeId} back, run quorate member add ${nodeId}`;
+  return [replaces.reason, ...kept, next].join('. ');
+}
+
+function shapeOf(
+  last: LogPosition,
+  committedIndex: LogIndex,
+  at: (index: LogIndex) => MembershipAt,
+): LogShape {
+  let each = at(last.index);
+  const names = [...nodeNamesOf(each.membership)];
+  const memberships = [each.membership];
+  while (each.index > committedIndex) {
+    each = at(each.index - 1);
+    memberships.unshift(each.membership);
+  }
+  const voterLists = memberships.map(({ voters, outgoing }) =>
+    outgoing.length === 0 ? [voters] : [voters, outgoing],
+  );
+  return { last, committedIndex, voterLists, names };
+}
+
+function isSettled({ voters, outgoing, learners, invited = [], placement }: Membership): boolean {
+  const wanted =
+    placement?.voters.reduce((sum, { count }) => sum + count, 0) ?? voters.length + learners.length;
+  return outgoing.length === 0 && invited.length === 0 && voters.length === wanted;
+}

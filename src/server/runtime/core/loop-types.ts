@@ -1,0 +1,196 @@
+/** The inputs (events) and outputs (effects) of a node's event loop. The loop learns of the outside only by events. */
+import type { ApiResponse } from '../../../api/connection.ts';
+import type { Principal } from '../../../kv/contract/principal.ts';
+import type { HistoryRetention } from '../../../kv/history/compaction.ts';
+import type { Entry } from '../../../raft/contract/entry.ts';
+import type { DecisionLogger, EffectiveMembership, LogFetch, LogWrite } from '../../../raft/contract/io.ts';
+import type { Membership } from '../../../raft/contract/membership.ts';
+import type {
+  LogIndex,
+  MemberId,
+  Millis,
+  LogPosition,
+  Term,
+  WriteSeq,
+} from '../../../raft/contract/types.ts';
+import type { ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
+import type { PeerMessage, StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
+import type { KeyRangeSet } from '../../../kv/access/key-ranges.ts';
+import type { NodeLimits } from '../../config/settings.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { Scheduler } from '../../scheduling/scheduler.ts';
+import type { LoopAudit } from '../host/audit.ts';
+import type { LoopObserver } from '../host/node-host.ts';
+
+/** Identifies a client connection. Ids are assigned outside of the loop, and never reused within one process. */
+export type ConnectionId = number;
+
+export type LoopEvent =
+  | {
+      readonly type: 'clientOpened';
+      readonly connection: ConnectionId;
+      readonly principal: Principal;
+      readonly credential?: string | undefined;
+      /** The client's IP address, for the audit trail. Missing for requests of the node itself. */
+      readonly address?: string | undefined;
+      /**
+       * True if the adapter of HTTP or etcd has opened the connection. It needs no `hello`, and no idle timeout
+       * applies, because it cannot fail silently.
+       */
+      readonly isLocal?: boolean | undefined;
+    }
+  | {
+      readonly type: 'clientMessages';
+      readonly connection: ConnectionId;
+      readonly messages: readonly ReceivedMessage[];
+    }
+  | { readonly type: 'clientClosed'; readonly connection: ConnectionId }
+  /** The client has fallen behind in reading its responses (`isSlow`), or has caught up. */
+  | { readonly type: 'clientSlow'; readonly connection: ConnectionId; readonly isSlow: boolean }
+  /** A peer has connected. `client` is the address of its client port, as `host:port`. */
+  | { readonly type: 'peerUp'; readonly peer: MemberId; readonly client: string }
+  /**
+   * The connection to a peer has ended. `closed` is true if the peer or its machine closed it. Otherwise this node
+   * dropped the connection, and the peer may well be running.
+   */
+  | { readonly type: 'peerDown'; readonly peer: MemberId; readonly closed: boolean }
+  | { readonly type: 'peerMessages'; readonly peer: MemberId; readonly messages: readonly PeerMessage[] }
+  /** The loop runs `forMs` later than it should. Precedes all other events after a pause (loop/pause-detector.ts). */
+  | { readonly type: 'paused'; readonly forMs: Millis }
+  | { readonly type: 'persisted'; readonly through: WriteSeq }
+  | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
+  /** The log was compacted up to this index. */
+  | { readonly type: 'compacted'; readonly base: LogIndex }
+  /** This node is short of disk space or memory, or has enough again. A shortage is reported repeatedly. */
+  | { readonly type: 'space'; readonly of: StorageResourceKind; readonly isShort: boolean }
+  /** Proposes a new membership (members/membership-plans.ts). Ignored if this node no longer leads. */
+  | { readonly type: 'reconfigure'; readonly membership: Membership }
+  /** Shuts the loop down: it transfers leadership, answers open requests, and then calls `stopped`. */
+  | { readonly type: 'stop' }
+  /** Transfers leadership to another node. Fails if that node cannot take over at once. */
+  | ({ readonly type: 'transfer' } & TransferRequest)
+  /** The node has disconnected all clients. */
+  | { readonly type: 'allClientsClosed' }
+  /** Memory for responses may be free again, so reads that were waiting for that memory can be retried. */
+  | { readonly type: 'responseMemoryFreed' }
+  /** If this node is the leader, it transfers leadership to any other node as soon as possible. */
+  | { readonly type: 'transferToAny' };
+
+/** Accounts for the memory of responses that clients have not read yet (client-memory.ts). */
+export interface ResponseMemory {
+  /**
+   * Returns true if there is memory to answer a read of this principal. If not, its reads must wait for
+   * `responseMemoryFreed`.
+   */
+  hasBudgetFor(principal: Principal): boolean;
+  /** Reserves memory for a response that was created in this event-loop turn and is not sent yet. */
+  reserve(bytes: number): void;
+}
+
+/**
+ * The effects of the node's event loop. They return no results; results arrive later as events. Outgoing messages are
+ * queued until the end of the event-loop turn.
+ */
+export interface LoopPorts {
+  persist(write: LogWrite): void;
+  fetch(fetch: LogFetch): void;
+  /** Reports a change of membership. The node updates its peer connections, and stores a committed membership. */
+  membersChanged(change: EffectiveMembership): void;
+  /** Returns the feature level of the newest committed membership that this node knows. */
+  featureLevel(): number;
+  /** The leader has compacted entries that this node lacks, so the node needs a snapshot. Called repeatedly. */
+  needsSnapshot(leader: MemberId): void;
+  sendToPeer(peer: MemberId, message: PeerMessage): void;
+  sendToClient(connection: ConnectionId, message: ApiResponse): void;
+  readonly responseMemory: ResponseMemory;
+  readonly scheduler: Scheduler;
+  /** Closes a client connection after its queued messages have been sent. */
+  closeClient(connection: ConnectionId): void;
+  stopped(): void;
+  /** Returns the free disk space above the reserve; Infinity if it is unknown. */
+  usableDiskBytes(): number;
+  /**
+   * Called after each log entry is applied, before the next one. All nodes have the same state after the same entry.
+   */
+  applied(): void;
+  /** Called with the digest of the state after each log entry at which the nodes compare their digests. */
+  readonly reportDigest: (at: LogPosition, digest: string) => void;
+  /** The audit trail. Missing if the node has none. */
+  readonly audit?: LoopAudit | undefined;
+  /** Logs an exception that has failed one request, and has not stopped the node. */
+  readonly logRequestBug?: ((error: unknown) => void) | undefined;
+  /** Logs the reason for a decision. Missing unless the log level is `debug` or `trace`. */
+  readonly explain?: DecisionLogger | undefined;
+}
+
+export interface NodeLoopOptions {
+  readonly identity: NodeIdentity;
+  readonly limits: NodeLimits;
+  /** The size limit of a log entry that batches several requests. A larger request gets an entry of its own. */
+  readonly maxEntryBytes: number;
+  /** The lower bound for the adaptive limits of open (unanswered) reads and open writes. See `Admission`. */
+  readonly minOpenLimit: number;
+  /** The initial value of the adaptive limits of open (unanswered) reads and open writes. */
+  readonly initialOpenLimit: number;
+  readonly maxOpenRequestBytes: number;
+  /** The size limit for writes that the leader has proposed but not committed yet. See `WritePath`. */
+  readonly maxProposedBytes: number;
+  readonly history: HistoryRetention;
+  /**
+   * The highest cluster time in the stored log and in the restored state. Cluster time is the timestamp, in
+   * milliseconds, that the leader writes into each log entry.
+   */
+  readonly clusterTimeMs: Millis;
+  /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
+  readonly restored: LogPosition;
+  readonly heartbeatMs: Millis;
+  /**
+   * The longest election timeout. After twice this time without a leader, requests that need a leader fail with
+   * NO_QUORUM.
+   */
+  readonly maxElectionTimeoutMs: Millis;
+  readonly meters: NodeMetrics;
+  /** Whether this node uses TLS. @default false */
+  readonly hasTls?: boolean;
+  /**
+   * The keys whose writes are in the audit trail.
+   * @default null: none
+   */
+  readonly auditedWrites?: KeyRangeSet | null;
+  /**
+   * The keys whose reads are in the audit trail.
+   * @default null: none
+   */
+  readonly auditedReads?: KeyRangeSet | null;
+  readonly tap?: LoopObserver;
+}
+
+export interface TransferRequest {
+  /** The name of the new leader. null selects the best of the voters that can take over. */
+  readonly to: string | null;
+  /**
+   * Called once, from inside the node's event loop, with the outcome of the transfer. Not called if the consensus core
+   * stops first.
+   */
+  readonly respond: (outcome: TransferOutcome) => void;
+}
+
+export type TransferOutcome =
+  | {
+      readonly ok: true;
+      readonly leader: string;
+      readonly term: Term;
+      /** How long the cluster had no leader during the transfer, as the old leader measured it. */
+      readonly leaderlessMs: Millis;
+    }
+  | { readonly ok: false; readonly reason: string };
+
+/** The identity of this node and its cluster, which is known when the consensus core starts. */
+export interface NodeIdentity {
+  readonly self: MemberId;
+  readonly clusterId: string;
+  /** The ids of the clusters that this one has replaced; absent if there are none. */
+  readonly predecessors?: readonly string[] | undefined;
+  /** This node's address for clients, as `host:port`. */
+  readonly client: string;
+}

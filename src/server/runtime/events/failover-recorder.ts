@@ -1,0 +1,256 @@
+/**
+ * Records each outage in the logbook: from the last sign of a working leader until a leader serves again. A leadership
+ * transfer is no outage.
+ *
+ * A node that hears no leader cannot tell whether the cluster is down or the node is cut off. Cluster time tells it
+ * afterwards, because it advances only while a leader has a majority (cluster-clock.ts):
+ *
+ *   outage = time on this node's clock − advance of cluster time
+ *
+ * The new leader records what it has measured. If it was started during the outage, it records an outage of unknown
+ * length. A follower adds its own record if it has measured much more than the logbook shows, and `quorate report`
+ * prefers the longest record for the same terms (cli/drill/failovers.ts).
+ */
+import type { KvClient } from '../../../api/local-client.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { Millis, Term } from '../../../raft/contract/types.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { RaftStatus } from '../../../raft/status.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import { detailsOf, writeToLogbook } from '../events/logbook.ts';
+import type { HostClock } from '../host/node-host.ts';
+import type { LeaderView } from '../core/leader-view.ts';
+import type { Logger } from '../host/logger.ts';
+
+const TIMEOUT_MS = 10_000;
+/** The pause before a failed request is repeated. A follower also gives the leader this long to store its record. */
+const RETRY_MS = 1_000;
+const MAX_ATTEMPTS = 5;
+const MAX_UNSTORED = 16;
+/** Cluster time may fall behind by this much without an outage, and the measurements of two nodes may differ by it. */
+const TOLERANCE_MS = 2_000;
+/** The share by which the speed of two nodes' clocks may differ. */
+const CLOCK_DRIFT = 0.001;
+
+export interface FailoverRecord {
+  /** The last leader before the outage; empty if it is unknown. */
+  readonly from: string;
+  readonly fromTerm: Term;
+  /** The new leader. It equals `from` if the old leader was elected again, or was only paused. */
+  readonly to: string;
+  readonly term: Term;
+  /** Milliseconds from the start of the outage until the node noticed it. The three times are null if the start is unknown. */
+  readonly noticedMs: Millis | null;
+  readonly electedMs: Millis | null;
+  /** Milliseconds from the start of the outage until the new leader could answer requests. */
+  readonly servedMs: Millis | null;
+  /** Present if `quorate recover` has ended the outage. The times then count from when the leader was missed. */
+  readonly recovery?: RecoveryRecord;
+}
+
+export interface RecoveryRecord {
+  /** False if the outage began earlier than the record says, because no survivor had seen a leader since its start. */
+  readonly isStartKnown: boolean;
+  readonly isLossless: boolean;
+  /** Every write that was acknowledged before this time, in milliseconds since 1970, was kept; null if unknown. */
+  readonly completeUntilMs: number | null;
+}
+
+export interface ObservedCore {
+  readonly raft: Pick<Raft, 'clusterTimeMs' | 'committed' | 'termsThrough'> & {
+    status(): Pick<RaftStatus, 'base'>;
+  };
+  readonly machine: Pick<StateMachine, 'clusterTimeMs' | 'logbook'>;
+  readonly loop: { readonly view: Pick<LeaderView, 'leader' | 'term' | 'isLeader' | 'isTransfer'> };
+}
+
+export interface FailoverRecorderDeps {
+  readonly clock: HostClock;
+  /** Returns milliseconds since 1970. */
+  readonly wallNow: () => number;
+  readonly log: Logger;
+  readonly client: KvClient;
+  readonly core: () => ObservedCore | null;
+}
+
+/** A moment at which this node knew a leader. */
+interface Sighting {
+  readonly leader: NonNullable<LeaderView['leader']>;
+  readonly term: Term;
+  readonly at: Millis;
+  readonly clusterTimeMs: Millis;
+}
+
+interface UnstoredOutage {
+  readonly atMs: number;
+  readonly details: FailoverRecord;
+  /** A follower's record is stored only if the logbook lacks more than this of the outage; null for the leader's. */
+  readonly toleranceMs: Millis | null;
+  attempts: number;
+}
+
+export class FailoverRecorder {
+  readonly #node: FailoverRecorderDeps;
+  /** The last sign of a working leader; null until this process has seen one. */
+  #served: Sighting | null = null;
+  /** When this node first missed a leader after `#served`. */
+  #lostAt: Millis | null = null;
+  readonly #unstored: UnstoredOutage[] = [];
+  /** When the next request may begin; Infinity while one is open. */
+  #idleUntil: Millis = 0;
+
+  constructor(node: FailoverRecorderDeps) {
+    this.#node = node;
+  }
+
+  /** Called after every turn of the node's event loop. */
+  turn(core: ObservedCore): void {
+    const now = this.#node.clock.now();
+    const seen = sightingOf(core, now);
+    if (seen === null) {
+      if (!core.loop.view.isTransfer) this.#lostAt ??= now;
+      return;
+    }
+    const isUninterrupted = this.#followService(core, seen);
+    if (now < this.#idleUntil) return;
+    const [outage] = this.#unstored;
+    if (!isUninterrupted) this.#begin(() => this.#measure(seen));
+    else if (outage !== undefined) this.#begin(() => this.#store(outage));
+  }
+
+  /** Updates the last sign of service. Returns false instead if an outage may lie between it and `seen`. */
+  #followService({ raft, loop: { view } }: ObservedCore, seen: Sighting): boolean {
+    const served = this.#served;
+    if (served === null) {
+      if (view.isLeader) return false;
+      // A leader that has committed nothing has not ended an outage.
+      if (raft.termsThrough(raft.committed).at(-1)?.term !== seen.term) return true;
+    } else if (served.term === seen.term) {
+      if (view.isLeader && outageBetween(served, seen) > TOLERANCE_MS) return false;
+      if (seen.clusterTimeMs <= served.clusterTimeMs) return true;
+    } else if (this.#lostAt !== null || outageBetween(served, seen) > TOLERANCE_MS) return false;
+    this.#served = seen;
+    this.#lostAt = null;
+    return true;
+  }
+
+  /** Defers `work` with a timer, because no request may begin within a turn. `work` resolves with the pause after it. */
+  #begin(work: () => Promise<Millis>): void {
+    const { clock, log } = this.#node;
+    const pause = (ms: Millis): void => {
+      this.#idleUntil = clock.now() + ms;
+    };
+    this.#idleUntil = Infinity;
+    clock.schedule(0, () => {
+      work().then(pause, (error: unknown) => {
+        log.debug({ err: error }, 'an outage cannot be recorded yet');
+        pause(RETRY_MS);
+      });
+    });
+  }
+
+  /** Waits until a leader serves, and measures the outage. If that fails, the outage goes on. */
+  async #measure(elected: Sighting): Promise<Millis> {
+    const { clock, client, wallNow } = this.#node;
+    const query = { type: 'get', keys: [] } as const;
+    await client.read({ timeoutMs: TIMEOUT_MS, level: 'linearizable', minRevision: 0, query });
+    const core = this.#node.core();
+    const seen = core === null ? null : sightingOf(core, clock.now());
+    if (core === null || seen === null) return 0;
+    const { isLeader } = core.loop.view;
+    const served = this.#served;
+    // A leader's cluster time runs from its election, which is before it serves.
+    const first = isLeader && elected.term === seen.term ? elected : seen;
+    const details =
+      served === null
+        ? describeRestart(core, seen)
+        : describeOutage({ served, lostAt: this.#lostAt, elected: first, servedAt: seen.at });
+    this.#served = seen;
+    this.#lostAt = null;
+    if (details === null || details.term < details.fromTerm || this.#unstored.length === MAX_UNSTORED)
+      return 0;
+    const toleranceMs = isLeader ? null : TOLERANCE_MS + CLOCK_DRIFT * (seen.at - (served ?? seen).at);
+    this.#unstored.push({ atMs: wallNow() - (details.servedMs ?? 0), details, toleranceMs, attempts: 0 });
+    return isLeader ? 0 : RETRY_MS;
+  }
+
+  async #store(outage: UnstoredOutage): Promise<Millis> {
+    const { client, log } = this.#node;
+    const { atMs, details } = outage;
+    const records = this.#node.core()?.machine.logbook.failover.map(detailsOf) ?? [];
+    try {
+      if (isMissingFrom(records, outage))
+        await writeToLogbook(client, { kind: 'failover', atMs, details }, TIMEOUT_MS);
+    } catch (error) {
+      outage.attempts += 1;
+      if (outage.attempts < MAX_ATTEMPTS) return RETRY_MS;
+      log.warn({ err: error }, 'the record of an outage could not be stored, so quorate report may lack it');
+    }
+    this.#unstored.shift();
+    return 0;
+  }
+}
+
+function sightingOf({ raft, machine, loop }: ObservedCore, at: Millis): Sighting | null {
+  const { leader, term } = loop.view;
+  if (leader === null) return null;
+  return { leader, term, at, clusterTimeMs: Math.max(raft.clusterTimeMs, machine.clusterTimeMs) };
+}
+
+/** Returns for how long no leader worked. Cluster time goes back if a majority was restarted, which counts as no advance. */
+function outageBetween(earlier: Sighting, later: Sighting): Millis {
+  return Math.max(0, later.at - earlier.at - Math.max(0, later.clusterTimeMs - earlier.clusterTimeMs));
+}
+
+interface OutageTimes {
+  readonly served: Sighting;
+  readonly lostAt: Millis | null;
+  readonly elected: Sighting;
+  readonly servedAt: Millis;
+}
+
+function describeOutage({ served, lostAt, elected, servedAt }: OutageTimes): FailoverRecord {
+  const electedMs = outageBetween(served, elected);
+  const unledMs = elected.at - (lostAt ?? elected.at);
+  return {
+    from: nodeNameOf(served.leader),
+    fromTerm: served.term,
+    to: nodeNameOf(elected.leader),
+    term: elected.term,
+    noticedMs: Math.max(0, electedMs - unledMs),
+    electedMs,
+    servedMs: electedMs + servedAt - elected.at,
+  };
+}
+
+/** Describes the outage that was ended by the first leader that this process knows; null if the cluster is new. */
+function describeRestart({ raft }: ObservedCore, { leader, term }: Sighting): FailoverRecord | null {
+  const earlier = raft.termsThrough(raft.committed).findLast((run) => run.term < term);
+  // The log of a restored cluster begins with this term.
+  const fromTerm = earlier?.term ?? raft.status().base.term;
+  if (fromTerm === 0 || fromTerm === term) return null;
+  return {
+    from: '',
+    fromTerm,
+    to: nodeNameOf(leader),
+    term,
+    noticedMs: null,
+    electedMs: null,
+    servedMs: null,
+  };
+}
+
+/** Whether the outage adds to the stored records. These may hold anything, because clients can write them too. */
+function isMissingFrom(
+  records: readonly Partial<FailoverRecord>[],
+  { details, toleranceMs }: UnstoredOutage,
+): boolean {
+  const same = records.filter(
+    ({ fromTerm = 0, term = 0 }) => fromTerm < details.term && details.fromTerm < term,
+  );
+  if (same.some(({ recovery }) => recovery !== undefined)) return false;
+  if (toleranceMs === null) return true;
+  if (details.servedMs === null) return same.length === 0;
+  const storedMs = same.reduce((sum, { servedMs }) => sum + (servedMs ?? -Infinity), 0);
+  return details.servedMs - storedMs > toleranceMs;
+}

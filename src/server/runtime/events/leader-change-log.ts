@@ -1,0 +1,95 @@
+/**
+ * Logs when this node misses its leader and when it has one again. Most investigations begin with these lines. They
+ * state the node's own view, because it cannot tell a lost leader from its own lost connection.
+ */
+import type { Millis, Term } from '../../../raft/contract/types.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import type { LeaderView } from '../core/leader-view.ts';
+import type { Logger } from '../host/logger.ts';
+
+/** A node that knows no leader this long after its start logs a warning. */
+const FIRST_LEADER_MS = 10_000;
+const NO_LEADER_MESSAGE =
+  'no leader yet: check that a majority of the nodes runs, and that they can connect to each other at their peer addresses';
+
+/** The number of leader changes that are kept for the node's status. */
+const MAX_CHANGES = 5;
+
+export interface LeaderChange {
+  readonly leader: string;
+  readonly term: Term;
+  readonly msAgo: Millis;
+  /** How long this node had no leader before this change; 0 if it went directly from the old leader to the new one. */
+  readonly leaderlessMs: Millis;
+}
+
+export class LeaderChangeLog {
+  #beganAt: Millis | null = null;
+  #hasWarned = false;
+  /** The last leader that this node knew, and its term; null before the first leader. */
+  #lastLeader: { readonly leader: string; readonly term: Term } | null = null;
+  #lostAt: Millis | null = null;
+  /**
+   * True during a leadership transfer. If the transfer fails and an ordinary election follows, this becomes false and
+   * the leader is reported as missing.
+   */
+  #isTransfer = false;
+  #changes: readonly { readonly change: Omit<LeaderChange, 'msAgo'>; readonly at: Millis }[] = [];
+
+  /** Returns the recent leader changes, the newest first. The first leader that this node knew counts as a change. */
+  changes(now: Millis): readonly LeaderChange[] {
+    return this.#changes.map(({ change, at }) => ({ ...change, msAgo: now - at }));
+  }
+
+  /**
+   * Logs changes of leadership; called after every event-loop turn. The first leader is not logged here, because the
+   * node's `ready` log line names it.
+   */
+  logLeaderChange(view: LeaderView, log: Logger, now: Millis): void {
+    const { term } = view;
+    this.#beganAt ??= now;
+    if (view.leader === null) return this.#logMissingLeader(view, log, now);
+    if (this.#lastLeader?.term === term) {
+      if (this.#lostAt !== null)
+        log.info(
+          { event: 'leader-regained', ...this.#lastLeader },
+          'this node has contact with the leader again',
+        );
+      this.#lostAt = null;
+      return;
+    }
+    const leader = nodeNameOf(view.leader);
+    const leaderlessMs = this.#lostAt === null ? 0 : Math.round(now - this.#lostAt);
+    if (this.#lastLeader !== null)
+      log.info({ event: 'leader', leader, term, leaderlessMs }, `${leader} leads`);
+    this.#changes = [{ change: { leader, term, leaderlessMs }, at: now }, ...this.#changes].slice(
+      0,
+      MAX_CHANGES,
+    );
+    this.#lastLeader = { leader, term };
+    this.#lostAt = null;
+  }
+
+  #logMissingLeader({ self, term, isTransfer }: LeaderView, log: Logger, now: Millis): void {
+    const last = this.#lastLeader;
+    if (last === null) return this.#warnIfNoFirstLeader(log, now - (this.#beganAt ?? now));
+    // A transfer into a later term than the next is that of a leader that this node has not known.
+    const isHandingOver = isTransfer && term === last.term + 1;
+    if (this.#lostAt !== null && (!this.#isTransfer || isHandingOver)) return;
+    this.#lostAt ??= now;
+    this.#isTransfer = isHandingOver;
+    if (isHandingOver)
+      return log.info({ event: 'leader-transfer', ...last }, 'the leader is transferring leadership');
+    const isOwn = last.leader === nodeNameOf(self);
+    log.warn(
+      { event: 'leader-lost', ...last },
+      isOwn ? 'this node no longer leads' : 'this node has no contact with a leader',
+    );
+  }
+
+  #warnIfNoFirstLeader(log: Logger, sinceMs: Millis): void {
+    if (this.#hasWarned || sinceMs < FIRST_LEADER_MS) return;
+    this.#hasWarned = true;
+    log.warn({ sinceMs: Math.round(sinceMs) }, NO_LEADER_MESSAGE);
+  }
+}

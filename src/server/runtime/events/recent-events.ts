@@ -1,0 +1,106 @@
+/** Logs what happens to a node, and stores it for the dashboard. */
+import type { Millis } from '../../../raft/contract/types.ts';
+import type { LinkWarning } from '../../../transport/index.ts';
+import type { HostClock } from '../host/node-host.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+import { LeaderChangeLog } from './leader-change-log.ts';
+import type { Logger } from '../host/logger.ts';
+import { BUCKETS_MS } from '../metrics/histogram.ts';
+import type { RunningCore } from '../core/running-core.ts';
+import type { NodeSettings } from '../../config/settings.ts';
+import { DashboardOrigins } from './dashboard-origins.ts';
+import { NodeEvents, type NodeEvent } from './node-events.ts';
+import { RequestLoad, type LoadSample } from './request-load.ts';
+
+/** The response of `/v1/events`. Times are relative to the start of the node, because the wall clock may be wrong. */
+export interface EventsResponse {
+  /**
+   * The milliseconds since the node was started. A client passes this value as `sinceMs` in its next request, so that
+   * it neither misses nor repeats an event.
+   */
+  readonly uptimeMs: Millis;
+  readonly events: readonly NodeEvent[];
+  readonly load: readonly LoadSample[];
+  /** The upper bounds of the latency buckets in `load`, in milliseconds. */
+  readonly bucketsMs: readonly Millis[];
+}
+
+export class RecentEvents {
+  /** The node's logger, which also stores events. */
+  readonly log: Logger;
+  readonly links = new LinkWarningLog();
+  readonly leaders = new LeaderChangeLog();
+  readonly dashboardOrigins: DashboardOrigins;
+  readonly #events = new NodeEvents();
+  readonly #load = new RequestLoad();
+  readonly #clock: HostClock;
+  readonly #startedAt: Millis;
+
+  constructor(log: Logger, clock: HostClock, { tls }: Pick<NodeSettings, 'tls'>) {
+    this.dashboardOrigins = new DashboardOrigins((tls ?? null) !== null);
+    this.#clock = clock;
+    this.#startedAt = clock.now();
+    this.log = this.#events.wrapLogger(log, () => this.#uptimeMs);
+  }
+
+  /** The number of warnings and errors with an error code since the node was started, by code. */
+  get problems(): ReadonlyMap<string, number> {
+    return this.#events.problems;
+  }
+
+  get #uptimeMs(): Millis {
+    return this.#clock.now() - this.#startedAt;
+  }
+
+  linkUp(peer: string, client: string): void {
+    this.dashboardOrigins.addMember(peer, client);
+    this.log.info({ event: 'link-up', peer }, 'link up');
+  }
+
+  logReady(core: Pick<RunningCore, 'loop'> | null): void {
+    const { leader = null, term } = core?.loop.view ?? {};
+    this.log.info({ event: 'ready', leader: leader === null ? null : nodeNameOf(leader), term }, 'ready');
+  }
+
+  linkWarning(warning: LinkWarning): void {
+    this.links.record(warning, this.log, this.#clock.now());
+  }
+
+  /** Samples the load and logs leader changes. Called after every event-loop turn. */
+  turn({ loop, meters }: Pick<RunningCore, 'loop' | 'meters'>): void {
+    const now = this.#clock.now();
+    this.#load.sampleIfDue(meters, now - this.#startedAt);
+    this.leaders.logLeaderChange(loop.view, this.log, now);
+  }
+
+  since(sinceMs: Millis): EventsResponse {
+    const uptimeMs = this.#uptimeMs;
+    return {
+      uptimeMs,
+      events: this.#events.between(sinceMs, uptimeMs),
+      load: this.#load.between(sinceMs, uptimeMs),
+      bucketsMs: BUCKETS_MS,
+    };
+  }
+}
+
+/**
+ * How long the node's status keeps showing that two processes use the same node id. While the conflict lasts, the
+ * transport repeats its warning every 30 s, which restarts this time.
+ */
+const DUPLICATE_EXPIRY_MS = 60_000;
+
+/** Collects warnings about connections for the node's status. */
+class LinkWarningLog {
+  readonly #duplicateAt = new Map<string, Millis>();
+
+  record({ kind, peer, code, message }: LinkWarning, log: Logger, now: Millis): void {
+    log.warn({ kind, peer, code }, message);
+    if (kind === 'duplicate' && peer !== null) this.#duplicateAt.set(peer, now);
+  }
+
+  /** Returns the node ids that are each in use by two processes at the same time. */
+  duplicateIds(now: Millis): readonly string[] {
+    return [...this.#duplicateAt].flatMap(([peer, at]) => (now - at < DUPLICATE_EXPIRY_MS ? [peer] : []));
+  }
+}

@@ -1,0 +1,80 @@
+/** Counts the requests of a node and their durations for each second of the last minutes. */
+import type { Millis } from '../../../raft/contract/types.ts';
+import type { Histogram } from '../metrics/histogram.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+
+/** The sampling interval. Sampling needs no timer, because the node's event loop runs at least once per heartbeat. */
+const SAMPLE_MS = 1_000;
+/**
+ * The number of samples that are kept: the five minutes that the dashboard shows, plus a margin. Seconds without
+ * requests are not stored.
+ */
+const MAX_SAMPLES = 310;
+
+export interface LoadSample {
+  /** The end of the sampled interval, in milliseconds since the node was started. */
+  readonly atMs: Millis;
+  readonly forMs: Millis;
+  /**
+   * The number of reads in each latency bucket of `BUCKETS_MS`, followed by one bucket for slower reads. Empty buckets
+   * at the end are omitted.
+   */
+  readonly reads: readonly number[];
+  readonly writes: readonly number[];
+}
+
+export class RequestLoad {
+  readonly #samples: LoadSample[] = [];
+  #meters: NodeMetrics | null = null;
+  #sampledAt: Millis = 0;
+  #reads: readonly number[] = [];
+  #writes: readonly number[] = [];
+
+  /**
+   * Takes a sample if a second has passed since the last one. Called after every event-loop turn, so it must return
+   * quickly when no sample is due.
+   */
+  sampleIfDue(meters: NodeMetrics, uptimeMs: Millis): void {
+    const forMs = uptimeMs - this.#sampledAt;
+    if (forMs < SAMPLE_MS) return;
+    // A restarted consensus core has new meters that count from 0, so reset the previous totals.
+    if (this.#meters !== meters) this.#reads = this.#writes = [];
+    const reads = cumulativeCounts(meters.reads);
+    const writes = cumulativeCounts(meters.writes);
+    const sample = {
+      atMs: uptimeMs,
+      forMs,
+      reads: between(this.#reads, reads),
+      writes: between(this.#writes, writes),
+    };
+    this.#meters = meters;
+    this.#sampledAt = uptimeMs;
+    this.#reads = reads;
+    this.#writes = writes;
+    if (sample.reads.length + sample.writes.length > 0) this.#add(sample);
+  }
+
+  #add(sample: LoadSample): void {
+    if (this.#samples.length === MAX_SAMPLES) this.#samples.shift();
+    this.#samples.push(sample);
+  }
+
+  /** Returns the samples that ended at `fromMs` or later, but before `untilMs`. */
+  between(fromMs: Millis, untilMs: Millis): readonly LoadSample[] {
+    return this.#samples.filter(({ atMs }) => atMs >= fromMs && atMs < untilMs);
+  }
+}
+
+function cumulativeCounts({ cumulative, count }: Histogram): readonly number[] {
+  return [...cumulative, count];
+}
+
+/**
+ * Returns how many requests each latency bucket gained between two readings of a cumulative histogram. Empty buckets at
+ * the end are omitted.
+ */
+function between(before: readonly number[], after: readonly number[]): readonly number[] {
+  const added = after.map((total, index) => total - (before[index] ?? 0));
+  const each = added.map((upTo, index) => upTo - (added[index - 1] ?? 0));
+  return each.slice(0, each.findLastIndex((count) => count > 0) + 1);
+}

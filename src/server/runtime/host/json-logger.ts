@@ -1,0 +1,44 @@
+/** The log of a node as JSON lines. A slow reader never stops the node. */
+import type { Writable } from 'node:stream';
+import { pino, stdTimeFunctions } from 'pino';
+import type { DestinationStream, Logger } from 'pino';
+import type { NodeSettings } from '../../config/settings.ts';
+
+/** Most bytes of log lines that are buffered while standard error cannot be written. Further lines are dropped. */
+const MAX_UNWRITTEN_BYTES = 4 * 1024 * 1024;
+
+/** Creates the logger, which passes each line to `stream` at once. */
+export function createLogger(
+  { id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'>,
+  stream: Writable,
+): Logger {
+  const options = {
+    level: logLevel,
+    base: { node: id },
+    timestamp: stdTimeFunctions.isoTime,
+    formatters: { level: (label: string) => ({ level: label }) },
+  };
+  const report = (dropped: number): void =>
+    log.error({ dropped }, `${dropped} lines of this log were dropped, because its reader was too slow`);
+  const log: Logger = pino(options, createBoundedDestination(stream, report));
+  return log;
+}
+
+/**
+ * Limits the lines that wait in `stream`. The destination of pino would block the event loop while a pipe is full, as
+ * when journald hangs. `report` is called with the number of dropped lines when the reader has caught up.
+ */
+function createBoundedDestination(stream: Writable, report: (dropped: number) => void): DestinationStream {
+  let dropped = 0;
+  stream.on('drain', () => {
+    const count = dropped;
+    dropped = 0;
+    if (count > 0) report(count);
+  });
+  return {
+    write: (line) => {
+      if (stream.writableLength < MAX_UNWRITTEN_BYTES) stream.write(line);
+      else dropped += 1;
+    },
+  };
+}

@@ -1,0 +1,23 @@
+import type { DecisionLogger } from '../../../raft/contract/io.ts';
+import { nodeNameOf } from '../../../wire/names/member-id.ts';
+
+/**
+ * The logger that a node needs. As in pino, each method takes the data first and then the message. Bytes received from
+ * the network are never logged at level `info`.
+ */
+export interface Logger {
+  error(data: object, message: string): void;
+  warn(data: object, message: string): void;
+  info(data: object, message: string): void;
+  debug(data: object, message: string): void;
+  trace?(data: object, message: string): void;
+  /** Returns true if the log level is enabled. A logger that lacks this method gets no `debug` or `trace` messages. */
+  isLevelEnabled?(level: string): boolean;
+}
+
+/** Returns a function that logs the reasons for decisions at this level, or undefined if the level is disabled. */
+export function createDecisionLogger(level: 'debug' | 'trace', log: Logger): DecisionLogger | undefined {
+  if (log.isLevelEnabled?.(level) !== true) return undefined;
+  return ({ peer = null, ...facts }, text) =>
+    log[level]?.(peer === null ? facts : { ...facts, peer: nodeNameOf(peer) }, text);
+}
