@@ -5,8 +5,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { Reporter } from './scripts/suite/reporter.mjs';
-import { TIERS, type Tier } from './scripts/suite/tiers.mjs';
+import { Reporter } from './test/support/suite/reporter.mjs';
+import { folderOf, TIERS, type Tier } from './test/support/suite/tiers.mjs';
 import { plainExports } from './test/support/plain-exports.ts';
 
 const SHORT = process.env['QUORATE_TESTS'] === 'short';
@@ -17,17 +17,17 @@ const OUTCOMES_FILE = process.env['QUORATE_OUTCOMES'];
  * These tiers start over a thousand processes and download nothing. If the machine sets NODE_EXTRA_CA_CERTS, each process
  * would parse that file, which takes 60 ms.
  */
-const WITHOUT_EXTRA_CAS = ['cli', 'process', 'etcd', 'dashboard', 'faults'];
+const WITHOUT_EXTRA_CAS = ['cli', 'node', 'etcd', 'console', 'faults'];
 
 /** Matches a file that needs a process of its own: it replaces modules or globals, or measures memory. */
 const ISOLATED = /\bvi\.(?:mock|resetModules|spyOn|stub|useFakeTimers)|expose-gc|memoryUsage/u;
 /** Matches a file that has only long tests. `npm test` does not load it, which saves a process. */
 const ONLY_LONG = /@module-tag long\b/u;
 
-function filesOf({ name }: Tier, pattern: RegExp): string[] {
-  return readdirSync(path.join(import.meta.dirname, 'test', name), { recursive: true, encoding: 'utf8' })
+function filesOf(tier: Tier, pattern: RegExp): string[] {
+  return readdirSync(path.join(import.meta.dirname, folderOf(tier)), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.ts'))
-    .map((file) => `test/${name}/${file}`)
+    .map((file) => `${folderOf(tier)}/${file}`)
     .filter((file) => pattern.test(readFileSync(path.join(import.meta.dirname, file), 'utf8')));
 }
 
@@ -38,12 +38,13 @@ function isWanted({ name, campaign }: Tier): boolean {
 /** Returns the project of a tier. A shared tier has a second project, for its isolated files. */
 function projectsOf(tier: Tier) {
   const { name, needs = [] } = tier;
+  const nested = TIERS.filter(({ parent }) => parent === name).map((each) => `${folderOf(each)}/**`);
   const test = {
     name,
-    // As in tsconfig.json. The clients of scripts/harness then throw the same error classes that tests import.
+    // As in tsconfig.json. The clients of test/support/harness then throw the same error classes that tests import.
     alias: { quorate: path.join(import.meta.dirname, 'src/client/index.ts') },
-    include: [`test/${name}/**/*.test.ts`],
-    exclude: SHORT ? filesOf(tier, ONLY_LONG) : [],
+    include: [`${folderOf(tier)}/**/*.test.ts`],
+    exclude: [...nested, ...(SHORT ? filesOf(tier, ONLY_LONG) : [])],
     tags: [
       { name: 'long', ...skipIf(SHORT) },
       ...needs.map((need) => ({ name: need, ...skipIf(LACKS.includes(need)) })),

@@ -1,11 +1,11 @@
 /**
- * The test commands: `npm test`, `npm run test:full`, and `npm run test:TIER`.
+ * The test commands: `npm test`, `npm run test:full`, and `npm run test:full -- TIER`.
  *
  * A failed step does not prevent later steps, unless they need the build. The last line is exactly `N passed, N
  * failed`, with `, N skipped` if any were skipped. The exit code is 1 if something failed, and 2 for wrong arguments.
- * @typedef {import('./suite/capabilities.mjs').CapabilityName} CapabilityName
- * @typedef {import('./suite/capabilities.mjs').Lacks} Lacks
- * @typedef {import('./suite/summary.mjs').Outcome} Outcome
+ * @typedef {import('../test/support/suite/capabilities.mjs').CapabilityName} CapabilityName
+ * @typedef {import('../test/support/suite/capabilities.mjs').Lacks} Lacks
+ * @typedef {import('../test/support/suite/summary.mjs').Outcome} Outcome
  * @typedef {Readonly<Record<string, string>>} Env
  * @typedef {{ readonly full: boolean, readonly strict: boolean, readonly named: readonly string[] }} Options
  */
@@ -16,12 +16,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { withEngine } from './engine/engine.mjs';
-import { EngineMissing } from './engine/missing.mjs';
-import { ENGINE_PROGRAMS, FAULT_TOOLS, provide } from './engine/system-packages.mjs';
-import { CAPABILITIES, lackOf } from './suite/capabilities.mjs';
-import { summarize } from './suite/summary.mjs';
-import { TIERS } from './suite/tiers.mjs';
+import { withEngine } from '../test/support/engine/engine.mjs';
+import { EngineMissing } from '../test/support/engine/missing.mjs';
+import { ENGINE_PROGRAMS, FAULT_TOOLS, provide } from '../test/support/engine/system-packages.mjs';
+import { CAPABILITIES, lackOf } from '../test/support/suite/capabilities.mjs';
+import { summarize } from '../test/support/suite/summary.mjs';
+import { TIERS } from '../test/support/suite/tiers.mjs';
 
 const ROOT = path.resolve(import.meta.dirname, '..');
 /** The minimum version in `engines.node`. */
@@ -164,7 +164,7 @@ async function withMachine(wanted, use) {
   return { outcomes, lacks };
 }
 
-/** @param {readonly import('./suite/tiers.mjs').Tier[]} tiers @param {Env} env @returns {Promise<readonly Outcome[]>} */
+/** @param {readonly import('../test/support/suite/tiers.mjs').Tier[]} tiers @param {Env} env @returns {Promise<readonly Outcome[]>} */
 async function runTests(tiers, env) {
   heading('tests');
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-test-'));

@@ -4,13 +4,13 @@ import { symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { findProgram } from '../../scripts/engine/system-packages.mjs';
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { MAIN } from '../../scripts/harness/local-node.mjs';
-import { ProcessGroup } from '../../scripts/harness/process-group.mjs';
-import { SupervisedProcess } from '../../scripts/harness/supervised-process.mjs';
-import { freePorts } from '../../scripts/support/free-ports.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { findProgram } from '../../test/support/engine/system-packages.mjs';
+import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { MAIN } from '../../test/support/harness/local-node.mjs';
+import { ProcessGroup } from '../../test/support/harness/process-group.mjs';
+import { SupervisedProcess } from '../../test/support/harness/supervised-process.mjs';
+import { freePorts } from '../../test/support/harness/free-ports.mjs';
+import { waitFor } from '../../test/support/harness/wait-for.mjs';
 
 const NAME = 'db.example.test';
 const ADDRESSES = ['192.0.2.1', '192.0.2.2', '192.0.2.3'];

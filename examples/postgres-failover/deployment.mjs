@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { freeAddresses } from '../../scripts/support/free-ports.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { freeAddresses } from '../../test/support/harness/free-ports.mjs';
+import { waitFor } from '../../test/support/harness/wait-for.mjs';
 import { Programs } from './programs.mjs';
 import { Server } from './server.mjs';
 

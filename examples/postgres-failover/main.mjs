@@ -3,8 +3,8 @@ import { parseArgs } from 'node:util';
 
 import { connect } from 'quorate';
 
-import { median } from '../../scripts/support/figures.mjs';
-import { numberOf } from '../../scripts/support/number-of.mjs';
+import { median } from '../../test/support/trials/figures.mjs';
+import { numberOf } from '../../test/support/number-of.mjs';
 import { Deployment } from './deployment.mjs';
 import { Writer } from './writer.mjs';
 

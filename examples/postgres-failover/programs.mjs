@@ -9,8 +9,8 @@ import {
   howToInstall,
   missingOf,
   POSTGRES_TOOLS,
-} from '../../scripts/engine/system-packages.mjs';
-import { Leftovers } from '../../scripts/support/leftovers.mjs';
+} from '../../test/support/engine/system-packages.mjs';
+import { Leftovers } from '../../test/support/harness/leftovers.mjs';
 
 const MAX_PRINTED = 3_000;
 

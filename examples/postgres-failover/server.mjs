@@ -2,7 +2,7 @@ import { readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { findProgram } from '../../scripts/engine/system-packages.mjs';
+import { findProgram } from '../../test/support/engine/system-packages.mjs';
 
 const SETTINGS = fileURLToPath(new URL('patroni.yml', import.meta.url));
 

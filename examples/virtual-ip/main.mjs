@@ -13,10 +13,10 @@ import {
   howToInstall,
   missingOf,
   NAMESPACE_TOOLS,
-} from '../../scripts/engine/system-packages.mjs';
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { MAIN } from '../../scripts/harness/local-node.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+} from '../../test/support/engine/system-packages.mjs';
+import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { MAIN } from '../../test/support/harness/local-node.mjs';
+import { waitFor } from '../../test/support/harness/wait-for.mjs';
 import { BRIDGE, Host, ip } from './host.mjs';
 
 const SUBNET = '198.18.0';

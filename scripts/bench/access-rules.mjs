@@ -4,7 +4,7 @@
  *
  *   npm run --silent build && node scripts/bench/access-rules.mjs
  */
-import { median } from '../support/figures.mjs';
+import { median } from '../../test/support/trials/figures.mjs';
 import { contenderNamed } from './contenders/list.mjs';
 import { generate } from './generator.mjs';
 import { KEY_COUNT } from './keys.mjs';

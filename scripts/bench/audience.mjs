@@ -1,4 +1,4 @@
-import { percentile } from '../support/figures.mjs';
+import { percentile } from '../../test/support/trials/figures.mjs';
 
 /** Each value begins with the time at which its put began, measured by this process's clock. */
 const STAMP_BYTES = 8;

@@ -2,7 +2,7 @@
  * Draws bar charts as SVG: one panel per workload, one bar per contender, and a line from its smallest to its largest
  * value.
  */
-import { figure, median } from '../support/figures.mjs';
+import { figure, median } from '../../test/support/trials/figures.mjs';
 
 /**
  * @typedef {{ name: string, values: readonly number[] }} Bar

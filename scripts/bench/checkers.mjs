@@ -8,7 +8,7 @@
  */
 import { parseArgs } from 'node:util';
 
-import { figure, table } from '../support/figures.mjs';
+import { figure, table } from '../../test/support/trials/figures.mjs';
 
 /**
  * @typedef {import('../../src/sim/linearizability/index.ts').ClientOperation} ClientOperation

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-import { attempt } from '../engine/command.mjs';
+import { attempt } from '../../test/support/engine/command.mjs';
 
 export const THIS_CHECKOUT = path.resolve(import.meta.dirname, '../..');
 

@@ -12,8 +12,8 @@ import { fileURLToPath } from 'node:url';
 
 import { connect } from 'quorate';
 
-import { Cluster } from '../harness/cluster.mjs';
-import { figure, percentile, spread, table } from '../support/figures.mjs';
+import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { figure, percentile, spread, table } from '../../test/support/trials/figures.mjs';
 
 /** From the audit of watches. It uses raw sockets, which need little processor time. */
 const CROWD = fileURLToPath(new URL('../../test/support/watch-audit/crowd-program.mjs', import.meta.url));

@@ -8,7 +8,7 @@
  */
 import { parseArgs } from 'node:util';
 
-import { figure } from '../support/figures.mjs';
+import { figure } from '../../test/support/trials/figures.mjs';
 import { contenderNamed } from './contenders/list.mjs';
 import { startQuorate } from './contenders/quorate.mjs';
 import { generate } from './generator.mjs';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
-import { waitFor } from '../support/wait-for.mjs';
+import { waitFor } from '../../test/support/harness/wait-for.mjs';
 import { cpuBetween, readCpu } from './processes.mjs';
 
 /**

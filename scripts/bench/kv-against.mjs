@@ -9,7 +9,7 @@
  */
 import { parseArgs } from 'node:util';
 
-import { figure, table } from '../support/figures.mjs';
+import { figure, table } from '../../test/support/trials/figures.mjs';
 
 /**
  * @typedef {import('../../src/kv/index.ts').Operation} Operation

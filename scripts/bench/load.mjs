@@ -37,7 +37,7 @@
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 
-import { percentile } from '../support/figures.mjs';
+import { percentile } from '../../test/support/trials/figures.mjs';
 import { Audience, stamped } from './audience.mjs';
 import { keyChooser, keyOf } from './keys.mjs';
 

@@ -12,7 +12,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-import { figure, table } from '../support/figures.mjs';
+import { figure, table } from '../../test/support/trials/figures.mjs';
 import { contenderNamed } from './contenders/list.mjs';
 import { startQuorate } from './contenders/quorate.mjs';
 import { generate, LOAD } from './generator.mjs';

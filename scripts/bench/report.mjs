@@ -1,5 +1,5 @@
 /** Formats a run as Markdown: first the comparison, then all figures. */
-import { figure, median, spread as spreadOf, table } from '../support/figures.mjs';
+import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.mjs';
 import { FIGURE_NAMES, FIGURES, lessIsBetter } from './figure-names.mjs';
 import { WORKLOADS } from './workloads.mjs';
 

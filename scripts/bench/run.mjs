@@ -5,9 +5,9 @@ import { cpus, release, totalmem } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { howToInstall, provide } from '../engine/system-packages.mjs';
-import { GO } from '../support/go-programs.mjs';
-import { describeEtcd, newestEtcd } from '../support/newest-etcd.mjs';
+import { howToInstall, provide } from '../../test/support/engine/system-packages.mjs';
+import { GO } from '../../test/support/programs/go-programs.mjs';
+import { describeEtcd, newestEtcd } from '../../test/support/programs/newest-etcd.mjs';
 import { commandLineOf, commitOf, THIS_CHECKOUT } from './checkout.mjs';
 import { etcdGenerator } from './contenders/etcd.mjs';
 import { CONTENDERS, contenderNamed, contendersOfEtcd, quorateIn } from './contenders/list.mjs';

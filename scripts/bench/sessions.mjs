@@ -10,8 +10,8 @@ import { parseArgs } from 'node:util';
 
 import { connect } from 'quorate';
 
-import { Cluster } from '../harness/cluster.mjs';
-import { figure, median, table } from '../support/figures.mjs';
+import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { figure, median, table } from '../../test/support/trials/figures.mjs';
 import { KEY_COUNT, keyOf } from './keys.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof connect>>} Db @typedef {{ ops: number, cpuMs: number, nodesCpuMs: number }} Turn */

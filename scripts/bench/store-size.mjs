@@ -14,14 +14,14 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 
-import { Cluster } from '../harness/cluster.mjs';
-import { MAIN } from '../harness/local-node.mjs';
-import { figure, percentile } from '../support/figures.mjs';
-import { waitFor } from '../support/wait-for.mjs';
-import { MemoryLimit } from './memory-limit.mjs';
+import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { MAIN } from '../../test/support/harness/local-node.mjs';
+import { figure, percentile } from '../../test/support/trials/figures.mjs';
+import { waitFor } from '../../test/support/harness/wait-for.mjs';
+import { MemoryLimit } from '../../test/support/harness/memory-limit.mjs';
 import { cpuBetween, diskMib, forgetPeakRss, peakRssMib, readCpu } from './processes.mjs';
 
-/** @typedef {import('../harness/local-node.mjs').LocalNode} LocalNode */
+/** @typedef {import('../../test/support/harness/local-node.mjs').LocalNode} LocalNode */
 
 const MIB = 1_024 * 1_024;
 /** Far below the limit of a request. */
@@ -31,7 +31,7 @@ const READERS = 32;
 const GETS = 20_000;
 const LOOK_EVERY_MS = 250;
 const PATIENCE_MS = 30 * 60_000;
-const LOOP_PROBE = new URL('../support/loop-probe.mjs', import.meta.url).href;
+const LOOP_PROBE = new URL('../../test/support/attacks/loop-probe.mjs', import.meta.url).href;
 const STEPS = { gets, scan, restart, backup, 'catch-up': catchUp };
 const COLUMNS = [
   'step',

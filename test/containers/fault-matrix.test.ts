@@ -1,5 +1,5 @@
 /** @module-tag docker */
-import { ROWS } from '../matrix/rows.ts';
+import { ROWS } from '../faults/matrix/rows.ts';
 import { testScenario } from '../support/scenarios/scenario-test.ts';
 import { startInContainers } from './support/cluster.ts';
 

@@ -1,12 +1,12 @@
 /** @module-tag docker */
 import { expect } from 'vitest';
 
-import type { Cluster } from '../../scripts/harness/cluster.mjs';
+import type { Cluster } from '../support/harness/cluster.mjs';
 import { QuorateError } from '../../src/client/index.ts';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { milliseconds, report } from '../support/report.ts';
 import { startCluster, type Containers } from './support/cluster.ts';
-import { testOverTrials, type Bound } from '../support/trials.ts';
+import { testOverTrials, type Bound } from '../support/trials/trials.ts';
 
 const DEADLINE_MS = 2_000;
 /** The time from the deadline until the principal gets the error on a busy machine. */

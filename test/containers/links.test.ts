@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../scripts/harness/cluster.mjs';
+import { Cluster } from '../support/harness/cluster.mjs';
 import type { FaultNode, Proof } from '../support/faults/vocabulary.ts';
 import { link } from '../support/faults/vocabulary.ts';
 import { report } from '../support/report.ts';

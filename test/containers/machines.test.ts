@@ -7,9 +7,9 @@ import { readdir } from 'node:fs/promises';
 
 import { expect, test } from 'vitest';
 
-import type { Cluster } from '../../scripts/harness/cluster.mjs';
+import type { Cluster } from '../support/harness/cluster.mjs';
 import { QuorateError } from '../../src/client/index.ts';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import type { FaultNode, NodeProof } from '../support/faults/vocabulary.ts';
 import { startCluster } from './support/cluster.ts';
 import type { Containers } from './support/cluster.ts';

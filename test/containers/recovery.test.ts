@@ -1,9 +1,9 @@
 /** @module-tag docker */
 import { expect, test } from 'vitest';
 
-import { endpointsOf } from '../../scripts/harness/cluster.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { quorate } from '../cli/cli-process.ts';
+import { endpointsOf } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
+import { quorate } from '../process/cli/cli-process.ts';
 import { lostPuts, PutLoad } from '../support/put-load.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { startCluster } from './support/cluster.ts';

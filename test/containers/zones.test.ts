@@ -5,11 +5,11 @@
  */
 import { expect, test } from 'vitest';
 
-import { type Cluster, endpointsOf } from '../../scripts/harness/cluster.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { quorate } from '../cli/cli-process.ts';
+import { type Cluster, endpointsOf } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
+import { quorate } from '../process/cli/cli-process.ts';
 import { milliseconds, report } from '../support/report.ts';
-import { testOverTrials } from '../support/trials.ts';
+import { testOverTrials } from '../support/trials/trials.ts';
 import { expectNothingLost, ZoneLoad } from '../support/zone-load.ts';
 import { type Containers, startCluster } from './support/cluster.ts';
 

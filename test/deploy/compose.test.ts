@@ -10,9 +10,9 @@ import path from 'node:path';
 
 import { expect, onTestFailed, test } from 'vitest';
 
-import { linesOf, run } from '../../scripts/engine/command.mjs';
-import { findProgram } from '../../scripts/engine/system-packages.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { linesOf, run } from '../support/engine/command.mjs';
+import { findProgram } from '../support/engine/system-packages.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { LABEL, nodeImage } from '../containers/support/engine.ts';
 import { readText } from '../tidy/repository.ts';
 

@@ -5,9 +5,9 @@ import { fileURLToPath } from 'node:url';
 
 import { expect, test } from 'vitest';
 
-import { MAIN } from '../../scripts/harness/local-node.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { Running } from '../cli/cli-process.ts';
+import { MAIN } from '../support/harness/local-node.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
+import { Running } from '../process/cli/cli-process.ts';
 import { startCluster } from '../support/cluster.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../examples/dns-record/publish-name.sh', import.meta.url));

@@ -7,14 +7,14 @@ import path from 'node:path';
 
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { keys, put } from '../etcd/support/requests.ts';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
 import { link } from '../support/faults/vocabulary.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
-import { testOverTrials } from '../support/trials.ts';
+import { testOverTrials } from '../support/trials/trials.ts';
 import { firingAlerts, readMetrics } from './support/repeated-minute.ts';
 
 const RULES = path.join(import.meta.dirname, 'etcd-alerts.yml');

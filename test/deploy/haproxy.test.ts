@@ -9,11 +9,11 @@ import path from 'node:path';
 
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 
-import { Build } from '../../scripts/planted/build.mjs';
-import { freePorts } from '../../scripts/support/free-ports.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { Build } from '../support/planted/build.mjs';
+import { freePorts } from '../support/harness/free-ports.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';
-import { NEXT_VERSION } from '../compatibility/next-version.ts';
+import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
 import { startCluster, type Cluster } from '../support/cluster.ts';
 import { readText } from '../tidy/repository.ts';
 import { type Program, startProgram } from './support/program.ts';

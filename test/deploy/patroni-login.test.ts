@@ -8,8 +8,8 @@ import { expect, test } from 'vitest';
 
 import { Programs } from '../../examples/postgres-failover/programs.mjs';
 import { Server } from '../../examples/postgres-failover/server.mjs';
-import { freeAddresses } from '../../scripts/support/free-ports.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { freeAddresses } from '../support/harness/free-ports.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { etcdctl } from '../etcd/support/etcdctl.ts';
 import { startCluster } from '../support/cluster.ts';
 

@@ -10,8 +10,8 @@ import { fileURLToPath } from 'node:url';
 
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { Running } from '../cli/cli-process.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
+import { Running } from '../process/cli/cli-process.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/postgres-failover/main.mjs', import.meta.url));
 

@@ -7,9 +7,9 @@ import path from 'node:path';
 
 import { expect, test } from 'vitest';
 
-import { run } from '../../scripts/engine/command.mjs';
-import { freeAddresses } from '../../scripts/support/free-ports.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { run } from '../support/engine/command.mjs';
+import { freeAddresses } from '../support/harness/free-ports.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { METRICS } from '../../src/server/status/metric-definitions.ts';
 import { planCluster } from '../support/cluster.ts';
 import { brokenLinks } from '../tidy/references.ts';

@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { EXIT } from '../../src/cli/terminal/exit-codes.ts';
 import { commandsIn } from './support/readme-commands.ts';
 import { SystemdMachine } from './support/systemd-machine.ts';

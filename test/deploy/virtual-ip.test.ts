@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 import { expect, test } from 'vitest';
 
-import { Running } from '../cli/cli-process.ts';
+import { Running } from '../process/cli/cli-process.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/virtual-ip/main.mjs', import.meta.url));
 

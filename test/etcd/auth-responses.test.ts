@@ -6,7 +6,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
-import { etcdToCompareAccess } from '../../scripts/support/newest-etcd.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import type { PartialMessage } from '../../src/etcd/protobuf/message.ts';
 import type { Permission } from '../../src/etcd/schema/auth.ts';
 import * as rpc from '../support/etcd/methods.ts';

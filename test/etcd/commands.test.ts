@@ -11,8 +11,8 @@ import { text } from 'node:stream/consumers';
 
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { quorate } from '../cli/cli-process.ts';
+import { waitFor } from '../support/harness/wait-for.mjs';
+import { quorate } from '../process/cli/cli-process.ts';
 import { type LocalNode, startCluster } from '../support/cluster.ts';
 import { RunningEtcdctl } from './support/etcdctl.ts';
 

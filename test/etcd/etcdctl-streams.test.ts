@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { etcdctl, RunningEtcdctl } from './support/etcdctl.ts';
 

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { pack } from 'msgpackr';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { Cluster } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { MAX_SERVER_FRAME_BYTES } from '../../src/wire/defaults.ts';
 import { decodeServerFrame } from '../../src/wire/messages/client-codec.ts';
 import { encodeOperation } from '../../src/wire/operations/operation-codec.ts';

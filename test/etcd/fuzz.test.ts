@@ -1,11 +1,11 @@
 /**
- * A short run of the differential fuzzer. `scripts/etcd-fuzz.mjs` sets the variables for a long one.
+ * A short run of the differential fuzzer. `scripts/campaigns/etcd-fuzz.mjs` sets the variables for a long one.
  * @module-tag etcd
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-import { etcdToCompareAccess } from '../../scripts/support/newest-etcd.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import { METHODS_BY_GRPC_PATH } from '../../src/etcd/methods/method-table.ts';
 import { REJECTIONS } from './fuzz/differences.ts';
 import { Fuzzer } from './fuzz/fuzzer.ts';

@@ -6,8 +6,8 @@ import { connect as connectTcp } from 'node:net';
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { withPrefix } from '../../scripts/support/grpc-frames.mjs';
+import { Cluster } from '../support/harness/cluster.mjs';
+import { withPrefix } from '../support/etcd/grpc-frames.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { SecuredNode, tokenOf } from './support/secured-node.ts';
 

@@ -9,9 +9,9 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
-import { etcdToCompareAccess } from '../../scripts/support/newest-etcd.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { type Ended, quorate, Running } from '../cli/cli-process.ts';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
+import { type Ended, quorate, Running } from '../process/cli/cli-process.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
 import { EtcdProcess } from './support/etcd-process.ts';
 import { etcdctl } from './support/etcdctl.ts';

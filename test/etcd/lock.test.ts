@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import * as rpc from '../support/etcd/methods.ts';

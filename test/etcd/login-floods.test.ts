@@ -1,7 +1,7 @@
 /** Clients without credentials flood a real node with passwords and tokens. */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { SecuredNode } from './support/secured-node.ts';
 
 const RULES = 'user client all\nuser ops all\n';

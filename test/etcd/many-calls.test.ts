@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
-import { Cluster } from '../../scripts/harness/cluster.mjs';
+import { Cluster } from '../support/harness/cluster.mjs';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { GRANT, KEEP_ALIVE, PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
 import { bytes, keys, put } from './support/requests.ts';

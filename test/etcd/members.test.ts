@@ -9,11 +9,11 @@ import path from 'node:path';
 
 import { expect, test } from 'vitest';
 
-import { ProcessGroup } from '../../scripts/harness/process-group.mjs';
-import { SupervisedProcess } from '../../scripts/harness/supervised-process.mjs';
-import { freeAddresses } from '../../scripts/support/free-ports.mjs';
-import { etcdToCompareAccess, newestEtcdctl } from '../../scripts/support/newest-etcd.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { ProcessGroup } from '../support/harness/process-group.mjs';
+import { SupervisedProcess } from '../support/harness/supervised-process.mjs';
+import { freeAddresses } from '../support/harness/free-ports.mjs';
+import { etcdToCompareAccess, newestEtcdctl } from '../support/programs/newest-etcd.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 
 interface Node {

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { type Cluster, type LocalNode, startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import * as rpcs from '../support/etcd/methods.ts';

@@ -1,7 +1,7 @@
 import type { Lease } from 'etcd3';
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdClient } from './support/client.ts';
 

@@ -5,8 +5,8 @@
  */
 import { expect, test } from 'vitest';
 
-import { etcdToCompareAccess } from '../../scripts/support/newest-etcd.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { EtcdProcess } from './support/etcd-process.ts';
 

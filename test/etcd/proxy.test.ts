@@ -5,10 +5,10 @@
  */
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { ProcessGroup } from '../../scripts/harness/process-group.mjs';
-import { SupervisedProcess } from '../../scripts/harness/supervised-process.mjs';
-import { freeAddresses } from '../../scripts/support/free-ports.mjs';
+import { Cluster } from '../support/harness/cluster.mjs';
+import { ProcessGroup } from '../support/harness/process-group.mjs';
+import { SupervisedProcess } from '../support/harness/supervised-process.mjs';
+import { freeAddresses } from '../support/harness/free-ports.mjs';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
 import { keys, put } from './support/requests.ts';

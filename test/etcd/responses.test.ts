@@ -7,7 +7,7 @@
 import { sample } from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 
-import { etcdToCompareAccess } from '../../scripts/support/newest-etcd.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import type { PartialMessage } from '../../src/etcd/protobuf/message.ts';
 import type { Compare } from '../../src/etcd/schema/kv.ts';
 import type { WatchCreateRequest } from '../../src/etcd/schema/watch.ts';

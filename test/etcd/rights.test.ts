@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import type { Db } from '../../src/client/index.ts';
-import { quorate } from '../cli/cli-process.ts';
+import { quorate } from '../process/cli/cli-process.ts';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import { AUTHENTICATE, DELETE, PUT, RANGE, TXN } from '../support/etcd/methods.ts';

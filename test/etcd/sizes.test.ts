@@ -8,8 +8,8 @@ import { createHash } from 'node:crypto';
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { etcdToCompareAccess } from '../../scripts/support/newest-etcd.mjs';
+import { Cluster } from '../support/harness/cluster.mjs';
+import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
 import type { PartialMessage } from '../../src/etcd/protobuf/message.ts';
 import type { RequestOp } from '../../src/etcd/schema/kv.ts';
 import { EtcdConnection, Rejection } from '../support/etcd/connection.ts';

@@ -1,5 +1,5 @@
 /**
- * Runs each attack of scripts/attacks/ at its small size. The nodes have a small heap, so that each takes only seconds.
+ * Runs each attack of test/support/attacks/kinds/ at its small size. The nodes have a small heap, so that each takes only seconds.
  */
 import { expect, test } from 'vitest';
 
@@ -10,8 +10,8 @@ import {
   missesOf,
   runAnonymously,
   runAttack,
-} from '../../scripts/support/attack.mjs';
-import { testOverTrials } from '../support/trials.ts';
+} from '../support/attacks/attack.mjs';
+import { testOverTrials } from '../support/trials/trials.ts';
 
 /** Not a guarantee, only a timeout. On a busy machine it takes a minute to fill the memory of three nodes. */
 const TIMEOUT_MS = 240_000;

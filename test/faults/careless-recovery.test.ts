@@ -5,11 +5,11 @@
 import { cp, rename, rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
-import { endpointsOf } from '../../scripts/harness/cluster.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { endpointsOf } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { askNode } from '../../src/cli/recover/recover.ts';
 import type { RecoveryStep } from '../../src/server/restore/recovery/steps.ts';
-import { type Ended, quorate } from '../cli/cli-process.ts';
+import { type Ended, quorate } from '../process/cli/cli-process.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { type LocalNode, startCluster } from '../support/cluster.ts';
 import { startZones } from '../support/zones.ts';

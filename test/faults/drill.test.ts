@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
 
-import { quorate } from '../cli/cli-process.ts';
+import { quorate } from '../process/cli/cli-process.ts';
 import { startCluster, type Database } from '../support/cluster.ts';
 import { report } from '../support/report.ts';
-import { testOverTrials } from '../support/trials.ts';
+import { testOverTrials } from '../support/trials/trials.ts';
 
 const EVERY_MS = 10;
 /** The tolerated difference between the measurements of two clients. */

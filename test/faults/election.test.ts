@@ -1,10 +1,10 @@
 /** @module-tag long */
 import { expect } from 'vitest';
 
-import { ElectionTrial } from '../../scripts/support/election-trial.mjs';
+import { ElectionTrial } from '../support/trials/election-trial.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
-import { testOverTrials } from '../support/trials.ts';
+import { testOverTrials } from '../support/trials/trials.ts';
 
 const TTL_MS = 1_000;
 /** Twice the longest election timeout. */

@@ -6,7 +6,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import type { ClientOperation } from '../../src/sim/linearizability/index.ts';
 import { startCluster, type Cluster } from '../support/cluster.ts';
 import { FollowedRange } from '../support/etcd/followed-range.ts';

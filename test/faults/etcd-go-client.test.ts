@@ -11,8 +11,8 @@ import { createInterface } from 'node:readline';
 
 import { beforeAll, expect, test } from 'vitest';
 
-import { buildGoProgram } from '../../scripts/support/go-programs.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { buildGoProgram } from '../support/programs/go-programs.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { type Cluster, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { report } from '../support/report.ts';

@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
 
-import { killLeaderTrial, stopLeaderTrial } from '../../scripts/support/failover-trial.mjs';
+import { killLeaderTrial, stopLeaderTrial } from '../support/trials/failover-trial.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
-import { testOverTrials } from '../support/trials.ts';
+import { testOverTrials } from '../support/trials/trials.ts';
 
-/** In each trial. `npm run failover` prints the distribution over twenty. */
+/** In each trial. `node scripts/campaigns/failover.mjs` prints the distribution over twenty. */
 const FAILOVERS = 3;
 const MAX_KILL_MS = 1_000;
 const MAX_STOP_MS = 200;

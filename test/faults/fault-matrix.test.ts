@@ -2,8 +2,8 @@
  * @module-tag linux
  * @module-tag long
  */
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { ROWS } from '../matrix/rows.ts';
+import { Cluster } from '../support/harness/cluster.mjs';
+import { ROWS } from './matrix/rows.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
 import type { FaultName } from '../support/faults/vocabulary.ts';
 import { testScenario } from '../support/scenarios/scenario-test.ts';

@@ -6,7 +6,7 @@ import { caughtUp, stateOf } from '../support/agreement.ts';
 import { startCluster } from '../support/cluster.ts';
 import { ATTACKS } from '../support/hostile.ts';
 import { report } from '../support/report.ts';
-import { testOverTrials } from '../support/trials.ts';
+import { testOverTrials } from '../support/trials/trials.ts';
 
 testOverTrials('invalid data on either port closes only the connection that sent it', {}, async (bound) => {
   await using cluster = await startCluster({ nodes: 3 });

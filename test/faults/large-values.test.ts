@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../scripts/harness/cluster.mjs';
+import { Cluster } from '../support/harness/cluster.mjs';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { link } from '../support/faults/vocabulary.ts';
 

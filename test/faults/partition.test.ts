@@ -6,7 +6,7 @@
  */
 import { expect, test } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { startCluster } from '../support/cluster.ts';

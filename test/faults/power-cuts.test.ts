@@ -8,12 +8,12 @@ import { fileURLToPath } from 'node:url';
 
 import { expect, test } from 'vitest';
 
-import { MachineRoom } from '../../scripts/powercuts/disks.mjs';
-import { playPowerCuts, type Plan, type Verdict } from '../../scripts/powercuts/play.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { MachineRoom } from '../support/powercuts/disks.mjs';
+import { playPowerCuts, type Plan, type Verdict } from '../support/powercuts/play.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { report } from '../support/report.ts';
 
-const SCRIPT = fileURLToPath(new URL('../../scripts/powercuts.mjs', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../../scripts/campaigns/powercuts.mjs', import.meta.url));
 /** Three cuts after less than a second each. The second one is followed by another while the nodes restart. */
 const SEED = 75;
 

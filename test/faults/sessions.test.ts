@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { Cluster } from '../../scripts/harness/cluster.mjs';
+import { Cluster } from '../support/harness/cluster.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import { exactlyOnce } from '../support/scenarios/sessions.ts';
 import { testScenario } from '../support/scenarios/scenario-test.ts';

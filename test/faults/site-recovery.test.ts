@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
-import { endpointsOf } from '../../scripts/harness/cluster.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { endpointsOf } from '../support/harness/cluster.mjs';
+import { waitFor } from '../support/harness/wait-for.mjs';
 import { askNode } from '../../src/cli/recover/recover.ts';
 import { connect } from '../../src/client/index.ts';
 import { recover } from '../../src/server/restore/recovery/procedure.ts';
@@ -15,7 +15,7 @@ import { caughtUp, stateOf } from '../support/agreement.ts';
 import type { Database, LocalNode } from '../support/cluster.ts';
 import { lostPuts } from '../support/put-load.ts';
 import { milliseconds, report } from '../support/report.ts';
-import { testOverTrials } from '../support/trials.ts';
+import { testOverTrials } from '../support/trials/trials.ts';
 import { ZoneLoad } from '../support/zone-load.ts';
 import { startZones, type Zones } from '../support/zones.ts';
 

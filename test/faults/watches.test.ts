@@ -9,7 +9,7 @@ import { report } from '../support/report.ts';
 import { crowded, farBehind, servingNodesFail, snapshotInstalled } from '../support/watch-audit/plays.ts';
 import type { Outcome } from '../support/watch-audit/plays.ts';
 import { Writers } from '../support/watch-audit/writers.ts';
-import { testOverTrials } from '../support/trials.ts';
+import { testOverTrials } from '../support/trials/trials.ts';
 
 /** The smallest allowed setting. */
 const SNAPSHOTS_OFTEN = ['--snapshot-log-bytes', '65536'];

@@ -10,8 +10,8 @@ import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { run } from '../../scripts/engine/command.mjs';
-import { CLIENT, listOfPackages } from '../../scripts/support/list-of-packages.mjs';
+import { run } from '../support/engine/command.mjs';
+import { CLIENT, listOfPackages } from '../support/list-of-packages.mjs';
 import { startDemo } from '../support/demo.ts';
 import {
   examplesIn,

@@ -6,7 +6,7 @@ import { symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { freePorts } from '../../scripts/support/free-ports.mjs';
+import { freePorts } from '../support/harness/free-ports.mjs';
 import { installPackage, type InstalledPackage } from '../support/installed-package.ts';
 import { readText, ROOT } from '../tidy/repository.ts';
 

@@ -6,7 +6,7 @@ import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { listOfPackages } from '../../scripts/support/list-of-packages.mjs';
+import { listOfPackages } from '../support/list-of-packages.mjs';
 import { startDemo } from '../support/demo.ts';
 import { examplesIn, installPackage, type InstalledPackage } from '../support/installed-package.ts';
 import { record } from '../tidy/manifest.ts';

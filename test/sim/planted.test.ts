@@ -1,7 +1,7 @@
 import { afterAll, expect, inject, test } from 'vitest';
-import { Hunter, lineOf, type Result, summaryOf } from '../../scripts/planted/hunter.mjs';
-import type { Bug } from '../planted/bug.mjs';
-import { bugNamed, BUGS } from '../planted/bugs.mjs';
+import { Hunter, lineOf, type Result, summaryOf } from '../support/planted/hunter.mjs';
+import type { Bug } from './planted/bug.mjs';
+import { bugNamed, BUGS } from './planted/bugs.mjs';
 
 /** `npm test` hunts these. Nearly every seed finds them. */
 const QUICK = [

@@ -1,4 +1,4 @@
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from './harness/wait-for.mjs';
 import type { Cluster, LocalNode, Status } from './cluster.ts';
 
 /**

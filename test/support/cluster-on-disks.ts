@@ -3,7 +3,7 @@ import { mkdtemp, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { Leftovers } from '../../scripts/support/leftovers.mjs';
+import { Leftovers } from './harness/leftovers.mjs';
 import { planCluster, type Cluster, type LocalNode } from './cluster.ts';
 import { SmallDisk } from './small-disk.ts';
 

@@ -1,11 +1,11 @@
-/** Clusters of scripts/harness for one test. If the test fails, the nodes' logs are printed. */
+/** Clusters of test/support/harness for one test. If the test fails, the nodes' logs are printed. */
 import { onTestFailed } from 'vitest';
 
-import type { Backend } from '../../scripts/harness/backend.ts';
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import type { LocalNode } from '../../scripts/harness/local-node.mjs';
-import { Processes, type ProcessOptions } from '../../scripts/harness/processes.mjs';
-import type { Status } from '../../scripts/harness/status.mjs';
+import type { Backend } from './harness/backend.ts';
+import { Cluster } from './harness/cluster.mjs';
+import type { LocalNode } from './harness/local-node.mjs';
+import { Processes, type ProcessOptions } from './harness/processes.mjs';
+import type { Status } from './harness/status.mjs';
 
 export type { Cluster, LocalNode, Status };
 export type Database = Awaited<ReturnType<Cluster['connect']>>;

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
-import { isFree } from '../../scripts/support/free-ports.mjs';
-import { Leftovers } from '../../scripts/support/leftovers.mjs';
+import { isFree } from './harness/free-ports.mjs';
+import { Leftovers } from './harness/leftovers.mjs';
 import { record } from '../tidy/manifest.ts';
 
 /** Runs `quorate demo --no-shell` until disposal. */

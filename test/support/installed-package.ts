@@ -41,7 +41,9 @@ async function pack(source: string, folder: string): Promise<string> {
 }
 
 async function packClient(folder: string): Promise<string> {
-  return (await run(process.execPath, ['scripts/pack-client.mjs', folder], { cwd: ROOT })).stdout.trim();
+  return (
+    await run(process.execPath, ['scripts/build/pack-client.mjs', folder], { cwd: ROOT })
+  ).stdout.trim();
 }
 
 async function install(parent: string, packs: readonly [Pack, ...Pack[]]): Promise<InstalledPackage> {

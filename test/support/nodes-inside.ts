@@ -1,7 +1,7 @@
 /** Runs nodes in this process, so that a test can read their memory. Sockets, LevelDB and files are real. */
 import { expect } from 'vitest';
-import { Cluster } from '../../scripts/harness/cluster.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { Cluster } from './harness/cluster.mjs';
+import { waitFor } from './harness/wait-for.mjs';
 import { resolveSettings } from '../../src/server/config/resolve.ts';
 import { machineHost } from '../../src/server/node/machine-host.ts';
 import type { RunningNode } from '../../src/server/node/node.ts';

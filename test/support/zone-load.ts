@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 
-import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { waitFor } from './harness/wait-for.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import type { Database } from './cluster.ts';
 import { lostPuts } from './put-load.ts';

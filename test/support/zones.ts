@@ -7,9 +7,9 @@
  */
 import { expect } from 'vitest';
 
-import { endpointsOf } from '../../scripts/harness/cluster.mjs';
-import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { type Ended, quorate } from '../cli/cli-process.ts';
+import { endpointsOf } from './harness/cluster.mjs';
+import { waitFor } from './harness/wait-for.mjs';
+import { type Ended, quorate } from '../process/cli/cli-process.ts';
 import { type Cluster, type LocalNode, startCluster } from './cluster.ts';
 import { type Condition, HOLD, PASS } from './faults/lane.ts';
 import { CLIENTS, PeerNetwork } from './faults/peer-network.ts';

@@ -14,7 +14,7 @@ import {
 import { codeFiles, paths, ROOT, textFiles } from './repository.ts';
 
 /** The only files whose default export is required by the tool that reads them. */
-const VITEST_CONFIGS = ['vitest.config.ts', 'scripts/planted/vitest.config.mjs'];
+const VITEST_CONFIGS = ['vitest.config.ts', 'test/support/planted/vitest.config.mjs'];
 const THESE_RULES = 'test/tidy/house-style';
 
 test('file names are kebab-case and name a subject', () => {

@@ -104,7 +104,9 @@ test('a lock entry with an address, without integrity, or to a folder is refused
 test('a build that the lock names and lacks is found', () => {
   const owner = { optionalDependencies: { there: '1.0.0', 'not-there': '1.0.0' } };
   const packages = { 'node_modules/owner': owner, 'node_modules/there': {} };
-  expect(missingBuilds({ packages })).toEqual(['not-there is missing: run node scripts/complete-lock.mjs']);
+  expect(missingBuilds({ packages })).toEqual([
+    'not-there is missing: run node scripts/build/complete-lock.mjs',
+  ]);
 });
 
 test('a dead link is found, one in a code block is not a link', () => {

@@ -24,7 +24,7 @@ export function loosePins(manifest: Readonly<Record<string, unknown>>): readonly
 
 /**
  * Finds entries of the lock file that use a path or address of one machine. Only a build for another platform may have
- * no integrity hash (scripts/complete-lock.mjs).
+ * no integrity hash (scripts/build/complete-lock.mjs).
  */
 export function boundLockEntries(lock: Readonly<Record<string, unknown>>): readonly string[] {
   return Object.entries(record(lock['packages'])).flatMap(([name, entry]) => {
@@ -44,7 +44,7 @@ export function missingBuilds(lock: Readonly<Record<string, unknown>>): readonly
       .filter(
         ([name, version]) => EXACT.test(String(version)) && packages[`node_modules/${name}`] === undefined,
       )
-      .map(([name]) => `${name} is missing: run node scripts/complete-lock.mjs`),
+      .map(([name]) => `${name} is missing: run node scripts/build/complete-lock.mjs`),
   );
 }
 

@@ -1,11 +1,11 @@
 /** `npm test` plants only a few of the bugs, so it would find a row that no longer fits the code only by chance. */
 import { expect, test } from 'vitest';
 
-import { type Edit, editedSources } from '../../scripts/planted/edits.mjs';
-import { NEXT_VERSION } from '../compatibility/next-version.ts';
-import { editsOf } from '../planted/bug.mjs';
-import { BUGS } from '../planted/bugs.mjs';
-import { LOCAL_READS, NO_CHECK_QUORUM } from '../planted/canaries.mjs';
+import { type Edit, editedSources } from '../support/planted/edits.mjs';
+import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
+import { editsOf } from '../sim/planted/bug.mjs';
+import { BUGS } from '../sim/planted/bugs.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../sim/planted/canaries.mjs';
 import { paths } from './repository.ts';
 
 function complaints(where: string, edits: readonly Edit[]): readonly string[] {
@@ -21,9 +21,9 @@ test('the text that a planted bug or the invented next version replaces occurs e
   expect(BUGS.length).toBeGreaterThan(100);
   expect([
     ...[...BUGS, LOCAL_READS, NO_CHECK_QUORUM].flatMap((bug) =>
-      complaints(`${bug.name} in test/planted`, editsOf(bug)),
+      complaints(`${bug.name} in test/sim/planted`, editsOf(bug)),
     ),
-    ...complaints('test/compatibility/next-version.ts', NEXT_VERSION),
+    ...complaints('test/process/upgrade/next-version.ts', NEXT_VERSION),
   ]).toEqual([]);
 });
 

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { ProcessGroup } from '../../harness/process-group.mjs';
-import { SupervisedProcess } from '../../harness/supervised-process.mjs';
+import { ProcessGroup } from '../../../test/support/harness/process-group.mjs';
+import { SupervisedProcess } from '../../../test/support/harness/supervised-process.mjs';
 
 const ECHO_SERVER = fileURLToPath(new URL('echo-server.mjs', import.meta.url));
 const COPYING_SERVER = fileURLToPath(new URL('copying-server.mjs', import.meta.url));

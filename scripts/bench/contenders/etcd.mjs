@@ -1,8 +1,8 @@
 /** etcd with its default settings. A Go program with etcd's own client generates the load. */
 import { fileURLToPath } from 'node:url';
 
-import { buildGoProgram } from '../../support/go-programs.mjs';
-import { waitFor } from '../../support/wait-for.mjs';
+import { buildGoProgram } from '../../../test/support/programs/go-programs.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { launchServers } from './servers.mjs';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));

@@ -26,9 +26,9 @@
  * @property {true} [isBound] no store to choose, but a bound on what any could do; measured empty
  * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own, instead of load.mjs
  *
- * @typedef {import('../../engine/system-packages.mjs').Requirement} Requirement
+ * @typedef {import('../../../test/support/engine/system-packages.mjs').Requirement} Requirement
  */
-import { GO } from '../../support/go-programs.mjs';
+import { GO } from '../../../test/support/programs/go-programs.mjs';
 import { THIS_CHECKOUT } from '../checkout.mjs';
 import { etcdGenerator, startEtcd } from './etcd.mjs';
 import { startCopies, startEcho, startLevel } from './baselines.mjs';
@@ -103,7 +103,7 @@ export function quorateIn(checkout, about) {
   };
 }
 
-/** @param {import('../../support/newest-etcd.mjs').Etcd} etcd @returns {Readonly<Record<string, Contender>>} */
+/** @param {import('../../../test/support/programs/newest-etcd.mjs').Etcd} etcd @returns {Readonly<Record<string, Contender>>} */
 export function contendersOfEtcd({ program, version, whyNotNewest }) {
   const caveat =
     whyNotNewest === undefined ? '' : '. **This is the installed version: a newer one could not be fetched**';

@@ -2,7 +2,7 @@
  * NATS JetStream: a key-value bucket with three replicas. It answers when a majority has a write in memory, and syncs
  * the file periodically. This is less durable than the other systems, and this version has no setting for it.
  */
-import { waitFor } from '../../support/wait-for.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { BUCKET, openOne } from '../drivers/nats.mjs';
 import { launchServers } from './servers.mjs';
 

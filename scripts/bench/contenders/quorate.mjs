@@ -2,8 +2,8 @@
  * Quorate with the defaults of `quorate start` and of Node.js. It is asked only through HTTP routes that older commits
  * have too, so that one of those can be the baseline.
  */
-import { initWhile, readStatus } from '../../harness/status.mjs';
-import { waitFor } from '../../support/wait-for.mjs';
+import { initWhile, readStatus } from '../../../test/support/harness/status.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
 import { enableRules } from '../drivers/quorate-user.mjs';
 import { launchServers } from './servers.mjs';

@@ -2,7 +2,7 @@
  * One Redis server that syncs its log before it answers. Shows what one event loop with group commit achieves without
  * replication.
  */
-import { waitFor } from '../../support/wait-for.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { open } from '../drivers/redis.mjs';
 import { launchServers } from './servers.mjs';
 

@@ -2,9 +2,9 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
-import { ProcessGroup } from '../../harness/process-group.mjs';
-import { SupervisedProcess } from '../../harness/supervised-process.mjs';
-import { freePorts } from '../../support/free-ports.mjs';
+import { ProcessGroup } from '../../../test/support/harness/process-group.mjs';
+import { SupervisedProcess } from '../../../test/support/harness/supervised-process.mjs';
+import { freePorts } from '../../../test/support/harness/free-ports.mjs';
 
 /**
  * @typedef {object} Place where one server lives
@@ -12,7 +12,7 @@ import { freePorts } from '../../support/free-ports.mjs';
  * @property {string} dataDir
  * @property {readonly number[]} ports free ports, as many as requested
  *
- * @typedef {import('../../harness/supervised-process.mjs').Command} Command
+ * @typedef {import('../../../test/support/harness/supervised-process.mjs').Command} Command
  * @typedef {Awaited<ReturnType<typeof launchServers>>} Servers
  */
 

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
-import { waitFor } from '../../support/wait-for.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { openOne } from '../drivers/zookeeper.mjs';
 import { launchServers } from './servers.mjs';
 

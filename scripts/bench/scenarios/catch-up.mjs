@@ -1,5 +1,5 @@
 /** Kills a follower, writes 100,000 puts and starts it again. Measures the time until it has the last of them. */
-import { waitFor } from '../../support/wait-for.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { generate } from '../generator.mjs';
 import { keyOf } from '../keys.mjs';
 import { diskMib, peakRssMib } from '../processes.mjs';

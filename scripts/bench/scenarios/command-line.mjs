@@ -1,6 +1,6 @@
 /** Compares the processor time of `quorate get` with that of an empty Node.js program. */
-import { run } from '../../engine/command.mjs';
-import { median } from '../../support/figures.mjs';
+import { run } from '../../../test/support/engine/command.mjs';
+import { median } from '../../../test/support/trials/figures.mjs';
 import { commandLineOf } from '../checkout.mjs';
 import { keyOf } from '../keys.mjs';
 

@@ -2,7 +2,7 @@
  * Sends a put to the followers every 5 ms, without waiting for responses. The leader is first killed, and later stopped
  * gracefully.
  */
-import { waitFor } from '../../support/wait-for.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { generate } from '../generator.mjs';
 import { keyOf } from '../keys.mjs';
 

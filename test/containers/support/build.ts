@@ -2,8 +2,8 @@
 import { chmod, mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 
-import { freePorts } from '../../../scripts/support/free-ports.mjs';
-import { buildMachineFaults } from '../../../scripts/support/machine-faults.mjs';
+import { freePorts } from '../../support/harness/free-ports.mjs';
+import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
 import { able, unable } from '../../support/faults/vocabulary.ts';
 import type { Capabilities } from '../../support/faults/vocabulary.ts';
 import { containerCapabilities } from './capabilities.ts';

@@ -1,9 +1,9 @@
 /** The back end of a `Cluster` whose nodes are containers, with the faults of packet filters and machine-faults.c. */
 import { randomBytes } from 'node:crypto';
 
-import type { Backend, Faults } from '../../../scripts/harness/backend.ts';
-import { Cluster } from '../../../scripts/harness/cluster.mjs';
-import { initWhile, readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../../scripts/harness/status.mjs';
+import type { Backend, Faults } from '../../support/harness/backend.ts';
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { initWhile, readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../support/harness/status.mjs';
 import { clusterOfTest, type Status } from '../../support/cluster.ts';
 import type { FaultNode } from '../../support/faults/vocabulary.ts';
 import { buildHosts, tearDown } from './build.ts';

@@ -2,7 +2,7 @@
 import { mkdtemp } from 'node:fs/promises';
 import path from 'node:path';
 
-import { run } from '../../../scripts/engine/command.mjs';
+import { run } from '../../support/engine/command.mjs';
 import { engine, LABEL } from './engine.ts';
 import { DATA_DIRECTORY, NODE_UID } from './node-command.ts';
 import { SUPPORT } from './pod.ts';

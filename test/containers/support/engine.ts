@@ -1,10 +1,10 @@
-/** The engine and the image of a node, as prepared by scripts/engine. */
+/** The engine and the image of a node, as prepared by test/support/engine. */
 import { getContainerRuntimeClient } from 'testcontainers';
 import type { ContainerRuntimeClient, GenericContainer } from 'testcontainers';
 
-import { LABEL } from '../../../scripts/engine/remains.mjs';
+import { LABEL } from '../../support/engine/remains.mjs';
 
-/** The label by which `scripts/engine` finds leftovers. Its value is the cluster's name. */
+/** The label by which `test/support/engine` finds leftovers. Its value is the cluster's name. */
 export { LABEL };
 
 type HealthCheck = Parameters<GenericContainer['withHealthCheck']>[0];

@@ -1,4 +1,4 @@
-import { startArgs } from '../../../scripts/harness/local-node.mjs';
+import { startArgs } from '../../support/harness/local-node.mjs';
 
 export const CLIENT_PORT = 7400;
 export const PEER_PORT = 7401;

@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import { GenericContainer, Wait } from 'testcontainers';
 import type { WaitStrategy } from 'testcontainers';
 
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { engine, HARDLY_EVER_CHECKED, LABEL, nodeImage } from './engine.ts';
 import type { EngineContainer } from './engine.ts';
 import type { NodeProof } from '../../support/faults/vocabulary.ts';

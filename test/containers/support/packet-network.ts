@@ -1,5 +1,5 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
-import type { Hears } from '../../../scripts/harness/shapes.mjs';
+import type { Hears } from '../../support/harness/shapes.mjs';
 import type { FaultNode, FlapTimes, Link, LinkProof } from '../../support/faults/vocabulary.ts';
 import { DROP, NOTHING_COUNTED, PacketFilter, PASS, RESPONSES } from './packet-filter.ts';
 import type { Condition } from './packet-filter.ts';

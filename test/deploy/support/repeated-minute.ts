@@ -5,7 +5,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { CommandFailed, run } from '../../../scripts/engine/command.mjs';
+import { CommandFailed, run } from '../../support/engine/command.mjs';
 import type { Cluster } from '../../support/cluster.ts';
 
 const MINUTES = 45;

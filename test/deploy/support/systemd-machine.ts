@@ -4,9 +4,9 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { attempt, run } from '../../../scripts/engine/command.mjs';
-import { LABEL } from '../../../scripts/engine/remains.mjs';
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { attempt, run } from '../../support/engine/command.mjs';
+import { LABEL } from '../../support/engine/remains.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { ROOT } from '../../tidy/repository.ts';
 
 /** The default folder of `npm install --global`. */

@@ -4,8 +4,8 @@
  *
  *   epoch   open watches ─► rounds of writes and reads ─► compare the events ─► compaction, locks, maintenance
  */
-import { Random } from '../../../scripts/support/random.mjs';
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { Random } from '../../support/random.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { METHODS_BY_GRPC_PATH } from '../../../src/etcd/methods/method-table.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { EmptyMessage } from '../../../src/etcd/schema/cluster.ts';

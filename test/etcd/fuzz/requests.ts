@@ -1,5 +1,5 @@
 /** Generates well-formed requests from the tables of etcd's messages, with extreme values in every field. */
-import type { Random } from '../../../scripts/support/random.mjs';
+import type { Random } from '../../support/random.mjs';
 import { MessageType, type NamedField } from '../../../src/etcd/protobuf/message.ts';
 import * as types from '../../../src/etcd/protobuf/types.ts';
 import { bytes } from '../support/requests.ts';

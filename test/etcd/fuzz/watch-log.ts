@@ -1,4 +1,4 @@
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { Event } from '../../../src/etcd/schema/kv.ts';
 import type { WatchResponse } from '../../../src/etcd/schema/watch.ts';

@@ -1,5 +1,5 @@
 /** Asks etcd and Quorate the same, and collects the differences between their responses. */
-import { Cluster } from '../../../scripts/harness/cluster.mjs';
+import { Cluster } from '../../support/harness/cluster.mjs';
 import type { PartialMessage } from '../../../src/etcd/protobuf/message.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';

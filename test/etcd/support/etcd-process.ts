@@ -1,6 +1,6 @@
-import { ProcessGroup } from '../../../scripts/harness/process-group.mjs';
-import { SupervisedProcess } from '../../../scripts/harness/supervised-process.mjs';
-import { freeAddresses } from '../../../scripts/support/free-ports.mjs';
+import { ProcessGroup } from '../../support/harness/process-group.mjs';
+import { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
 
 /** One real etcd with an empty folder of its own. Both are removed on disposal, and if the owner crashes. */
 export class EtcdProcess implements AsyncDisposable {

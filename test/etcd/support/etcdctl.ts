@@ -1,7 +1,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import type { LocalNode } from '../../support/cluster.ts';
 
 /** The arguments to reach these nodes. */

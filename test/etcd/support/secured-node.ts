@@ -8,8 +8,8 @@ import { text } from 'node:stream/consumers';
 
 import { expect } from 'vitest';
 
-import { Cluster } from '../../../scripts/harness/cluster.mjs';
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { tokenIdOf } from '../../../src/kv/access/credentials.ts';
 import { differenceOf } from '../../../src/kv/access/difference.ts';

@@ -16,7 +16,7 @@ import { keyToLatin1 } from '../../../src/kv/tables/key-text.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { waitQueuePrefix, toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { Bench } from '../../unit/server/loop-bench.ts';
+import { Bench } from '../../unit/server/loop/loop-bench.ts';
 import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';
 import { runs } from '../../support/runs.ts';
 

@@ -7,7 +7,7 @@ import type { WatchFilter } from '../../../src/wire/messages/client-protocol.ts'
 import { decodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
-import { WatchBench } from '../../unit/server/watches/watcher.ts';
+import { WatchBench } from '../../unit/server/loop/watches/watcher.ts';
 import { anyKey, anyOperation, anyRange } from '../kv/arbitraries.ts';
 import { textBytes } from '../../../src/sim/model/state.ts';
 import type { KeyChange } from '../../../src/sim/model/state.ts';

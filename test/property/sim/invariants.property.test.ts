@@ -6,7 +6,7 @@ import { report } from '../../support/report.ts';
 import { nodeId } from '../raft/ids.ts';
 import { type Observer, simulate } from '../raft/simulation.ts';
 import { runs } from '../../support/runs.ts';
-import { testOverTrials } from '../../support/trials.ts';
+import { testOverTrials } from '../../support/trials/trials.ts';
 
 const SEEDS = Number(process.env['INVARIANT_SEEDS'] ?? runs(30));
 const FIRST_SEED = Number(process.env['INVARIANT_FIRST_SEED'] ?? 1);

@@ -5,7 +5,7 @@ import { openOfflineDirectory } from '../../../src/server/restore/inspection/off
 import { salvageState } from '../../../src/server/restore/inspection/salvage.ts';
 import { offlineStateOptions } from '../../../src/server/restore/inspection/offline-state.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { LAST, survivor } from '../../unit/server/inspection/survivor.ts';
+import { LAST, survivor } from '../../unit/server/restore/inspection/survivor.ts';
 import { DAMAGES, damagedCopies, fingerprint } from './damaged-files.ts';
 
 /** Returns the state, or the code of the rejection. */

@@ -1,5 +1,5 @@
 /**
- * The interface for all faults. `Cluster` in scripts/harness implements it, with processes behind proxies or with
+ * The interface for all faults. `Cluster` in test/support/harness implements it, with processes behind proxies or with
  * containers with packet filters. Scenarios use only this file, and run wherever `capabilities` contains their faults.
  *
  * Faults of links affect only messages between nodes, not clients. For two nodes a and b:

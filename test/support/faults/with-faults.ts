@@ -1,8 +1,8 @@
 /** Adds proxies and simulated machines to a cluster of processes: `await Cluster.start(withFaults({ nodes: 5 }))`. */
 import path from 'node:path';
 
-import type { ProcessFaults, ProcessOptions, Wiring } from '../../../scripts/harness/processes.mjs';
-import { buildMachineFaults } from '../../../scripts/support/machine-faults.mjs';
+import type { ProcessFaults, ProcessOptions, Wiring } from '../harness/processes.mjs';
+import { buildMachineFaults } from './machine-faults.mjs';
 import { SmallDisk } from '../small-disk.ts';
 import { TestAuthority, writeKeys } from '../test-authority.ts';
 import { Machine } from './machine.ts';

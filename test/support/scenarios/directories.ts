@@ -2,7 +2,7 @@
 import { cp, open, readdir, rename, rm, stat, truncate } from 'node:fs/promises';
 import path from 'node:path';
 
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
 import type { LocalNode } from '../cluster.ts';

@@ -1,5 +1,5 @@
 /** Rows 26 to 35: faults of a process's clock and disk. */
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import { LeaseAudit } from './lease-audit.ts';
 import { isAcknowledgedWrite } from './recorder.ts';
 import type { Recorded } from './recorder.ts';

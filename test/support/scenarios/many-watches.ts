@@ -1,7 +1,7 @@
 /** Rows 55 and 56: one client that watches without reading, and ten thousand that read. */
 import type { LocalNode } from '../cluster.ts';
-import { percentile } from '../../../scripts/support/figures.mjs';
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { percentile } from '../trials/figures.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import type { FaultNode } from '../faults/vocabulary.ts';
 import { Crowd } from '../watch-audit/crowd.ts';
 import { DeafClient } from '../watch-audit/deaf-client.ts';

@@ -6,9 +6,9 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { Cluster } from '../../../scripts/harness/cluster.mjs';
-import { Processes } from '../../../scripts/harness/processes.mjs';
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { Cluster } from '../harness/cluster.mjs';
+import { Processes } from '../harness/processes.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import type { FaultNode } from '../faults/vocabulary.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';

@@ -66,7 +66,15 @@ function resultOf(report: Report, trials: readonly Report[]): Result {
 /** Ends with `-dirty` if files other than the results are not committed. */
 function commit(): string {
   const name = git('rev-parse', '--short=12', 'HEAD');
-  const changed = git('diff', '--name-only', 'HEAD', '--', ':/', ':!/docs', ':!/test/matrix/results.json');
+  const changed = git(
+    'diff',
+    '--name-only',
+    'HEAD',
+    '--',
+    ':/',
+    ':!/docs',
+    ':!/test/faults/matrix/results.json',
+  );
   return changed === '' ? name : `${name}-dirty`;
 }
 

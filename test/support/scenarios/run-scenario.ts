@@ -1,5 +1,5 @@
 /** Runs one scenario on a new cluster and checks the outcome. */
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import type { Status } from '../cluster.ts';
 import type { FaultableCluster } from '../faults/vocabulary.ts';
 import { keepEvidence } from './evidence.ts';

@@ -1,7 +1,7 @@
 import { expect, type TestOptions } from 'vitest';
 
 import { report as print } from '../report.ts';
-import { testOverTrials } from '../trials.ts';
+import { testOverTrials } from '../trials/trials.ts';
 import { reportLines } from './report-lines.ts';
 import { runScenario } from './run-scenario.ts';
 import type { Report, Scenario, StartCluster } from './scenario.ts';

@@ -1,5 +1,5 @@
 /** The environment of a scenario: the cluster, the clients' history, and the measurements. */
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import type { FaultableCluster, FaultNode, Proof } from '../faults/vocabulary.ts';
 import type { Lateness } from './lateness.ts';
 import type { LeaderTrace } from './leader-trace.ts';

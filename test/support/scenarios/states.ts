@@ -6,8 +6,8 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-import { Cluster } from '../../../scripts/harness/cluster.mjs';
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { Cluster } from '../harness/cluster.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { processesOf } from './operators.ts';

@@ -1,4 +1,4 @@
-/** The result of one scenario of a soak run: one line of JSON that scripts/soak.mjs reads. */
+/** The result of one scenario of a soak run: one line of JSON that scripts/campaigns/soak.mjs reads. */
 import type { Report } from '../scenarios/scenario.ts';
 import type { SoakPlan } from './plan.ts';
 import type { SoakScenario } from './play.ts';

@@ -1,5 +1,5 @@
 /** Measures how much watches slow down writes. The same load runs alternately with and without them on one cluster. */
-import { median } from '../../../scripts/support/figures.mjs';
+import { median } from '../trials/figures.mjs';
 import type { Cluster, Database } from '../cluster.ts';
 import { Crowd } from './crowd.ts';
 

@@ -1,5 +1,5 @@
 /** A watch with the SDK that records its events for the checker (src/sim/invariants/service/watches.ts). */
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
 import type { Entry, WatchBatch } from '../../../src/client/index.ts';
 import type { KvRecord } from '../../../src/kv/contract/operation-and-query-types.ts';

@@ -1,6 +1,6 @@
 /** Scenarios for watches during writes. Each returns wrong events and measurements. */
-import { percentile } from '../../../scripts/support/figures.mjs';
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { percentile } from '../trials/figures.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
 import type { Cluster, Database, LocalNode } from '../cluster.ts';
 import { MIB, residentBytes } from '../scenarios/memory.ts';
 import { Crowd } from './crowd.ts';

@@ -9,7 +9,7 @@ import { restoreNewCluster } from '../../../src/server/restore/backups/new-clust
 import { nonessentialWriteError } from '../../../src/storage/contract/errors.ts';
 import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { survivor } from '../server/inspection/survivor.ts';
+import { survivor } from '../server/restore/inspection/survivor.ts';
 import { temporaryFolder } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 

@@ -4,7 +4,7 @@ import { Writable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { runCli } from '../../../src/cli/program.ts';
 import { SnapshotOutput } from '../../../src/cli/snapshot/standard-streams.ts';
-import { survivor } from '../server/inspection/survivor.ts';
+import { survivor } from '../server/restore/inspection/survivor.ts';
 import { temporaryFolder } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 

@@ -8,7 +8,7 @@ import { encodeServerMessages } from '../../../src/wire/messages/client-codec.ts
 import type { ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
 import { failed, found, record, ScriptedNode, written, type Script } from './scripted-node.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
-import { testOverTrials } from '../../support/trials.ts';
+import { testOverTrials } from '../../support/trials/trials.ts';
 
 const answering: Script = {
   write: (message, to) => to.say(written(message.id)),

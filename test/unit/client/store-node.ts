@@ -14,7 +14,7 @@ import { INITIAL_FEATURE_LEVEL } from '../../../src/wire/versions.ts';
 import { failed, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 import { newScheduler } from '../../support/scheduler.ts';
-import { serveWatches } from '../server/watches/watcher.ts';
+import { serveWatches } from '../server/loop/watches/watcher.ts';
 import { TimerQueue } from '../../../src/server/scheduling/timer-queue.ts';
 
 /**

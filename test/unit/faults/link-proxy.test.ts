@@ -4,7 +4,7 @@ import { setImmediate as turnOfLoop } from 'node:timers/promises';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 
-import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
 import { DROP, HOLD, Lane, PASS } from '../../support/faults/lane.ts';
 import { LinkProxy } from '../../support/faults/link-proxy.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { numberOf } from '../../../scripts/support/number-of.mjs';
+import { numberOf } from '../../support/number-of.mjs';
 
 test('a numeric option accepts plain non-negative numbers, and refuses other text with an error that names it', () => {
   expect(['50', '0', '0.5'].map((text) => numberOf('--cuts', text))).toEqual([50, 0, 0.5]);

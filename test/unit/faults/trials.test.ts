@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { judgeTrials, missesOf } from '../../support/trials.ts';
+import { judgeTrials, missesOf } from '../../support/trials/trials.ts';
 
 /** Plays trials that meet (`+`) or miss (`-`) their bound. Says `open` if the rule asks for a further one. */
 async function verdictOn(outcomes: string): Promise<'passed' | 'failed' | 'open'> {

@@ -7,7 +7,7 @@ import { type DataDirectory, openDataDirectory } from '../../../src/storage/inde
 import { systemClock } from '../../../src/transport/index.ts';
 import type { Genesis, TakenOver } from '../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../kv/store.ts';
-import { genesisWith, putOf } from '../server/inspection/survivor.ts';
+import { genesisWith, putOf } from '../server/restore/inspection/survivor.ts';
 import { openFolder, temporaryFolder } from './fixtures.ts';
 import { append, MEMBERS, written } from './log-calls.ts';
 

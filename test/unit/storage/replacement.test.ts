@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { newIdentity, type IdentityRecord } from '../../../src/storage/directory/identity.ts';
 import { hasOtherVoters } from '../../../src/storage/directory/data-loss.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
-import { survivor } from '../server/inspection/survivor.ts';
+import { survivor } from '../server/restore/inspection/survivor.ts';
 import { openFolder } from './fixtures.ts';
 
 const LONE = '1'.repeat(32);

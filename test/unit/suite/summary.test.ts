@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { lackOf } from '../../../scripts/suite/capabilities.mjs';
-import { summarize, type Outcome } from '../../../scripts/suite/summary.mjs';
+import { lackOf } from '../../support/suite/capabilities.mjs';
+import { summarize, type Outcome } from '../../support/suite/summary.mjs';
 
 function outcome(state: Outcome['state'], more: Partial<Outcome> = {}): Outcome {
   return { file: 'a.test.ts', title: 'it works', state, tags: [], note: null, durationMs: 0, ...more };

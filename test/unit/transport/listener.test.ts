@@ -21,7 +21,7 @@ import { MAX_PIECES } from '../../../src/transport/listener/small-chunk-guard.ts
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { ManualClock } from './manual-clock.ts';
 import { quiet, until } from './test-node.ts';
-import { testOverTrials } from '../../support/trials.ts';
+import { testOverTrials } from '../../support/trials/trials.ts';
 
 const UPGRADE = [
   'GET / HTTP/1.1',

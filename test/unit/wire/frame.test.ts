@@ -6,7 +6,7 @@ import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
 import { packFrame, unpackFrame } from '../../support/any-frame.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import type { WireValue } from '../../../src/wire/frames/wire-value.ts';
-import { testOverTrials } from '../../support/trials.ts';
+import { testOverTrials } from '../../support/trials/trials.ts';
 
 const LIMITS = { maxFrameBytes: 4 * 1024 * 1024 };
 

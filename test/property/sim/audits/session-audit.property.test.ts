@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { auditSessions } from '../../../../src/sim/audits/session-audit.ts';
 
-/** `node scripts/audits.mjs` runs ten thousand. */
+/** `node scripts/campaigns/audits.mjs` runs ten thousand. */
 const INCREMENTS = 500;
 const FIXED = 7;
 

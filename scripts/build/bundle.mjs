@@ -1,0 +1,136 @@
+/**
+ * Called by `npm run build` after the compiler. Bundles the command line into few files instead of four hundred, so
+ * that a node starts a fifth of a second sooner. Also bundles the dashboard, so that a busy node serves three files
+ * instead of thirty.
+ */
+import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+
+import { bundle, licenseComment, licensesOf, ROOT } from './licensed-bundle.mjs';
+import { loadWithRequire } from './load-with-require.mjs';
+import { writeRequirable } from './requirable.mjs';
+
+/** @type {{ dependencies: Record<string, string> }} */
+const { dependencies } = JSON.parse(await readFile(path.join(ROOT, 'package.json'), 'utf8'));
+const OUT = 'dist/bin';
+
+// `quorate/server` is not bundled, so the modules that import protobufjs and bcryptjs get copies of them.
+const libraries = await bundle({
+  entryPoints: ['src/etcd/protobuf/wire.ts', 'src/server/access/authentication/bcrypt-worker.ts'],
+  outbase: 'src',
+  outdir: 'dist',
+  bundle: true,
+  format: 'esm',
+  platform: 'node',
+  target: 'node20',
+});
+
+/** @type {import('esbuild').BuildOptions} */
+const COMMAND_LINE = {
+  outdir: OUT,
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+};
+
+// `start` and the other commands are ES modules in chunks, of which a command loads only those that it needs.
+const programs = await bundle({
+  ...COMMAND_LINE,
+  entryPoints: ['dist/cli/main-start.js', 'dist/cli/main-all.js'],
+  format: 'esm',
+  outExtension: { '.js': '.mjs' },
+  splitting: true,
+  chunkNames: '[name]-[hash]',
+  // Dependencies stay separate packages, so that users receive their fixes. Development dependencies become part of the
+  // bundle, so that users install nothing for them. The simulator has its own output.
+  external: ['./dist/sim/index.js', ...Object.keys(dependencies)],
+  plugins: [loadWithRequire(['commander', 'level', 'pino', 'ws'])],
+});
+
+// The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would take a
+// third of their time. It contains msgpackr, whose CommonJS entry would load a native addon that the SDK does not use.
+const entry = await bundle({
+  ...COMMAND_LINE,
+  entryPoints: { quorate: 'dist/cli/main.js' },
+  format: 'cjs',
+  external: Object.keys(dependencies).filter((name) => name !== 'msgpackr'),
+  define: { 'import.meta.url': 'importMetaUrl' },
+  banner: { js: "'use strict';\nconst importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
+  plugins: [
+    {
+      name: 'other programs',
+      setup: (bundler) =>
+        bundler.onResolve({ filter: /\/main-(start|all)\.js$/ }, ({ path: file }) => ({
+          path: file.replace(/js$/u, 'mjs'),
+          external: true,
+        })),
+    },
+  ],
+});
+
+// Removes the chunks of earlier builds, whose names depend on their contents. They were kept until now for running
+// processes.
+const written = new Set([...programs.files, ...entry.files].map((file) => path.basename(file)));
+for (const name of await readdir(path.join(ROOT, OUT))) {
+  if (name !== 'package.json' && !written.has(name)) await rm(path.join(ROOT, OUT, name));
+}
+await writeFile(path.join(ROOT, OUT, 'package.json'), '{ "type": "commonjs" }\n');
+
+const PAGE = 'src/dashboard';
+const PAGE_OUT = 'dist/dashboard';
+
+const page = await bundle({
+  entryPoints: { page: `${PAGE}/main.tsx` },
+  outdir: PAGE_OUT,
+  bundle: true,
+  format: 'iife',
+  platform: 'browser',
+  target: 'es2022',
+  minify: true,
+});
+await mkdir(path.join(ROOT, PAGE_OUT), { recursive: true });
+for (const name of ['index.html', 'icon.svg'])
+  await copyFile(path.join(ROOT, PAGE, name), path.join(ROOT, PAGE_OUT, name));
+const styles = ['node_modules/uplot/dist/uPlot.min.css', `${PAGE}/style.css`, `${PAGE}/pages.css`];
+const texts = await Promise.all(styles.map(async (name) => await readFile(path.join(ROOT, name), 'utf8')));
+await writeFile(path.join(ROOT, PAGE_OUT, 'style.css'), [...texts, await licenseComment(styles)].join('\n'));
+
+// Node can require ES modules since 20.19, but Jest cannot, as it loads modules itself. So the SDK is also built as CommonJS.
+/** @type {import('esbuild').BuildOptions} */
+const COMMONJS = {
+  outdir: 'dist/client',
+  outExtension: { '.js': '.cjs' },
+  bundle: true,
+  format: 'cjs',
+};
+const required = await bundle({
+  ...COMMONJS,
+  entryPoints: { index: 'dist/client/index.js', 'msgpack/index': 'dist/client/msgpack/index.js' },
+  platform: 'node',
+  target: 'node20',
+  // msgpackr is bundled here too, for the same reason as in the command line.
+  external: ['ws'],
+});
+const requiredInBrowsers = await bundle({
+  ...COMMONJS,
+  entryPoints: { 'index.browser': 'dist/client/index.browser.js' },
+  platform: 'browser',
+  target: 'es2022',
+});
+
+for (const folder of ['client', 'client/msgpack', 'server', 'testing', 'sim'])
+  await writeRequirable(path.join(ROOT, 'dist', folder));
+
+// TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of `quorate` can
+// be passed to code that imports its types from `quorate-client`, and the other way round.
+for (const name of await readdir(path.join(ROOT, 'dist/client'), { recursive: true })) {
+  const file = path.join(ROOT, 'dist/client', name);
+  if (name.endsWith('.d.ts'))
+    await writeFile(file, (await readFile(file, 'utf8')).replaceAll(/^ *#private;\n/gmu, ''));
+}
+
+const bundles = [libraries, programs, entry, page, required, requiredInBrowsers];
+await writeFile(
+  path.join(ROOT, 'dist/licenses.txt'),
+  await licensesOf(bundles.flatMap(({ inputs }) => inputs)),
+);

@@ -1,0 +1,141 @@
+/**
+ * Makes the package `quorate-client` from `dist/`: `npm run pack:client [-- FOLDER]`. Prints the name of the file.
+ *
+ * It has the SDK alone. msgpackr is bundled, because as a dependency it would install a native module that the SDK does
+ * not use. The entry points for Node.js and for browsers share their chunks, so the code is there once for each module
+ * format.
+ */
+import { execFileSync } from 'node:child_process';
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { transform } from 'esbuild';
+
+import { bundle, licensesOf, ROOT } from './licensed-bundle.mjs';
+
+const NAME = 'quorate-client';
+/** As paths in `dist/client`, without their extension. */
+const ENTRIES = ['index', 'index.browser', 'msgpack/index'];
+const PAGES = ['docs/sdk.md', 'docs/redis.md', 'docs/runtimes.md', 'docs/errors.md'];
+const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/${name}-store.mjs`);
+const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };
+
+const destination = path.resolve(process.argv[2] ?? '.');
+const folder = await mkdtemp(path.join(tmpdir(), `${NAME}-`));
+try {
+  await writeCode();
+  await copyTypes();
+  await writePages();
+  for (const store of STORES) await write(store, withOwnName(await read(store)));
+  await writeManifest();
+  await mkdir(destination, { recursive: true });
+  execFileSync('npm', ['pack', '--silent', '--pack-destination', destination], {
+    cwd: folder,
+    stdio: 'inherit',
+  });
+} finally {
+  await rm(folder, { recursive: true, force: true });
+}
+
+async function writeCode() {
+  const { files, inputs } = await bundle({
+    ...COMPACT,
+    entryPoints: ENTRIES.map((entry) => `dist/client/${entry}.js`),
+    outdir: path.join(folder, 'dist/client'),
+    bundle: true,
+    // Functions and classes keep their names, so that stack traces can be read.
+    keepNames: true,
+    splitting: true,
+    format: 'esm',
+    platform: 'neutral',
+    external: ['node:*', 'ws'],
+  });
+  await write('dist/licenses.txt', await licensesOf(inputs));
+  // esbuild splits only ES modules, so each of them is converted to CommonJS.
+  for (const file of files) {
+    const { code } = await transform(await readFile(file, 'utf8'), {
+      ...COMPACT,
+      format: 'cjs',
+      platform: 'node',
+    });
+    const requiring = code.replaceAll(/(require\(\s*"\.[^"]+)\.js"/gu, '$1.cjs"');
+    await writeFile(file.replace(/js$/u, 'cjs'), requiring);
+  }
+}
+
+/** Copies the declarations of the entry points, and all that they import. */
+async function copyTypes() {
+  const files = new Set([
+    ...ENTRIES.map((entry) => `dist/client/${entry}.d.ts`),
+    'dist/client/index.d.cts',
+    'dist/client/msgpack/index.d.cts',
+  ]);
+  for (const file of files) {
+    const text = await read(file);
+    await write(file, withOwnName(text));
+    for (const [, imported] of text.matchAll(/(?:from |import\(?\s*)['"](\.[^'"]+)\.[jt]s['"]/gu))
+      files.add(path.posix.join(path.posix.dirname(file), `${imported}.d.ts`));
+  }
+}
+
+/** A link to a page that only the main package has becomes the text of the link. */
+async function writePages() {
+  await cp(path.join(ROOT, 'LICENSE'), path.join(folder, 'LICENSE'));
+  await write(
+    'README.md',
+    await read('docs/client-package.md').then((text) => text.replaceAll('](', '](docs/')),
+  );
+  for (const page of PAGES) {
+    const text = (await read(page)).replaceAll(
+      /\[([^\][]+)\]\((?!\w+:|#)([^)#\s]+)[^)\s]*\)/gu,
+      (link, label, target) =>
+        [...PAGES, ...STORES].includes(path.posix.join('docs', target)) ? link : label,
+    );
+    await write(page, withOwnName(text));
+  }
+}
+
+async function writeManifest() {
+  const main = JSON.parse(await read('package.json'));
+  const shared = [
+    'version',
+    'homepage',
+    'repository',
+    'bugs',
+    'license',
+    'type',
+    'sideEffects',
+    'engines',
+    'main',
+    'types',
+  ];
+  const manifest = {
+    name: NAME,
+    description:
+      'The client of Quorate, a replicated key-value store. It has no server and no native module.',
+    ...Object.fromEntries(shared.map((field) => [field, main[field]])),
+    typesVersions: { '*': { msgpack: main.typesVersions['*'].msgpack } },
+    exports: Object.fromEntries(
+      ['.', './msgpack', './package.json'].map((entry) => [entry, main.exports[entry]]),
+    ),
+    dependencies: { ws: main.dependencies.ws },
+  };
+  await write('package.json', `${JSON.stringify(manifest, null, 2)}\n`);
+}
+
+/** Makes examples import the SDK from this package. @param {string} text */
+function withOwnName(text) {
+  return text.replaceAll(/(from |require\(|import\()'quorate(\/msgpack)?'/gu, `$1'${NAME}$2'`);
+}
+
+/** @param {string} file in the repository */
+async function read(file) {
+  return await readFile(path.join(ROOT, file), 'utf8');
+}
+
+/** @param {string} file in the package @param {string} text */
+async function write(file, text) {
+  await mkdir(path.dirname(path.join(folder, file)), { recursive: true });
+  await writeFile(path.join(folder, file), text);
+}

@@ -1,0 +1,36 @@
+/**
+ * Runs the attacks of test/support/attacks/kinds/ at full size against a cluster with default settings:
+ *
+ *   node scripts/campaigns/attacks.mjs                                       all attacks
+ *   node scripts/campaigns/attacks.mjs mutated-messages --seconds 3600    one attack; those with random input run for this time
+ *   node scripts/campaigns/attacks.mjs --anonymous                        against nodes with TLS, without a certificate or token
+ *
+ * Prints one JSON line per attack. Exits with 1 if a node ended, an election was held, or honest clients were not
+ * served.
+ */
+import { parseArgs } from 'node:util';
+
+import {
+  attackNamed,
+  attackNames,
+  faultsOf,
+  missesOf,
+  runAnonymously,
+  runAttack,
+} from '../../test/support/attacks/attack.mjs';
+import { numberOf } from '../../test/support/number-of.mjs';
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { seconds: { type: 'string' }, anonymous: { type: 'boolean', default: false } },
+});
+const change = values.seconds === undefined ? {} : { forMs: 1_000 * numberOf('--seconds', values.seconds) };
+for (const name of positionals.length > 0 ? positionals : await attackNames()) {
+  const outcome = await (values.anonymous ? runAnonymously([name], 'full') : runAttack(name, 'full', change));
+  const faults = [
+    ...faultsOf(outcome),
+    ...missesOf(outcome, values.anonymous ? {} : await attackNamed(name)),
+  ];
+  if (faults.length > 0) process.exitCode = 1;
+  process.stdout.write(`${JSON.stringify({ attack: name, ...outcome, faults })}\n`);
+}

@@ -1,0 +1,176 @@
+/** Damages one file of a real data directory, and checks the outcome when it is opened again. Uses the real LevelDB. */
+import { createHash, randomBytes } from 'node:crypto';
+import { cp, mkdtemp, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+
+/**
+ * @typedef {import('../../../src/storage/index.ts').LogStore} LogStore
+ * @typedef {import('../../../src/raft/contract/entry.ts').Entry} Entry
+ * @typedef {{ readonly writes: number, readonly digests: ReadonlyMap<number, string>, readonly snapshots: ReadonlyMap<string, string> }} Found
+ * @typedef {(count: number) => number} Draw below `count`
+ * @typedef {{ readonly name: string, readonly inflict: (file: string, others: readonly string[], draw: Draw) => Promise<void> }} Damage
+ */
+
+/** @template T @param {string} name @returns {Promise<T>} */
+const built = async (name) => await import(new URL(`../../../dist/${name}`, import.meta.url).href);
+
+/** The number of batches that the watermark may miss when a node crashes. The other nodes detect their loss. */
+const WINDOW_WRITES = 2;
+const REJECTIONS = ['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED'];
+
+/** @type {readonly Damage[]} */
+const DAMAGES = [
+  ...Array.from({ length: 6 }, () => ({ name: 'a flipped bit', inflict: flip })),
+  {
+    name: 'a cut file',
+    inflict: async (file, _, draw) => await truncate(file, draw((await readFile(file)).length + 1)),
+  },
+  { name: 'a deleted file', inflict: async (file) => await rm(file) },
+  { name: 'two swapped files', inflict: swap },
+];
+
+/**
+ * Applies each damage to a fresh copy, and returns how often each outcome occurred. An outcome that begins with WRONG
+ * violates a guarantee.
+ * @param {{ readonly folder: string, readonly id: string, readonly isClosed: boolean, readonly times: number, readonly seed: string }} plan
+ * @returns {Promise<ReadonlyMap<string, number>>}
+ */
+export async function damageFiles({ folder, id, isClosed, times, seed }) {
+  const before = await inCopy(folder, async (copy) => await look(copy, id));
+  const files = await filesIn(folder);
+  /** @type {Map<string, number>} */
+  const outcomes = new Map();
+  for (let time = 0; time < times; time += 1) {
+    const draw = dice(`${seed} ${time}`);
+    const damage = DAMAGES[draw(DAMAGES.length)];
+    const file = files[draw(files.length)];
+    if (damage === undefined || file === undefined) throw new Error(`no file in ${folder}`);
+    const outcome = await inCopy(folder, async (copy) => {
+      const others = files.filter((each) => each !== file).map((each) => path.join(copy, each));
+      await damage.inflict(path.join(copy, file), others, draw);
+      return await judge(copy, id, before, isClosed ? 0 : WINDOW_WRITES);
+    });
+    const key = outcome.startsWith('WRONG')
+      ? `${outcome}: ${damage.name}, ${file}, time ${time}`
+      : `${damage.name}: ${outcome}`;
+    outcomes.set(key, (outcomes.get(key) ?? 0) + 1);
+  }
+  return outcomes;
+}
+
+/** @param {string} copy @param {string} id @param {Found} before @param {number} maxLost @returns {Promise<string>} */
+async function judge(copy, id, before, maxLost) {
+  /** @type {typeof import('../../../src/wire/errors.ts')} */
+  const { QuorateError } = await built('wire/errors.js');
+  try {
+    const after = await look(copy, id);
+    const lost = before.writes - after.writes;
+    if (lost > maxLost) return `WRONG, ${lost} writes are missing without an error`;
+    for (const [index, digest] of after.digests)
+      if (before.digests.get(index) !== digest) return `WRONG, another entry ${index}`;
+    if (lost <= 0 && after.digests.size !== before.digests.size) return 'WRONG, entries are missing';
+    for (const [chunk, digest] of after.snapshots)
+      if (digest !== 'CORRUPT' && before.snapshots.get(chunk) !== digest)
+        return `WRONG, another chunk ${chunk}`;
+    return lost > 0
+      ? 'the last writes before the kill are missing, which other nodes detect'
+      : 'the same log';
+  } catch (error) {
+    if (QuorateError.is(error) && REJECTIONS.includes(error.code)) return error.code;
+    return `WRONG, ${String(error)}`;
+  }
+}
+
+/** @param {number} delayMs @param {() => void} task */
+function schedule(delayMs, task) {
+  setTimeout(task, delayMs).unref();
+}
+
+/**
+ * Reads everything that a node reads when it starts. @param {string} folder @param {string} id @returns
+ * {Promise<Found>}
+ */
+async function look(folder, id) {
+  /** @type {typeof import('../../../src/storage/index.ts')} */
+  const { openDataDirectory } = await built('storage/index.js');
+  const directory = await openDataDirectory({ path: folder, nodeId: id, randomBytes, schedule });
+  try {
+    const log = await directory.openLog({ voters: [], outgoing: [], learners: [] });
+    const { snapshots } = directory;
+    /** @type {Map<string, string>} */
+    const chunks = new Map();
+    for (const { id: name, chunks: crcs } of snapshots.manifests) {
+      for (const chunk of crcs.keys()) {
+        const bytes = await snapshots.read(name, chunk).catch(() => null);
+        chunks.set(`${name} ${chunk}`, bytes === null ? 'CORRUPT' : digestOf(bytes));
+      }
+    }
+    const entries = log.recovered.last.index === log.baseIndex ? [] : await readAll(log);
+    const digests = new Map(entries.map((entry) => [entry.index, digestOf(JSON.stringify(entry))]));
+    return { writes: log.writes, digests, snapshots: chunks };
+  } finally {
+    await directory.close();
+  }
+}
+
+/** @param {LogStore} log @returns {Promise<readonly Entry[]>} */
+function readAll(log) {
+  return new Promise((resolve, reject) => {
+    log.read(log.baseIndex + 1, log.recovered.last.index, Infinity, (error, entries) => {
+      if (error === null) resolve(entries);
+      else reject(error);
+    });
+  });
+}
+
+/** @param {string} file @param {readonly string[]} _ @param {Draw} draw */
+async function flip(file, _, draw) {
+  const bytes = await readFile(file);
+  if (bytes.length === 0) return;
+  const at = draw(bytes.length);
+  bytes[at] = (bytes[at] ?? 0) ^ (1 << draw(8));
+  await writeFile(file, bytes);
+}
+
+/** @param {string} file @param {readonly string[]} others @param {Draw} draw */
+async function swap(file, others, draw) {
+  const other = others[draw(others.length)];
+  if (other === undefined) return;
+  await rename(file, `${file}.aside`);
+  await rename(other, file);
+  await rename(`${file}.aside`, other);
+}
+
+/** All files except LevelDB's lock and its info log. @param {string} folder @returns {Promise<readonly string[]>} */
+async function filesIn(folder) {
+  const found = await readdir(folder, { recursive: true, withFileTypes: true });
+  return found
+    .filter((each) => each.isFile() && !each.name.startsWith('LO'))
+    .map((each) => path.relative(folder, path.join(each.parentPath, each.name)))
+    .toSorted();
+}
+
+/** @template T @param {string} folder @param {(copy: string) => Promise<T>} use @returns {Promise<T>} */
+async function inCopy(folder, use) {
+  const copy = await mkdtemp(`${folder}-`);
+  try {
+    await cp(folder, copy, { recursive: true });
+    return await use(copy);
+  } finally {
+    await rm(copy, { recursive: true });
+  }
+}
+
+/** Returns the same sequence for the same seed. @param {string} seed @returns {Draw} */
+function dice(seed) {
+  let drawn = 0;
+  return (count) => {
+    drawn += 1;
+    return createHash('sha256').update(`${seed} ${drawn}`).digest().readUInt32BE() % count;
+  };
+}
+
+/** @param {string | Uint8Array} bytes */
+function digestOf(bytes) {
+  return createHash('sha256').update(bytes).digest('hex');
+}

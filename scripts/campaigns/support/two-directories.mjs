@@ -1,0 +1,49 @@
+import { cp } from 'node:fs/promises';
+
+import { connect } from 'quorate';
+
+import { Cluster } from '../../../test/support/harness/cluster.mjs';
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
+
+/** @typedef {{ readonly folder: string, readonly id: string, readonly isClosed: boolean }} LeftDirectory */
+
+/** Enough for snapshots, a trimmed log, and LevelDB tables in addition to its log. */
+const PUTS = 1_500;
+const LANES = 32;
+const PATIENCE_MS = 60_000;
+const VALUE = 'x'.repeat(400);
+
+/**
+ * Provides two data directories of a node, one after a kill under load and one after a later stop. They are deleted
+ * afterwards.
+ * @param {(directories: readonly LeftDirectory[]) => Promise<void>} use
+ */
+export async function withTwoDirectories(use) {
+  const args = ['--snapshot-log-bytes', '131072'];
+  const cluster = await Cluster.plan({ name: 'damage', nodes: 1, args });
+  try {
+    const [node] = cluster.nodes;
+    if (node === undefined) throw new Error('a cluster has a node');
+    await node.start();
+    const db = await connect(cluster.endpoints);
+    let left = PUTS;
+    const lane = async () => {
+      for (; left > 0; left -= 1) await db.put(`key/${left}`, VALUE, { timeoutMs: PATIENCE_MS });
+    };
+    const load = Promise.all(Array.from({ length: LANES }, lane));
+    await waitFor('half of the load', () => (left < PUTS / 2 ? true : undefined), PATIENCE_MS);
+    await node.kill9();
+    const killed = `${node.dataDir}.killed`;
+    await cp(node.dataDir, killed, { recursive: true });
+    await node.start();
+    await load;
+    await db.close();
+    await node.stop();
+    await use([
+      { folder: node.dataDir, id: node.id, isClosed: true },
+      { folder: killed, id: node.id, isClosed: false },
+    ]);
+  } finally {
+    await cluster.dispose();
+  }
+}

@@ -1,0 +1,67 @@
+/** Images as archives for `ctr images import`, made from the programs of this machine. No registry is needed. */
+import { createHash } from 'node:crypto';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+
+import { placeProgram } from '../../../support/engine/base-image.mjs';
+import { run } from '../../../support/engine/command.mjs';
+import { filesOfImage } from '../../../support/engine/node-image.mjs';
+import { findProgram } from '../../../support/engine/system-packages.mjs';
+
+export const QUORATE_IMAGE = 'docker.io/library/quorate:test';
+/** The first process of a pod, which only keeps its namespaces. */
+export const SANDBOX_IMAGE = 'docker.io/library/sandbox:test';
+
+const ROOT = path.resolve(import.meta.dirname, '../../../..');
+
+/** Writes `quorate.tar` and `sandbox.tar` into the folder. */
+export async function writeImages(folder: string): Promise<void> {
+  const sandbox = path.join(folder, 'sandbox');
+  await placeProgram('sleep', findProgram('sleep') ?? 'sleep', path.join(sandbox, 'root'));
+  await writeArchive(sandbox, SANDBOX_IMAGE, { Entrypoint: ['/usr/local/bin/sleep', 'infinity'] });
+
+  const quorate = path.join(folder, 'quorate');
+  const app = path.join(quorate, 'root/app');
+  await placeProgram('node', process.execPath, path.join(quorate, 'root'));
+  await mkdir(app);
+  await run('cp', ['--parents', '--target-directory', app, ...filesOfImage()], { cwd: ROOT });
+  await writeArchive(quorate, QUORATE_IMAGE, await configOfDockerfile());
+}
+
+async function configOfDockerfile(): Promise<object> {
+  const dockerfile = await readFile(path.join(ROOT, 'cluster/Dockerfile'), 'utf8');
+  const wordsOf = (instruction: string): string[] =>
+    [...dockerfile.matchAll(new RegExp(`^${instruction} (.+)$`, 'gmu'))].flatMap(([, rest = '']) =>
+      rest.split(' '),
+    );
+  return {
+    Env: ['PATH=/usr/local/bin', ...wordsOf('ENV')],
+    User: wordsOf('USER').join(' '),
+    WorkingDir: wordsOf('WORKDIR').join(' '),
+    Entrypoint: JSON.parse(wordsOf('ENTRYPOINT').join(' ')),
+    Cmd: JSON.parse(wordsOf('CMD').join(' ')),
+  };
+}
+
+/** Packs `FOLDER/root` as the only layer into `FOLDER.tar`, in the format of `docker save`. */
+async function writeArchive(folder: string, name: string, config: object): Promise<void> {
+  const forAll = ['--owner=0', '--group=0', '--mode=a+rX'];
+  await run('tar', ['--create', '--file', 'layer.tar', ...forAll, '--directory', 'root', '.'], {
+    cwd: folder,
+  });
+  const digest = createHash('sha256')
+    .update(await readFile(path.join(folder, 'layer.tar')))
+    .digest('hex');
+  const image = {
+    architecture: process.arch === 'x64' ? 'amd64' : process.arch,
+    os: 'linux',
+    config,
+    rootfs: { type: 'layers', diff_ids: [`sha256:${digest}`] },
+  };
+  const manifest = [{ Config: 'config.json', RepoTags: [name], Layers: ['layer.tar'] }];
+  await writeFile(path.join(folder, 'config.json'), JSON.stringify(image));
+  await writeFile(path.join(folder, 'manifest.json'), JSON.stringify(manifest));
+  await run('tar', ['--create', '--file', `${folder}.tar`, 'config.json', 'manifest.json', 'layer.tar'], {
+    cwd: folder,
+  });
+}

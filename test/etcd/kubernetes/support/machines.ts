@@ -1,0 +1,150 @@
+/** Machines for pods, each with containerd, a kubelet and kube-proxy; their DNS server and their volumes. */
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, rmdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+
+import { CNI_PLUGINS } from '../../../support/engine/system-packages.mjs';
+import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { CERTIFICATE_DRIVER, serveCertificates } from './certificate-driver.ts';
+import { CONTEXT, type ControlPlane, PATIENCE_MS, programOf } from './control-plane.ts';
+import { SANDBOX_IMAGE, writeImages } from './images.ts';
+import type { Host, Network } from './network.ts';
+
+const BOOT = path.join(import.meta.dirname, 'boot.sh');
+const OWN_NAMESPACES = ['--mount', '--uts', '--pid', '--fork', '--mount-proc', '--kill-child'];
+const VOLUMES = 8;
+const CGROUPS = '/sys/fs/cgroup';
+/** containerd puts the containers of a kubelet here, if the kubelet does not manage control groups. */
+const CGROUP = 'k8s.io';
+
+export interface MachineOptions {
+  readonly count: number;
+  /** The folder with the CA that signs the certificates of pods. */
+  readonly authority: string;
+}
+
+/** Resolves when Kubernetes can run pods on all machines. */
+export async function startMachines(
+  network: Network,
+  plane: ControlPlane,
+  { count, authority }: MachineOptions,
+): Promise<void> {
+  await writeImages(network.path('images'));
+  await startDns(network, plane);
+  await plane.apply(CERTIFICATE_DRIVER, ...(await createVolumes(network)));
+  const hosts: Host[] = [];
+  for (let number = 1; number <= count; number += 1) hosts.push(await network.addHost(`m${number}`));
+  for (const host of hosts) {
+    for (const other of hosts)
+      if (other !== host) await other.ip(`route add ${podsOf(host)} via ${host.address}`);
+    await network.hub.ip(`route add ${podsOf(host)} via ${host.address}`);
+    const folder = network.path(host.name);
+    await configure(folder, host, network.hub);
+    await serveCertificates({ machine: host.name, lib: path.join(folder, 'lib'), authority });
+    const args = [host.name, host.address, folder, network.path('images'), plane.kubeconfig];
+    network.process(host.name).spawn({
+      ...host.command('unshare', [...OWN_NAMESPACES, 'sh', BOOT, ...args]),
+      env: { PATH: `${programOf('.')}:${process.env['PATH']}:/usr/sbin:/sbin` },
+    });
+  }
+  for (const { name } of hosts)
+    await waitFor(`the node ${name}`, () => plane.api.get(`/api/v1/nodes/${name}`), PATIENCE_MS);
+  await plane.kubectl(['wait', '--for=condition=Ready', 'nodes', '--all', `--timeout=${PATIENCE_MS}ms`]);
+}
+
+/**
+ * Gives all pods together the weight of the processors that they request, as a kubelet does that manages control groups.
+ * Otherwise they share the weight of one process, and starve on a busy machine. Call it when the first pod runs.
+ */
+export async function reserveProcessors(count: number): Promise<void> {
+  const weights = [
+    { file: path.join(CGROUPS, 'cpu', CGROUP, 'cpu.shares'), ofOne: 1_024 },
+    { file: path.join(CGROUPS, CGROUP, 'cpu.weight'), ofOne: 100 },
+  ];
+  for (const { file, ofOne } of weights) if (existsSync(file)) await writeFile(file, String(count * ofOne));
+}
+
+/** Removes the control groups that killed containers leave behind. The kernel refuses while their processes still end. */
+export async function removeControlGroups(): Promise<void> {
+  // Version 1 has a folder for each controller.
+  const parents = ['.', ...(await readdir(CGROUPS))].map((controller) =>
+    path.join(CGROUPS, controller, CGROUP),
+  );
+  await waitFor('the end of all containers', async () => {
+    for (const parent of parents.filter((each) => existsSync(each))) {
+      for (const entry of await readdir(parent, { withFileTypes: true }))
+        if (entry.isDirectory()) await rmdir(path.join(parent, entry.name));
+      await rmdir(parent);
+    }
+    return true;
+  });
+}
+
+function podsOf({ address }: Host): string {
+  return `10.79.${address.split('.').at(-1)}.0/24`;
+}
+
+async function configure(folder: string, host: Host, dns: Host): Promise<void> {
+  for (const name of ['lib', 'log', 'cni']) await mkdir(path.join(folder, name), { recursive: true });
+  const ipam = { type: 'host-local', subnet: podsOf(host), routes: [{ dst: '0.0.0.0/0' }] };
+  const cni = { cniVersion: '0.4.0', name: 'pods', plugins: [{ type: 'ptp', ipam }] };
+  const containerd = `
+    version = 2
+    disabled_plugins = ["io.containerd.internal.v1.opt"]
+    [plugins."io.containerd.grpc.v1.cri"]
+      sandbox_image = "${SANDBOX_IMAGE}"
+      restrict_oom_score_adj = true
+      cni = { bin_dir = "${CNI_PLUGINS}", conf_dir = "${folder}/cni" }`;
+  const kubelet = {
+    apiVersion: 'kubelet.config.k8s.io/v1beta1',
+    kind: 'KubeletConfiguration',
+    authentication: { anonymous: { enabled: true }, webhook: { enabled: false } },
+    authorization: { mode: 'AlwaysAllow' },
+    clusterDNS: [dns.address],
+    clusterDomain: 'cluster.local',
+    resolvConf: '',
+    // The kubelets share one kernel and one disk, so none of them may manage these.
+    cgroupDriver: 'cgroupfs',
+    cgroupsPerQOS: false,
+    enforceNodeAllocatable: [],
+    failSwapOn: false,
+    oomScoreAdj: 0,
+    imageGCHighThresholdPercent: 100,
+    evictionHard: { 'memory.available': '10Mi' },
+    volumePluginDir: '/var/lib/kubelet/volume-plugins',
+  };
+  await writeFile(path.join(folder, 'cni/pods.conflist'), JSON.stringify(cni));
+  await writeFile(path.join(folder, 'containerd.toml'), containerd);
+  await writeFile(path.join(folder, 'kubelet.json'), JSON.stringify(kubelet));
+}
+
+async function startDns(network: Network, { kubeconfig }: ControlPlane): Promise<void> {
+  const file = network.path('Corefile');
+  const lines = [
+    '.:53 {',
+    'errors',
+    'kubernetes cluster.local {',
+    `kubeconfig ${kubeconfig} ${CONTEXT}`,
+    '}',
+    '}',
+  ];
+  await writeFile(file, `${lines.join('\n')}\n`);
+  network.process('coredns').spawn(network.hub.command(programOf('coredns'), ['-conf', file]));
+}
+
+/** Returns volumes that every machine can mount, like network disks. Their kind is `local`, because `hostPath` ignores `fsGroup`. */
+async function createVolumes(network: Network): Promise<object[]> {
+  const everywhere = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] };
+  const volumes = Array.from({ length: VOLUMES }, async (_, index) => {
+    const name = `volume-${index}`;
+    await mkdir(network.path(name));
+    const spec = {
+      capacity: { storage: '20Gi' },
+      accessModes: ['ReadWriteOnce'],
+      local: { path: network.path(name) },
+      nodeAffinity: { required: { nodeSelectorTerms: [everywhere] } },
+    };
+    return { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name }, spec };
+  });
+  return await Promise.all(volumes);
+}

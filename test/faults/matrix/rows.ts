@@ -1,0 +1,171 @@
+/** The fault matrix (docs/fault-matrix.md): each row is a scenario, or contains the reason why there is none. */
+import {
+  allKilled,
+  crashedAtEachSync,
+  crashLoop,
+  followerKilled,
+  leaderBusy,
+  leaderKilled,
+  leaderPaused,
+  leaderPausedLong,
+  majorityPaused,
+  rollingRestart,
+} from '../../support/scenarios/processes.ts';
+import {
+  bridged,
+  chained,
+  constrainedElection,
+  inRing,
+  leaderDeaf,
+  leaderInMinority,
+  leaderIsolated,
+  leaderMute,
+  noMajority,
+  quorumLost,
+  rejoined,
+} from '../../support/scenarios/partitions.ts';
+import { cutMidFrame, flapping, halfOpen, late, lossy, narrow, slow } from '../../support/scenarios/links.ts';
+import {
+  clocksJump,
+  disksFill,
+  powerCutAll,
+  slowFollower,
+  suspended,
+  syncFails,
+  syncStalls,
+} from '../../support/scenarios/machines.ts';
+import {
+  compactionUnderReads,
+  directoryDeleted,
+  lyingDisk,
+  olderCopy,
+  snapshotInterrupted,
+  spoiltLog,
+  spoiltSnapshot,
+  spoiltVote,
+  tornWrite,
+} from '../../support/scenarios/directories.ts';
+import { atOnce, nonsense, tooMuch } from '../../support/scenarios/hostile-clients.ts';
+import {
+  directoryTwice,
+  nodeTwice,
+  settingMismatches,
+  wrongCluster,
+} from '../../support/scenarios/operators.ts';
+import {
+  clockDrifts,
+  leasesAcrossFailover,
+  leasesTogether,
+  leasesUnderAll,
+} from '../../support/scenarios/leases.ts';
+import { holderPaused } from '../../support/scenarios/locks.ts';
+import { lorises } from '../../support/scenarios/lorises.ts';
+import { idleCrowd, stalledWatcher } from '../../support/scenarios/many-watches.ts';
+import { exactlyOnce } from '../../support/scenarios/sessions.ts';
+import { restored, wrongState } from '../../support/scenarios/states.ts';
+import type { ClusterKind } from '../../support/scenarios/results.ts';
+import type { Scenario } from '../../support/scenarios/scenario.ts';
+
+export interface ScenarioRow {
+  readonly type: 'scenario';
+  readonly scenario: Scenario;
+  /**
+   * Where and why the row runs on only one kind of cluster. If it is missing, the row runs on every cluster that
+   * supports its faults.
+   */
+  readonly only?: { readonly on: ClusterKind; readonly why: string };
+}
+
+export type Row =
+  | ScenarioRow
+  | { readonly type: 'waits'; readonly row: number; readonly name: string; readonly waitsFor: string };
+
+const LATE = 'a packet filter holds nothing back';
+const PEER_PORTS = 'the ports of peers are inside';
+const BESIDE = 'each host runs one node';
+const MEMORY = 'the memory of a node is inside';
+const OWN_FILES = 'the files of a node are inside';
+
+export const ROWS: readonly Row[] = [
+  both(followerKilled),
+  both(leaderKilled),
+  both(allKilled),
+  both(crashedAtEachSync),
+  both(crashLoop),
+  both(leaderPaused),
+  both(leaderPausedLong),
+  both(majorityPaused),
+  both(leaderBusy),
+  waits(9, 'OOM kill under load', 'containers with a memory limit'),
+  both(leaderIsolated),
+  both(leaderInMinority),
+  both(noMajority),
+  both(leaderDeaf),
+  both(leaderMute),
+  both(bridged),
+  both(inRing),
+  both(quorumLost),
+  both(constrainedElection),
+  both(chained),
+  both(rejoined),
+  both(flapping),
+  both(lossy),
+  both(slow),
+  both(narrow),
+  processes(late, LATE),
+  both(cutMidFrame),
+  both(halfOpen),
+  both(clocksJump),
+  both(clockDrifts),
+  both(suspended),
+  both(leasesAcrossFailover),
+  both(holderPaused),
+  both(disksFill),
+  both(syncFails),
+  both(syncStalls),
+  both(slowFollower),
+  both(powerCutAll),
+  both(lyingDisk),
+  processes(tornWrite, OWN_FILES),
+  processes(spoiltLog, OWN_FILES),
+  processes(wrongState, MEMORY),
+  processes(spoiltSnapshot, OWN_FILES),
+  processes(spoiltVote, OWN_FILES),
+  processes(directoryDeleted, OWN_FILES),
+  processes(olderCopy, OWN_FILES),
+  processes(restored, BESIDE),
+  processes(directoryTwice, BESIDE),
+  processes(nodeTwice, BESIDE),
+  processes(wrongCluster, BESIDE),
+  processes(settingMismatches, BESIDE),
+  waits(49, 'a membership change during a partition', 'a scenario'),
+  waits(50, 'removing the leader, a dead node, all in turn', 'a scenario'),
+  both(rollingRestart),
+  waits(52, 'mixed versions', 'a second released version'),
+  processes(snapshotInterrupted, OWN_FILES),
+  processes(compactionUnderReads, OWN_FILES),
+  processes(stalledWatcher, MEMORY),
+  processes(idleCrowd, MEMORY),
+  waits(57, 'five times the load, then back', 'a scenario; the benchmark O1 measures it'),
+  waits(58, 'a retry storm after an outage', 'a scenario'),
+  both(tooMuch),
+  processes(nonsense, PEER_PORTS),
+  processes(lorises, PEER_PORTS),
+  both(atOnce),
+  // Additional rows. The original list ends at 62.
+  both(exactlyOnce(10_000)),
+  both(leasesUnderAll),
+  both(leasesTogether),
+];
+
+function both(scenario: Scenario): Row {
+  return { type: 'scenario', scenario };
+}
+
+function processes(scenario: Scenario, why: string): Row {
+  return { type: 'scenario', scenario, only: { on: 'processes', why } };
+}
+
+function waits(row: number, name: string, waitsFor: string): Row {
+  return { type: 'waits', row, name, waitsFor };
+}

@@ -1,0 +1,66 @@
+import { appendFile } from 'node:fs/promises';
+
+import { expect, test } from 'vitest';
+
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { startInContainers } from '../../containers/support/cluster.ts';
+import { containerCapabilities } from '../../containers/support/capabilities.ts';
+import { processCapabilities } from '../../support/faults/process-capabilities.ts';
+import { withFaults } from '../../support/faults/with-faults.ts';
+import { able } from '../../support/faults/vocabulary.ts';
+import { reportLines } from '../../support/scenarios/report-lines.ts';
+import { runScenario } from '../../support/scenarios/run-scenario.ts';
+import type { StartCluster } from '../../support/scenarios/scenario.ts';
+import { accountOf } from '../../support/soak/account.ts';
+import { drawPlan, planLines } from '../../support/soak/plan.ts';
+import { soakScenario } from '../../support/soak/play.ts';
+import { faultsIn } from '../../support/scenarios/scenario.ts';
+
+/** The options of a lane, set by scripts/campaigns/soak.mjs. */
+interface Lane {
+  readonly cluster: 'processes' | 'containers';
+  readonly nodes?: 3 | 5;
+  readonly firstSeed: number;
+  readonly seedStep: number;
+  /** No scenario begins after this time. */
+  readonly untilMs: number;
+  readonly maxScenarios: number;
+  readonly file: string;
+}
+
+const CLUSTERS = {
+  processes: {
+    capabilities: processCapabilities(able),
+    start: (plan) => Cluster.start(withFaults(plan)),
+  },
+  containers: {
+    capabilities: containerCapabilities(able),
+    start: (plan) => startInContainers({ ...plan, ownDisks: true }),
+  },
+} as const satisfies Record<
+  Lane['cluster'],
+  { readonly start: StartCluster; readonly capabilities: unknown }
+>;
+
+test('acknowledged writes survive all generated faults', { timeout: 24 * 3_600_000 }, async () => {
+  const lane = laneFrom(process.env['QUORATE_SOAK']);
+  const { capabilities, start } = CLUSTERS[lane.cluster];
+  const broken: string[] = [];
+  for (let count = 0; count < lane.maxScenarios && Date.now() < lane.untilMs; count += 1) {
+    const plan = drawPlan(lane.firstSeed + count * lane.seedStep, capabilities, lane.nodes);
+    if (lane.maxScenarios === 1) process.stdout.write(`${planLines(plan).join('\n')}\n`);
+    const soak = soakScenario(plan);
+    const report = await runScenario(soak.scenario, start);
+    if (report.type === 'skipped') throw new Error(report.why);
+    await appendFile(lane.file, `${JSON.stringify(accountOf(plan, lane.cluster, soak, report))}\n`);
+    if (faultsIn(report).length > 0) broken.push(reportLines(report));
+  }
+  expect(broken, broken.join('\n')).toEqual([]);
+});
+
+function laneFrom(text: string | undefined): Lane {
+  if (text === undefined)
+    throw new Error('a lane of a soak is started by npm run soak (scripts/campaigns/soak.mjs)');
+  const lane: Lane = JSON.parse(text);
+  return lane;
+}

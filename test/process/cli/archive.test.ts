@@ -1,0 +1,295 @@
+/** `snapshot save --every --log`, `verify` and `restore` of its folder, with real processes. */
+import { randomInt } from 'node:crypto';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { QuorateError } from '../../../src/client/index.ts';
+import { filesOfKind } from '../../../src/server/restore/archive/archive-folder.ts';
+import { findRanges, readCatalog } from '../../../src/server/restore/archive/catalog.ts';
+import { LocalArchiveFolder } from '../../../src/server/restore/archive/local-folder.ts';
+import { type ArchiveMark, markOfPage, readLogFile } from '../../../src/server/restore/archive/log-file.ts';
+import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
+import { replay } from '../../../src/server/restore/inspection/replay.ts';
+import { type Cluster, type Database, startCluster } from '../../support/cluster.ts';
+import { report } from '../../support/report.ts';
+import { testOverTrials } from '../../support/trials/trials.ts';
+import { startZones } from '../../support/zones.ts';
+import { ALL, Store, text } from '../../unit/kv/store.ts';
+import { quorate, Running } from './cli-process.ts';
+import { planRestored } from './restored-cluster.ts';
+
+const ONE_NODE = ['--peers', 'n1=127.0.0.1:7401'];
+const KEYS = 300;
+
+async function newFolder(cluster: Cluster): Promise<string> {
+  const folder = path.join(cluster.backend.folder, 'archive');
+  await mkdir(folder);
+  return folder;
+}
+
+function jobArguments(folder: string, cluster: Cluster, every = '1h', keep = '28'): readonly string[] {
+  return [
+    'snapshot',
+    'save',
+    folder,
+    '--every',
+    every,
+    '--keep',
+    keep,
+    '--log',
+    '--endpoints',
+    cluster.endpoints,
+  ];
+}
+
+async function archived(folder: string, revision: number): Promise<void> {
+  await waitFor(`revision ${revision} in the archive`, async () => {
+    const catalog = await readCatalog(new LocalArchiveFolder(folder), { check: 'summaries' });
+    return findRanges(catalog).some(({ lastRevision }) => lastRevision >= revision) || undefined;
+  });
+}
+
+async function recordsOf(db: Database, revision?: number): Promise<readonly string[]> {
+  const records: string[] = [];
+  for await (const entry of db.scan(
+    { prefix: 'app/' },
+    revision === undefined ? {} : { atRevision: revision },
+  ))
+    records.push([entry.key, entry.text(), entry.createRevision, entry.modRevision, entry.version].join());
+  return records;
+}
+
+/** Restores with the command line, and reads the records from the new data directory. */
+async function restoredRecords(folder: string, ...target: readonly string[]): Promise<readonly string[]> {
+  const output = `${folder}.restored`;
+  const restored = await quorate(['snapshot', 'restore', folder, ...target, ...ONE_NODE, '--dir', output]);
+  expect(restored, restored.err).toMatchObject({ code: 0 });
+  try {
+    await using directory = await openOfflineDirectory(path.join(output, 'n1'));
+    const { machine } = await replay(directory, false);
+    const records = new Store(machine).scan(ALL).records.filter(({ key }) => text(key).startsWith('app/'));
+    const described = records.map(({ key, value, createRevision, modRevision, version }) =>
+      [text(key), text(value), createRevision, modRevision, version].join(),
+    );
+    machine.close();
+    return described;
+  } finally {
+    await rm(output, { recursive: true });
+  }
+}
+
+test('a deletion is undone by a restore to the revision before it', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const folder = await newFolder(cluster);
+  const db = await cluster.connect();
+  await using job = new Running(jobArguments(folder, cluster));
+  await job.logs(/the log archive is current/u);
+  const { revision } = await db.put('app/config', 'precious');
+  await db.delete('app/config');
+  const statusOf = async (query: string, headers: Record<string, string> = { 'quorate-request': '1' }) =>
+    (await fetch(`http://${cluster.nodes[0]?.client}/v1/log${query}`, { headers })).status;
+  const statuses = [statusOf('?after=0'), statusOf('?after=0', {}), statusOf(''), statusOf('?after=1000000')];
+  expect(await Promise.all(statuses)).toEqual([200, 403, 400, 400]);
+  // A job that is stopped fetches the last writes first.
+  job.signal('SIGTERM');
+  expect(await job.ended).toMatchObject({ code: 0 });
+  expect(await restoredRecords(folder, '--revision', String(revision))).toEqual(
+    await recordsOf(db, revision),
+  );
+});
+
+/** Sixteen writers that put, delete and increment a few keys, and note when each revision was acknowledged. */
+class MixedLoad {
+  readonly acknowledged: { readonly revision: number; readonly timeMs: number }[] = [];
+  readonly #writers: readonly Promise<void>[];
+  #isStopped = false;
+
+  constructor(db: Database) {
+    this.#writers = Array.from({ length: 16 }, () => this.#write(db));
+  }
+
+  /** Waits until this many more writes are acknowledged. */
+  async advance(count: number): Promise<void> {
+    const wanted = this.acknowledged.length + count;
+    await waitFor(`${count} more writes`, () => this.acknowledged.length >= wanted || undefined);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#writers);
+  }
+
+  async #write(db: Database): Promise<void> {
+    while (!this.#isStopped) {
+      const key = `app/${randomInt(KEYS)}`;
+      try {
+        const { revision } = await (randomInt(4) === 0
+          ? db.delete(key)
+          : db.put(key, `value ${randomInt(1e9)}`));
+        this.acknowledged.push({ revision, timeMs: Date.now() });
+      } catch (error) {
+        if (!QuorateError.is(error)) throw error;
+      }
+    }
+  }
+}
+
+async function marksIn(folderPath: string): Promise<readonly ArchiveMark[]> {
+  const folder = new LocalArchiveFolder(folderPath);
+  const files = filesOfKind(await folder.list(), 'log', 'log.open').map((name) => readLogFile(folder, name));
+  return (await Promise.all(files)).flatMap(
+    (file) => file?.pages.flatMap((page) => markOfPage(page) ?? []) ?? [],
+  );
+}
+
+testOverTrials(
+  'under load, with kills of nodes and of the job, a restore equals a scan at its revision, and a flipped bit is refused',
+  { tags: ['long'], timeout: 400_000 },
+  async (bound) => {
+    await using sites = await startZones('abc');
+    const { cluster } = sites;
+    const folder = await newFolder(cluster);
+    const db = await cluster.connect();
+    const lagsMs: number[] = [];
+    await using load = new MixedLoad(db);
+    await using _ = await db.lock('held');
+    for (const role of ['leader', 'follower', 'leader'] as const) {
+      await using job = new Running(jobArguments(folder, cluster, '5s'));
+      await job.logs(/the log archive is current/u);
+      const from = load.acknowledged.length;
+      await load.advance(200);
+      // The job reads from the first follower.
+      const [node = await cluster.leader()] = role === 'follower' ? await cluster.followers() : [];
+      await cluster.kill9(node);
+      await load.advance(200);
+      await cluster.restart(node);
+      await load.advance(200);
+      const watched = load.acknowledged.slice(from);
+      await archived(folder, Math.max(...watched.slice(-100).map(({ revision }) => revision)));
+      job.signal('SIGKILL');
+      const marks = await marksIn(folder);
+      for (const { revision, timeMs } of watched)
+        lagsMs.push((marks.find((mark) => mark.revision >= revision)?.timeMs ?? Date.now()) - timeMs);
+    }
+    await load[Symbol.asyncDispose]();
+    const { revision: last } = await db.put('app/last', 'write');
+    await using job = new Running(jobArguments(folder, cluster));
+    await archived(folder, last);
+    job.signal('SIGTERM');
+    await job.ended;
+
+    lagsMs.sort((a, b) => a - b);
+    const [p50, p99, max] = [0.5, 0.99, 1].map((share) => lagsMs[Math.ceil(share * lagsMs.length) - 1]);
+    report(`the archive's lag over ${lagsMs.length} writes: p50 ${p50} ms, p99 ${p99} ms, at most ${max} ms`);
+    bound(() => expect(max).toBeLessThanOrEqual(2_000));
+
+    const verified = await quorate(['snapshot', 'verify', folder]);
+    expect(verified, verified.err).toMatchObject({ code: 0 });
+    const ranges = verified.out.trim().split('\n');
+    bound(() => expect(ranges, 'the archive has no gap').toHaveLength(1));
+    const [from = 0, to = 0] = (ranges.at(-1) ?? '').split(' ').map(Number);
+    expect(to).toBeGreaterThanOrEqual(last);
+    for (const revision of Array.from({ length: 20 }, () => randomInt(from, to + 1))) {
+      const restored = await restoredRecords(folder, '--revision', String(revision));
+      expect(restored, `revision ${revision}`).toEqual(await recordsOf(db, revision));
+    }
+
+    const { restore, ...planned } = await planRestored(folder, cluster);
+    await using fresh = planned.fresh;
+    expect(await quorate(restore)).toMatchObject({ code: 0 });
+    await fresh.startAll();
+    expect(await recordsOf(await fresh.connect())).toEqual(await recordsOf(db));
+
+    // The last write is in the newest snapshot, or in the log after it.
+    const names = await readdir(folder);
+    const needed = [...filesOfKind(names, 'snapshot'), ...filesOfKind(names, 'log')];
+    for (const name of needed) {
+      const bytes = await readFile(path.join(folder, name));
+      bytes[30] = (bytes[30] ?? 0) ^ 4;
+      await writeFile(path.join(folder, name), bytes);
+    }
+    const refused = { code: 7, err: expect.stringContaining('error[CORRUPT]') };
+    expect(await quorate(['snapshot', 'verify', folder])).toMatchObject(refused);
+    const output = ['--dir', `${folder}.none`, ...ONE_NODE];
+    expect(
+      await quorate(['snapshot', 'restore', folder, '--revision', String(last), ...output]),
+    ).toMatchObject(refused);
+  },
+);
+
+test('a second job is refused, and the folder is free again after a kill', { tags: ['long'] }, async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const args = jobArguments(await newFolder(cluster), cluster);
+  await using first = new Running(args);
+  await first.logs(/the log archive is current/u);
+  const refused = { code: 1, out: '', err: expect.stringContaining('error[DATA_LOCKED]: another job') };
+  expect(await quorate(args)).toMatchObject(refused);
+  expect(await quorate(args.filter((word) => word !== '--log'))).toMatchObject(refused);
+  first.signal('SIGKILL');
+  await first.ended;
+  await using second = new Running(args);
+  await second.logs(/the log archive is current/u);
+});
+
+test('the job reports a gap after compaction and after a restore, and a target in a gap is refused', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const folder = await newFolder(cluster);
+  const db = await cluster.connect();
+  const runJob = async (on: Cluster): Promise<string> => {
+    await using job = new Running(jobArguments(folder, on));
+    await job.logs(/the log archive is current/u);
+    job.signal('SIGTERM');
+    return (await job.ended).err;
+  };
+  await db.put('app/a', 'before the gap');
+  await runJob(cluster);
+  const { revision: inGap } = await db.put('app/b', 'in the gap');
+  await db.put('app/b', 'after the gap');
+  // A node keeps its log from the older of two snapshots on.
+  const file = path.join(cluster.backend.folder, 'by hand');
+  for (const _ of [1, 2, 3]) await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints]);
+  expect(await runJob(cluster)).toMatch(/error\[COMPACTED\].*\nhint: the log archive has a gap/u);
+
+  const { restore, ...planned } = await planRestored(folder, cluster);
+  await using fresh = planned.fresh;
+  expect(await quorate([...restore, '--revision', String(inGap)])).toMatchObject({
+    code: 2,
+    err: expect.stringContaining(`does not have revision ${inGap}`),
+  });
+  expect(await quorate(restore)).toMatchObject({ code: 0 });
+  await fresh.startAll();
+  const next = await fresh.connect();
+  await next.put('app/c', 'in the new cluster');
+  expect(await runJob(fresh)).toContain('error[WRONG_CLUSTER]: the cluster id has changed');
+  expect((await quorate(['snapshot', 'verify', folder])).out.trim().split('\n')).toHaveLength(3);
+  expect(await restoredRecords(folder, '--history', next.status().clusterId ?? '')).toEqual(
+    await recordsOf(next),
+  );
+});
+
+test('the job follows a recovery, and both clusters can be restored', { tags: ['long'] }, async () => {
+  await using cluster = await startCluster();
+  const folder = await newFolder(cluster);
+  const db = await cluster.connect();
+  await using job = new Running(jobArguments(folder, cluster));
+  await job.logs(/the log archive is current/u);
+  const { revision } = await db.put('app/a', 'before');
+  const before = await recordsOf(db);
+  await archived(folder, revision);
+  for (const node of cluster.nodes.slice(1)) await cluster.kill9(node);
+  await waitFor('the recovery', async () => {
+    const { code } = await quorate(['recover', '--accept-loss', '--endpoints', cluster.endpoints]);
+    return code === 0 || undefined;
+  });
+  await job.logs(/error\[WRONG_CLUSTER\]: the cluster id has changed/u);
+  const successor = await cluster.connect({ only: cluster.nodes.slice(0, 1) });
+  await archived(folder, (await successor.put('app/b', 'after')).revision);
+  expect(await restoredRecords(folder, '--revision', String(revision))).toEqual(before);
+  expect(await restoredRecords(folder, '--history', successor.status().clusterId ?? '')).toEqual(
+    await recordsOf(successor),
+  );
+});

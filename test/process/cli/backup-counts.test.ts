@@ -1,0 +1,103 @@
+/**
+ * A backup counts only while it can be restored, and a restore counts its age.
+ * @module-tag long
+ */
+import { mkdir, readdir, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { startCluster } from '../../support/cluster.ts';
+import { quorate, Running } from './cli-process.ts';
+import { planRestored } from './restored-cluster.ts';
+
+const SLOW = { timeout: 150_000 };
+
+test.each([
+  ['an archive job', ['--log']],
+  ['a backup job', []],
+])(
+  'a job refills an emptied folder, and doctor warns while it cannot write: %s',
+  SLOW,
+  async (_what, flags) => {
+    await using cluster = await startCluster({ nodes: 1 });
+    const folder = path.join(cluster.backend.folder, 'archive');
+    await mkdir(folder);
+    const endpoints = ['--endpoints', cluster.endpoints];
+    const restorable = () =>
+      waitFor(
+        'a restorable folder',
+        async () => (await quorate(['snapshot', 'verify', folder])).code === 0 || undefined,
+      );
+    const doctor = (warns: boolean) =>
+      waitFor('the verdict of doctor', async () => {
+        const ended = await quorate(['doctor', ...endpoints]);
+        return ended.out.includes('backup-failing') === warns ? ended : undefined;
+      });
+    const args = ['snapshot', 'save', folder, '--every', '1h', ...flags, ...endpoints];
+    await using job = new Running(args);
+    await restorable();
+    for (const name of await readdir(folder)) await rm(path.join(folder, name));
+    await restorable();
+    await job.logs(/error\[CORRUPT\]/u);
+
+    await rm(folder, { recursive: true, maxRetries: 3 });
+    expect((await doctor(true)).code).not.toBe(0);
+    expect(await (await fetch(`http://${cluster.nodes[0]?.client}/metrics`)).text()).toContain(
+      '\nquorate_backup_failing 1',
+    );
+    job.signal('SIGTERM');
+    await job.ended;
+    await mkdir(folder);
+    await using _ = new Running(args);
+    await doctor(false);
+    await restorable();
+  },
+);
+
+test(
+  'the age of a file, an archive or a data directory counts for expiring keys and delayed jobs',
+  SLOW,
+  async () => {
+    const TTL_MS = 10_000;
+    await using cluster = await startCluster({ nodes: 1 });
+    const [file = '', folder = '', offline = ''] = ['file', 'archive', 'offline'].map((name) =>
+      path.join(cluster.backend.folder, name),
+    );
+    await mkdir(folder);
+    const endpoints = ['--endpoints', cluster.endpoints];
+    await using job = new Running(['snapshot', 'save', folder, '--every', '1h', '--log', ...endpoints]);
+    await job.logs(/the log archive is current/u);
+    const db = await cluster.connect();
+    await db.put('short', 'x', { ttlMs: TTL_MS });
+    await db.queue('mails').push('hello', { delayMs: TTL_MS });
+    const { revision } = await db.put('long', 'x', { ttlMs: 3_600_000 });
+    job.signal('SIGTERM');
+    await Promise.all([job.ended, quorate(['snapshot', 'save', file, ...endpoints])]);
+    const node = await cluster.leader();
+    await cluster.kill9(node);
+    const dueAtMs = Date.now() + TTL_MS;
+    await waitFor('the end of the time to live', () => Date.now() > dueAtMs || undefined);
+    await quorate(['snapshot', 'save', offline, '--data', node.dataDir]);
+
+    const sources = [
+      [file],
+      [folder],
+      [folder, '--revision', String(revision)],
+      [offline],
+      [file, '--keep-times'],
+    ];
+    for (const [place, [source = '', ...flags]] of sources.entries()) {
+      const { restore, ...planned } = await planRestored(source, cluster, `restored-${place}`);
+      await using fresh = planned.fresh;
+      const { err } = await quorate([...restore, ...flags]);
+      await fresh.startAll();
+      const next = await fresh.connect();
+      const keepsTimes = flags.includes('--keep-times');
+      expect((await next.get('short')) !== undefined, err).toBe(keepsTimes);
+      if (keepsTimes) continue;
+      expect(err).toContain('keys due and deleted: 1, jobs due: 1');
+      expect((await next.get('long'))?.remainingMs).toBeLessThan(3_600_000 - TTL_MS);
+    }
+  },
+);

@@ -1,0 +1,291 @@
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { describe, expect, test } from 'vitest';
+
+import { freePorts, isFree } from '../../support/harness/free-ports.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { connect } from '../../../src/client/index.ts';
+import { quorate, Running } from './cli-process.ts';
+
+interface Ready {
+  readonly event: 'ready';
+  readonly endpoints: readonly string[];
+  readonly dashboard: string;
+  readonly data: string;
+  readonly nodes: readonly {
+    readonly id: string;
+    readonly pid: number;
+    readonly client: string;
+    readonly peer: string;
+  }[];
+}
+
+/** Returns a value for --port from which all ports of a demo are free. */
+async function freeBase(nodes = 3): Promise<number> {
+  return await waitFor('a free range of ports', async () => {
+    const [base = 0] = await freePorts(1);
+    for (let index = 0; index < nodes; index += 1) {
+      if (!(await isFree(base + 10 * index)) || !(await isFree(base + 10 * index + 1))) return undefined;
+    }
+    return base;
+  });
+}
+
+async function readyLine(demo: Running): Promise<Ready> {
+  const [line = ''] = await demo.prints(/^\{"event":"ready".*\}$/m);
+  return JSON.parse(line);
+}
+
+/** Checks that the nodes have ended: no process listens on their ports. */
+async function gone({ nodes }: Ready): Promise<void> {
+  const ports = nodes
+    .flatMap(({ client, peer }) => [client, peer])
+    .map((address) => Number(address.split(':')[1]));
+  await waitFor('the nodes gone', async () =>
+    (await Promise.all(ports.map(isFree))).every(Boolean) ? true : undefined,
+  );
+}
+
+describe('demo --no-shell', () => {
+  test('prints one ready line, uses the documented ports, and deletes its data after SIGTERM', {
+    tags: ['long'],
+  }, async () => {
+    const port = await freeBase(5);
+    await using demo = new Running(['demo', '--nodes', '5', '--no-shell', '--port', String(port)]);
+    const ready = await readyLine(demo);
+    expect(ready.nodes.map(({ id, client, peer }) => [id, client, peer])).toEqual(
+      [0, 1, 2, 3, 4].map((index) => [
+        `n${index + 1}`,
+        `127.0.0.1:${port + 10 * index}`,
+        `127.0.0.1:${port + 10 * index + 1}`,
+      ]),
+    );
+    expect(ready.endpoints).toEqual(ready.nodes.map(({ client }) => client));
+    expect((await fetch(ready.dashboard)).status).toBe(200);
+    await demo.logs(/Starting 5 nodes/);
+    const db = await connect(`quorate://${ready.endpoints.join(',')}`);
+    await db.put('a', '1');
+    await db.close();
+
+    demo.signal('SIGTERM');
+    const ended = await demo.ended;
+    expect(ended).toMatchObject({ code: 0, signal: null });
+    expect(ended.err).toContain('the data is removed');
+    expect(existsSync(ready.data)).toBe(false);
+    await gone(ready);
+  });
+
+  test('reports a killed node without restarting it, and the others continue', async () => {
+    const port = await freeBase();
+    await using demo = new Running(['demo', '--no-shell', '--port', String(port)]);
+    const ready = await readyLine(demo);
+    const [victim, ...others] = ready.nodes;
+    if (victim === undefined) throw new Error('three nodes');
+    process.kill(victim.pid, 'SIGKILL');
+    await demo.logs(new RegExp(`${victim.id} has stopped \\(SIGKILL\\)`));
+    const db = await connect(`quorate://${others.map(({ client }) => client).join(',')}`);
+    await db.put('after', 'death');
+    await db.close();
+    expect(await isFree(port)).toBe(true);
+    demo.signal('SIGINT');
+    expect(await demo.ended).toMatchObject({ code: 0 });
+    await gone(ready);
+  });
+
+  test('ends its nodes when it is killed itself', { tags: ['long'] }, async () => {
+    await using demo = new Running(['demo', '--no-shell', '--port', String(await freeBase())]);
+    const ready = await readyLine(demo);
+    demo.signal('SIGKILL');
+    await demo.ended;
+    await gone(ready);
+    await rm(ready.data, { recursive: true, force: true });
+  });
+
+  test('leaves nothing behind when its terminal closes', { tags: ['long'] }, async () => {
+    const port = await freeBase(1);
+    await using demo = new Running(['demo', '--nodes', '1', '--no-shell', '--port', String(port)]);
+    const ready = await readyLine(demo);
+    // The paused node delays the stop until the second signal has been sent.
+    for (const { pid } of ready.nodes) process.kill(pid, 'SIGSTOP');
+    demo.signal('SIGHUP');
+    await demo.logs(/Stopping the nodes/);
+    demo.signal('SIGHUP');
+    for (const { pid } of ready.nodes) process.kill(pid, 'SIGCONT');
+    expect(await demo.ended).toMatchObject({ code: 0 });
+    expect(existsSync(ready.data)).toBe(false);
+    await gone(ready);
+  });
+
+  test('stops at once after a second signal', { tags: ['long'] }, async () => {
+    await using demo = new Running(['demo', '--no-shell', '--port', String(await freeBase())]);
+    const ready = await readyLine(demo);
+    // A paused node would delay a graceful stop.
+    for (const { pid } of ready.nodes) process.kill(pid, 'SIGSTOP');
+    demo.signal('SIGTERM');
+    await demo.logs(/Stopping the nodes/);
+    demo.signal('SIGTERM');
+    expect(await demo.ended).toMatchObject({ code: 130 });
+    expect(existsSync(ready.data)).toBe(false);
+    await gone(ready);
+  });
+
+  test('reports an occupied port before anything starts, with a --port that works', async () => {
+    const port = await freeBase();
+    const server = createServer();
+    await new Promise<void>((resolve) => {
+      server.listen(port + 11, '127.0.0.1', resolve);
+    });
+    const { code, out, err } = await quorate(['demo', '--no-shell', '--port', String(port)]);
+    await new Promise((resolve) => {
+      server.close(resolve);
+    });
+    expect(err).toMatch(
+      new RegExp(`^error\\[ADDRESS_IN_USE\\]: another process uses port ${port + 11} \\(for peers of n2\\)`),
+    );
+    expect({ code, out }).toEqual({ code: 1, out: '' });
+    const [, offered = ''] = /quorate demo --port (\d+) are free/.exec(err) ?? [];
+    await using demo = new Running(['demo', '--nodes', '1', '--no-shell', '--port', offered]);
+    expect((await readyLine(demo)).endpoints[0]).toBe(`127.0.0.1:${offered}`);
+    demo.signal('SIGTERM');
+    await demo.ended;
+  });
+});
+
+describe('the shell, from a pipe', () => {
+  test('writes, kills its leader, reads and restarts the node, with only the results on standard output', async () => {
+    const script = `
+      put greeting "hello world"
+      get greeting
+      increment hits 41
+      kill leader
+      get greeting
+      increment hits   # the new leader knows
+      scan
+      restart n1 n2 n3
+      get hits
+      exit
+      put never reached`;
+    const { code, out, err } = await quorate(['demo', '--port', String(await freeBase())], { input: script });
+    expect(out.split('\n').slice(1)).toEqual([
+      'hello world',
+      '41',
+      'hello world',
+      '42',
+      'greeting\thello world',
+      'hits\t42',
+      '42',
+      '',
+    ]);
+    expect(err).toMatch(/n\d killed; it was the leader; restart n\d starts it again/);
+    // The next command must wait until the cluster serves again.
+    expect(err).toMatch(/n\d is running again/);
+    expect(code).toBe(0);
+  });
+
+  test('explains a mistake, runs the next command, and returns the exit code of the first failure', async () => {
+    const script = [
+      'gte a',
+      'get nowhere',
+      'kill n9',
+      'put a',
+      "put a 'b",
+      'put a --if-absent x',
+      // The same command as in the help's examples.
+      'quorate get a',
+      'lease keep-alive 5',
+      'help',
+      'kill n1 n2 n3',
+      'status',
+    ];
+    const { code, out, err } = await quorate(['demo', '--port', String(await freeBase())], {
+      input: script.join('\n'),
+    });
+    expect(err).toContain("error[INVALID_ARGUMENT]: unknown command 'gte'\nhint: Did you mean get?");
+    expect(err).toContain('error[NOT_FOUND]: there is no key "nowhere"');
+    expect(err).toContain('error[INVALID_ARGUMENT]: there is no node "n9"\nhint: the nodes are n1, n2, n3');
+    expect(err).toContain('error[INVALID_ARGUMENT]: put needs a value');
+    expect(err).toContain('error[INVALID_ARGUMENT]: a quote is not closed');
+    expect(err).toMatch(/error\[INVALID_ARGUMENT\]: .*\nhint: lease keep-alive ID --once /);
+    expect(err).toMatch(/error\[UNAVAILABLE\]: .*\nhint: restart NODE starts a stopped node, /);
+    expect(out).toMatch(/^\d+\nx\n/);
+    expect(out).toContain('kill');
+    expect(code).toBe(2);
+  });
+
+  test('with --sites, site b takes over from a site that is cut off', { tags: ['long'] }, async () => {
+    const script = `
+      put greeting hello
+      partition a
+      put greeting again
+      doctor
+      kill a
+      heal
+      restart a
+      placement set --voters b=2,c=1
+      get greeting
+      partition a b c`;
+    const args = ['demo', '--sites', '--port', String(await freeBase(5)), '--output', 'table'];
+    const { out, err } = await quorate(args, { input: script });
+    expect(err).toContain('n1, n2 cut off from n3, n4, n5');
+    expect(out).toMatch(/^warning +zone a is cut off/mu);
+    expect(out).toMatch(/^a +cut off +0 of 2 .*the cluster continues, and no write is lost$/mu);
+    expect(out).toMatch(/^a +- +n1, n2 /mu);
+    expect(out).toContain('again');
+    expect(err.match(/^error.*/gmu)).toEqual(['error[INVALID_ARGUMENT]: no node is left for the other side']);
+  });
+
+  test('ends gracefully when its output is closed', { tags: ['long'] }, async () => {
+    await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
+    const [, data = ''] = await demo.logs(/data, logs (\S+)/);
+    demo.stopReading();
+    await demo.feed(Buffer.from('put a 1\n'));
+    expect(await demo.ended).toMatchObject({ code: 0, err: expect.stringContaining('the data is removed') });
+    expect(existsSync(data)).toBe(false);
+  });
+
+  test('without input runs like --no-shell instead of ending', { tags: ['long'] }, async () => {
+    await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
+    demo.end();
+    const ready = await readyLine(demo);
+    demo.signal('SIGTERM');
+    expect(await demo.ended).toMatchObject({ code: 0 });
+    await gone(ready);
+  });
+});
+
+test('keeps the folder given with --data, and can start from it again', { tags: ['long'] }, async () => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-demo-kept-'));
+  try {
+    const args = ['demo', '--data', path.join(folder, 'here'), '--port', String(await freeBase(5))];
+    const first = await quorate([...args, '--nodes', '5'], { input: 'put kept value' });
+    expect(first).toMatchObject({ code: 0 });
+    expect(first.err).toContain(`the data is kept in ${folder}`);
+    const other = await quorate([...args, '--nodes', '3'], { input: 'get kept' });
+    expect(other).toMatchObject({ code: 2, out: '' });
+    expect(other.err).toContain('holds a cluster of 5 nodes, not of 3');
+    const again = await quorate(args, { input: 'get kept' });
+    expect(again).toMatchObject({ code: 0, out: 'value\n' });
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});
+
+test('founds no second cluster in a folder whose nodes have lost their data', {
+  tags: ['long'],
+}, async () => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-demo-emptied-'));
+  try {
+    const args = ['demo', '--data', folder, '--nodes', '1', '--port', String(await freeBase(1))];
+    expect(await quorate(args, { input: 'put kept value' })).toMatchObject({ code: 0 });
+    await rm(path.join(folder, 'n1'), { recursive: true });
+    await using demo = new Running([...args, '--no-shell']);
+    await demo.logs(/n1: this node is empty/);
+    demo.signal('SIGTERM');
+    expect(await demo.ended).toMatchObject({ code: 0, out: '' });
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});

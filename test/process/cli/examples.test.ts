@@ -1,0 +1,74 @@
+/** @module-tag long */
+import { fileURLToPath } from 'node:url';
+import { expect, test } from 'vitest';
+
+import { startCluster, type Cluster, type Database } from '../../support/cluster.ts';
+import { standing } from '../../support/wait-queues.ts';
+import { Running } from './cli-process.ts';
+
+/** Starts one copy of an example as its README does. */
+function example(name: string, cluster: Cluster, ...args: readonly string[]): Running {
+  const program = fileURLToPath(new URL(`../../../examples/${name}/main.mjs`, import.meta.url));
+  return new Running([cluster.endpoints, ...args], {}, program);
+}
+
+test('every example does what its README describes', async () => {
+  await using cluster = await startCluster({ nodes: 3 });
+  const db = await cluster.connect();
+  // Done before five programs start at once, which can delay other requests for longer than their timeout.
+  await db.put('config/colour', 'red');
+  await Promise.all([
+    followsConfiguration(cluster, db),
+    worksOneAtATime(cluster),
+    greetsEverybodyOnce(cluster, db),
+    limitsTheRate(cluster),
+    knowsWhoServes(cluster),
+  ]);
+});
+
+async function followsConfiguration(cluster: Cluster, db: Database): Promise<void> {
+  await using program = example('configuration', cluster);
+  await program.prints(/config\/colour is red\n/u);
+  await db.put('config/colour', 'blue');
+  await db.delete('config/colour');
+  await program.prints(/config\/colour is red\nconfig\/colour is blue\nconfig\/colour is gone\n/u);
+}
+
+async function worksOneAtATime(cluster: Cluster): Promise<void> {
+  await using first = example('elected-worker', cluster);
+  const [, last] = await first.prints(/count (2)\n/u);
+  await using second = example('elected-worker', cluster);
+  await second.prints(/standing by\n/u);
+  first.signal('SIGSTOP');
+  const [, next] = await second.prints(/leading with token \d+\ncount (\d+)\n/u);
+  expect(Number(next)).toBeGreaterThan(Number(last));
+  first.signal('SIGCONT');
+  await first.prints(/standing by again\n/u);
+  second.signal('SIGKILL');
+  await first.prints(/standing by again\nleading with token \d+\ncount \d+\n/u);
+}
+
+async function greetsEverybodyOnce(cluster: Cluster, db: Database): Promise<void> {
+  await using program = example('job-queue', cluster);
+  await program.prints(/Goodbye, Ada!/u);
+  expect(await db.count({ prefix: 'greetings/' })).toBe(4);
+  await standing(db, '~queue/greetings#dead/', 1);
+}
+
+async function limitsTheRate(cluster: Cluster): Promise<void> {
+  await using program = example('rate-limiter', cluster);
+  // One whole window, in which exactly five requests pass, and the beginning of the next one.
+  await program.prints(/(?:^|rejected\n)(?:passed\n){5}(?:rejected\n)+passed\n/u);
+}
+
+async function knowsWhoServes(cluster: Cluster): Promise<void> {
+  await using first = example('service-registry', cluster, '10.0.0.1:80');
+  await first.prints(/: 10\.0\.0\.1:80\n/u);
+  await using second = example('service-registry', cluster, '10.0.0.2:80');
+  await first.prints(/: 10\.0\.0\.1:80 10\.0\.0\.2:80\n/u);
+  // From here on the program handles Ctrl-C.
+  await second.prints(/10\.0\.0\.2:80\n/u);
+  second.signal('SIGINT');
+  expect((await second.ended).code).toBe(0);
+  await first.prints(/10\.0\.0\.2:80\n\d+: 10\.0\.0\.1:80\n/u);
+}

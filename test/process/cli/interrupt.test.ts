@@ -1,0 +1,114 @@
+import { spawnSync } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, test } from 'vitest';
+
+import { initWhile } from '../../support/harness/status.mjs';
+import { freeAddresses, freePorts } from '../../support/harness/free-ports.mjs';
+import { startCluster } from '../../support/cluster.ts';
+import { Running } from './cli-process.ts';
+
+const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
+const MORE_THAN_A_PIPE_HOLDS = 768 * 1024;
+
+test('Ctrl-C ends a command that waits for a silent server, at once and with 130', async () => {
+  const [port = 0] = await freePorts(1);
+  const server = createServer();
+  await new Promise<void>((resolve) => {
+    server.listen(port, '127.0.0.1', resolve);
+  });
+  try {
+    await using command = new Running([
+      'get',
+      'k',
+      '--endpoints',
+      `quorate://127.0.0.1:${port}`,
+      '--timeout',
+      '60s',
+    ]);
+    await new Promise((resolve) => {
+      server.once('connection', resolve);
+    });
+    command.signal('SIGINT');
+    expect(await command.ended).toMatchObject({
+      code: 130,
+      out: '',
+      err: expect.stringContaining('error[ABORTED]'),
+    });
+  } finally {
+    server.close();
+  }
+});
+
+test('Ctrl-C ends a put that waits for its value, and nothing is written', async () => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-interrupt-'));
+  try {
+    const [client = '', peer = ''] = await freeAddresses(2);
+    const args = ['--id', 'n1', '--data', folder, '--cluster', 'c', '--peers', `n1=${peer}`];
+    await using node = new Running(['start', ...args, '--client', client]);
+    await initWhile({ client }, node.prints(/"event":"ready"/));
+    await using command = new Running(['put', 'k', '--endpoints', `quorate://${client}`]);
+    await command.feed(new Uint8Array(MORE_THAN_A_PIPE_HOLDS));
+    command.signal('SIGINT');
+    expect(await command.ended).toMatchObject({ code: 130, out: '' });
+    expect(await keyCount(client)).toBe(0);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});
+
+test('Ctrl-C lets a simulation complete the current seed, and prints that', { tags: ['long'] }, async () => {
+  await using command = new Running(['sim', '--seeds', '9', '--minutes', '0.1', '--trace']);
+  await command.logs(/n1 starts/u);
+  command.signal('SIGINT');
+  expect(await command.ended).toMatchObject({
+    code: 130,
+    out: expect.stringContaining('seeds                            1, from'),
+    err: expect.stringContaining('stopping when this seed is done; Ctrl-C again stops at once\n'),
+  });
+});
+
+test('a watch prints changes immediately, and ends with Ctrl-C or when its output is closed', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const db = await cluster.connect();
+  await using watching = new Running(['watch', 'a/', '--snapshot', '--endpoints', cluster.endpoints]);
+  await watching.prints(/"isLast":true/u);
+  await db.put('a/1', 'one');
+  await watching.prints(/"type":"put","key":"a\/1","value":"one"/u);
+  watching.signal('SIGINT');
+  expect(await watching.ended).toMatchObject({ code: 130, err: '' });
+
+  await using unread = new Running(['watch', 'a/', '--from', '1', '--endpoints', cluster.endpoints]);
+  await unread.prints(/"key":"a\/1"/u);
+  unread.stopReading();
+  await db.put('a/2', 'two');
+  expect(await unread.ended).toMatchObject({ code: 0, err: '' });
+});
+
+test('a closed output does not change the exit code', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const at = ['--endpoints', cluster.endpoints];
+  const txn = { when: [{ key: 'k', operator: '>', version: 0 }], do: [] };
+  await using conflict = new Running(['txn', ...at]);
+  conflict.stopReading();
+  conflict.end(JSON.stringify(txn));
+  expect(await conflict.ended).toMatchObject({ code: 4, err: expect.stringContaining('error[CONFLICT]') });
+});
+
+test('a result that cannot be written causes an error', { tags: ['linux'] }, async () => {
+  const words = ['-c', 'exec "$0" "$1" --version > /dev/full', process.execPath, MAIN];
+  const { status, stderr } = spawnSync('sh', words, { encoding: 'utf8' });
+  expect({ status, stderr }).toEqual({
+    status: 1,
+    stderr: expect.stringMatching(/^error\[IO_FAILED\]: .*ENOSPC/u),
+  });
+});
+
+async function keyCount(client: string): Promise<number> {
+  const response = await fetch(`http://${client}/v1/status`);
+  const status: { readonly keyCount: number } = JSON.parse(await response.text());
+  return status.keyCount;
+}

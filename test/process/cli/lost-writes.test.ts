@@ -1,0 +1,107 @@
+/**
+ * Old nodes return after `quorate recover` with writes that the successor lacks.
+ * @module-tag long
+ */
+import { existsSync } from 'node:fs';
+import { cp, mkdir, readFile, rename, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+import { endpointsOf } from '../../support/harness/cluster.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { caughtUp } from '../../support/agreement.ts';
+import { type LocalNode, startCluster } from '../../support/cluster.ts';
+import { type Ended, quorate } from './cli-process.ts';
+
+const PATIENT = { timeoutMs: 30_000 };
+
+function run(node: LocalNode, ...args: readonly string[]): Promise<Ended> {
+  return quorate([...args, '--endpoints', endpointsOf([node])]);
+}
+
+async function launchUntil(node: LocalNode, phase: string): Promise<void> {
+  node.launch();
+  await waitFor(`${node.id} is ${phase}`, async () =>
+    (await node.status()).phase === phase ? true : undefined,
+  );
+}
+
+test('old nodes that are added before they boot keep the lost writes, which can be imported after compaction', async () => {
+  await using cluster = await startCluster({ args: ['--snapshot-log-bytes', '65536'] });
+  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const db = await cluster.connect();
+  for (const key of ['both', 'changed', 'deleted', 'same']) await db.put(key, 'first');
+  await caughtUp(cluster);
+  await n3.kill9();
+  for (const key of ['both', 'changed']) await db.put(key, 'lost', PATIENT);
+  await db.delete('deleted');
+  for (let key = 0; key < 50; key += 1) await db.put(`new/${key}`, 'lost', { ttlMs: 3_600_000 });
+  const { lastIndex } = await n1.status();
+  await waitFor('the log is compacted', async () => {
+    await db.put('filler', 'x'.repeat(100_000));
+    return (await n1.status()).logBaseIndex > lastIndex ? true : undefined;
+  });
+  await Promise.all([n1.kill9(), n2.kill9()]);
+  await launchUntil(n3, 'serving');
+  expect((await run(n3, 'recover')).out).toContain('Switch them off');
+  expect(await run(n3, 'recover', '--accept-loss')).toMatchObject({
+    code: 0,
+    out: expect.not.stringContaining('Switch them off'),
+  });
+  await db.put('both', 'newer', PATIENT);
+  for (const node of [n1, n2]) {
+    await run(n3, 'member', 'add', node.id, '--timeout', '1s');
+    await node.start();
+  }
+  await caughtUp(cluster);
+
+  const lost = path.join(n1.dataDir, 'lost');
+  const doctor = await run(n3, 'doctor');
+  expect(existsSync(lost)).toBe(true);
+  expect(doctor.code).not.toBe(0);
+  expect(doctor.out).toContain(
+    `quorate export lost-n1.jsonl --lost ${lost} --endpoints ${endpointsOf([n3])}   # on`,
+  );
+  const file = path.join(cluster.backend.folder, 'lost.jsonl');
+  const exported = await run(n3, 'export', file, '--lost', lost, '-o', 'json');
+  expect(exported).toMatchObject({ code: 0, err: expect.stringContaining('only in the folder: "deleted"') });
+  expect(JSON.parse(exported.out)).toEqual({ exported: 52, conflicts: 1, deleted: 1 });
+  expect(await readFile(`${file}.conflicts`, 'utf8')).toContain('{"key":"both","value":"lost"}');
+  expect((await run(n3, 'export', file, '--lost', lost)).err).toContain('exists already');
+  for (const wrong of [n1.dataDir, `${lost}t`])
+    expect((await run(n3, 'export', '--lost', wrong)).err).toContain('DIR/lost');
+  expect(await run(n3, 'import', file)).toMatchObject({ code: 0 });
+  const entries = await db.getMany(['both', 'changed', 'new/49']);
+  expect(entries.map((entry) => entry?.text())).toEqual(['newer', 'lost', 'lost']);
+  expect(entries[2]?.remainingMs).toBeGreaterThan(0);
+
+  for (const { dataDir } of [n1, n2]) await rm(path.join(dataDir, 'lost'), { recursive: true });
+  expect((await run(n3, 'doctor', '-o', 'json')).out).not.toContain('lost-writes');
+  await mkdir(lost);
+  expect((await run(n3, 'export', '--lost', lost)).err).toContain('remove the folder itself');
+});
+
+test('after a recovery from an older copy, doctor reports the writes of the other voter', async () => {
+  await using cluster = await startCluster({ nodes: 2 });
+  const [n1, n2] = [cluster.node('n1'), cluster.node('n2')];
+  const db = await cluster.connect();
+  await db.put('before', 'the copy');
+  await n2.kill9();
+  await cp(n2.dataDir, `${n2.dataDir}.copy`, { recursive: true });
+  await n2.start();
+  await db.put('after', 'the copy', PATIENT);
+  await Promise.all([n1.kill9(), n2.kill9()]);
+  await rm(n2.dataDir, { recursive: true });
+  await rename(`${n2.dataDir}.copy`, n2.dataDir);
+  await launchUntil(n2, 'serving');
+  const recovered = await run(n2, 'recover', '--without', 'n1');
+  expect.soft(recovered).toMatchObject({ code: 0, out: expect.stringContaining('older copy') });
+
+  // n1 is no member, and doctor gets only the address of n2.
+  await launchUntil(n1, 'retired');
+  await waitFor('doctor reports it', async () =>
+    (await run(n2, 'doctor', '-o', 'json')).out.includes('lost-writes') ? true : undefined,
+  );
+  expect((await run(n2, 'doctor')).out).toContain('quorate member add n1');
+  expect((await run(n2, 'export', '--lost', path.join(n1.dataDir, 'lost'))).out).toContain('"key":"after"');
+});

@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest';
+
+import { METRICS } from '../../../src/server/status/metric-definitions.ts';
+import { startCluster } from '../../support/cluster.ts';
+
+/** Returns the values of all lines by their names and labels. */
+async function scrape(client: string): Promise<ReadonlyMap<string, number>> {
+  const response = await fetch(`http://${client}/metrics`);
+  expect(response.headers.get('content-type')).toContain('version=0.0.4');
+  const lines = (await response.text()).trimEnd().split('\n');
+  return new Map(
+    lines
+      .filter((line) => !line.startsWith('#'))
+      .map((line) => {
+        const [, name = '', value] = /^(\S+) (\S+)$/u.exec(line) ?? [];
+        expect(value, line).toMatch(/^[\d.e+-]+$/u);
+        return [name, Number(value)];
+      }),
+  );
+}
+
+test('a node reports its work to Prometheus', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const db = await cluster.connect();
+  await db.put('a', '1');
+  await expect(db.put('a', '2', { ifAbsent: true })).rejects.toMatchObject({ code: 'CONFLICT' });
+  await db.get('a');
+  await expect(db.get('a', { atRevision: 99 })).rejects.toMatchObject({ code: 'FUTURE_REVISION' });
+  const [node] = cluster.nodes;
+  const metrics = await scrape(node?.client ?? '');
+  const families = new Set([...metrics.keys()].map((name) => name.replace(/(?:_count)?(?:\{.*)?$/u, '')));
+  // Without TLS there are no certificates, and clients are not authenticated. Only a placement has state ages.
+  // A single node has no peers, and neither a client of etcd nor an archive has called it.
+  const absent = METRICS.filter(({ name }) => !families.has(name)).map(({ name }) => name);
+  expect(absent.toSorted()).toEqual([
+    'etcd_network_peer_received_bytes_total',
+    'etcd_network_peer_round_trip_time_seconds',
+    'etcd_network_peer_sent_bytes_total',
+    'etcd_network_peer_sent_failures_total',
+    'grpc_server_handling_seconds',
+    ...(process.platform === 'linux' ? [] : ['process_open_fds']),
+    'quorate_certificate_valid_seconds',
+    'quorate_log_archived_index',
+    'quorate_state_age_seconds',
+    'quorate_unauthenticated_total',
+  ]);
+  expect(metrics.get('quorate_is_leader')).toBe(1);
+  expect(metrics.get('quorate_keys')).toBe(1);
+  expect(metrics.get('quorate_rejections_total{code="CONFLICT"}')).toBe(1);
+  expect(metrics.get('quorate_rejections_total{code="FUTURE_REVISION"}')).toBe(1);
+  expect(metrics.get('quorate_request_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
+  expect(metrics.get('quorate_request_seconds_count{kind="write"}')).toBeGreaterThanOrEqual(2);
+  expect(metrics.get('quorate_log_write_seconds_count')).toBeGreaterThanOrEqual(2);
+
+  const page = await fetch(`http://${node?.client}/v1/log?after=2`, { headers: { 'quorate-request': '1' } });
+  await page.arrayBuffer();
+  expect((await scrape(node?.client ?? '')).get('quorate_log_archived_index')).toBe(2);
+});

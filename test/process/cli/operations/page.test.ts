@@ -1,0 +1,340 @@
+/**
+ * Follows docs/operations.md with the commands that it extracts from the page. programs.ts lists what is not real here.
+ * @module-tag long
+ * @module-tag linux
+ * @module-tag curl
+ */
+import { X509Certificate } from 'node:crypto';
+import dns from 'node:dns';
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { connect as connectTls } from 'node:tls';
+import { expect, onTestFinished, test, vi } from 'vitest';
+
+import { SteadyWriter } from '../../../support/trials/steady-writer.mjs';
+import { waitFor } from '../../../support/harness/wait-for.mjs';
+import { connect } from '../../../../src/client/index.ts';
+import { readText } from '../../../tidy/repository.ts';
+import { blocksOf, codeBelow } from './page.ts';
+import { IMITATED, NOT_RUN } from './programs.ts';
+import { Site } from './site.ts';
+
+const PAGE = 'docs/operations.md';
+const SERVICE_PAGE = 'cluster/systemd/README.md';
+const TEN_LINES = 'Try it in ten lines';
+const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
+const [N1, N2, N3] = ADDRESSES;
+const SCHEDULED_BACKUP = 'quorate-2026-12-22T10-36-46-123Z.snapshot';
+/** Not a guarantee, only a timeout: the test starts some sixty processes, one after the other. */
+const TIMEOUT_MS = 600_000;
+const PATIENT = { timeoutMs: 30_000 };
+
+interface Choices {
+  /** The only block to run, counted from 0. */
+  readonly step?: number;
+  /** The address that takes the place of n3. */
+  readonly node?: string;
+  /** Replaces the example values of a block. */
+  readonly adapt?: (code: string) => string;
+}
+
+/** A reader of the page, who remembers which commands were used. */
+class Operator {
+  readonly site: Site;
+  readonly unused = new Set(
+    blocksOf(PAGE).flatMap(({ heading, language, code }) =>
+      language === 'sh' && heading !== TEN_LINES ? [code] : [],
+    ),
+  );
+
+  constructor(site: Site) {
+    this.site = site;
+  }
+
+  /** Runs the blocks below a heading, and returns their output. */
+  async follow(heading: string, { step, node = N3, adapt = (code) => code }: Choices = {}): Promise<string> {
+    const blocks = codeBelow(PAGE, heading, 'sh').filter((_, at) => step === undefined || at === step);
+    let out = '';
+    for (const code of blocks) {
+      // On a busy machine the doctor is right to report a slow disk or process, with exit code 7.
+      const tolerant = adapt(code).replace(/^quorate doctor/mu, '$& || [ $? = 7 ]');
+      out += await this.site.type(tolerant.replaceAll(`root@${N3}`, `root@${node}`));
+      this.unused.delete(code);
+    }
+    return out;
+  }
+
+  /** Installs the service on a machine that has its certificates, as cluster/systemd describes it. */
+  async installService(id: string, address: string, more: object = {}): Promise<void> {
+    const [example = ''] = codeBelow(SERVICE_PAGE, 'Install', 'json');
+    const { peers, ...others } = JSON.parse(example);
+    const own = { id, client: `${address}:7400`, peers: { ...peers, [id]: `${address}:7401` } };
+    await this.#writeSettings(address, 'home/node.json', { ...others, ...own, ...more });
+    const [commands = ''] = codeBelow(SERVICE_PAGE, 'Install', 'sh');
+    await this.site.type(`ssh root@${address} '${commands.replace('certs/n1', `certs/${id}`)}'`);
+  }
+
+  async addSettings(address: string, more: object): Promise<void> {
+    const file = 'etc/quorate/node.json';
+    const before = JSON.parse(await readFile(path.join(this.site.rootOf(address), file), 'utf8'));
+    await this.#writeSettings(address, file, { ...before, ...more });
+  }
+
+  async kill(address: string): Promise<void> {
+    await this.site.type(`ssh root@${address} systemctl kill --signal KILL quorate`);
+  }
+
+  async #writeSettings(address: string, file: string, settings: object): Promise<void> {
+    const root = this.site.rootOf(address);
+    const text = this.site
+      .localize(JSON.stringify(settings))
+      .replaceAll(/"\/(?=etc\/|var\/(?:lib|log)\/)/gu, `"${root}/`);
+    await writeFile(path.join(root, file), text);
+  }
+}
+
+test(
+  'an operator who follows the page installs, secures, restarts and repairs a cluster, and uses every command',
+  async () => {
+    const operator = new Operator(await Site.create());
+    await install(operator);
+    await secure(operator);
+    await makeRoom(operator);
+    await changeCertificates(operator);
+    await investigate(operator);
+    await practise(operator);
+    await addAndRemoveNode(operator);
+    await loseMajority(operator);
+    await replaceNode(operator);
+    expect([...operator.unused], 'commands of the page that this test does not run').toEqual([]);
+  },
+  TIMEOUT_MS,
+);
+
+test('the ten lines give each of three clients only its rights', async () => {
+  const [lines = ''] = codeBelow(PAGE, TEN_LINES, 'sh');
+  expect(lines.trim().split('\n').length).toBeLessThanOrEqual(10);
+  const site = await Site.create();
+  expect(await site.type(lines)).toContain('"id":"n1"');
+
+  const endpoints = site.localize('quorates://127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420');
+  const certs = path.join(site.home, 'certs');
+  const denied = { code: 'PERMISSION_DENIED' };
+  await using app = await connect(endpoints, { tls: path.join(certs, 'app'), ...PATIENT });
+  expect((await app.get('app/greeting'))?.text()).toBe('hello');
+  await expect(app.put('other', 'key')).rejects.toMatchObject(denied);
+  await using backup = await connect(endpoints, { tls: path.join(certs, 'backup'), ...PATIENT });
+  await expect(backup.delete('app/greeting')).rejects.toMatchObject(denied);
+  const asBoard = 'curl --silent --cacert certs/ca.crt --oauth2-bearer "$(cat board.token)"';
+  expect(await site.type(`${asBoard} https://127.0.0.1:7400/v1/kv/app/greeting`)).toContain(denied.code);
+});
+
+test('the text of the page names only commands that are in its blocks', () => {
+  const blocks = blocksOf(PAGE);
+  const commands = blocks.flatMap(({ language, code }) => (language === 'sh' ? [code] : [])).join('\n');
+  const programs = ['quorate', 'curl', ...Object.keys(IMITATED), ...Object.keys(NOT_RUN)];
+  const named =
+    readText(PAGE).match(new RegExp(`(?<=\`)(?:${programs.join('|')})\\s[^\`]+(?=\`)`, 'gu')) ?? [];
+  expect(named).toContain('quorate doctor');
+  expect(named.filter((command) => !commands.includes(command.replaceAll(/\s+/gu, ' ')))).toEqual([]);
+  expect(blocks.filter(({ language, code }) => language !== 'sh' && /^\$ /mu.test(code))).toEqual([]);
+});
+
+async function install(operator: Operator): Promise<void> {
+  for (const address of ADDRESSES) await operator.site.newMachine(address);
+  await operator.follow('Install', { step: 0 });
+  for (const [at, address] of ADDRESSES.entries())
+    await operator.installService(`n${at + 1}`, address, { drills: true });
+  await operator.follow('Find out what is wrong', { step: 0 });
+  expect(await operator.follow('Install', { step: 1 })).toContain('founded cluster');
+  await operator.follow('Install', { step: 2 });
+}
+
+/** The audit file needs a restart of each node. Meanwhile a client writes that knows only the DNS name of the cluster. */
+async function secure(operator: Operator): Promise<void> {
+  const { site } = operator;
+  await operator.follow('Give a cluster access rules');
+  for (const address of ADDRESSES) await operator.addSettings(address, auditSettings());
+
+  resolveEveryNameTo(ADDRESSES.map((address) => site.localize(address)));
+  const tls = path.join(site.home, 'certs/ops');
+  await using db = await connect('quorates://kv.example.com:7400', { tls, discover: false, ...PATIENT });
+  const writer = new SteadyWriter(db);
+  try {
+    await operator.follow('Restart a node', { node: N1 });
+    await operator.follow('Upgrade', { node: N2 });
+    await enlargeHeap(operator);
+  } finally {
+    await writer.stop();
+  }
+  expect(writer.failures).toEqual([]);
+  expect(await db.count({ prefix: 'steady/' })).toBe(writer.acknowledged.size);
+
+  const rejected = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/secret`;
+  expect(await site.type(rejected)).toContain('PERMISSION_DENIED');
+  await waitFor('the rejection in the audit trail', async () =>
+    (await operator.follow('Who did what')).includes('"principal":"user:app"') ? true : undefined,
+  );
+}
+
+/** Restarts n3. */
+async function enlargeHeap(operator: Operator): Promise<void> {
+  await operator.follow('Memory is full');
+  await operator.follow('Install', { step: 2 });
+  const pid = (await readFile(path.join(operator.site.rootOf(N3), 'pid'), 'utf8')).trim();
+  expect(await readFile(`/proc/${pid}/environ`, 'utf8')).toContain('NODE_OPTIONS=--max-old-space-size=8192');
+}
+
+async function makeRoom(operator: Operator): Promise<void> {
+  const { site } = operator;
+  await site.type('quorate put app/cache/a unneeded');
+  expect(await operator.follow('A disk is full', { step: 0 })).toContain('var/lib/quorate');
+  expect(await operator.follow('A disk is full', { step: 1 }), 'the preview').toMatch(/^1\n.*app\/cache\/a/u);
+  expect(await operator.follow('A disk is full', { step: 2 }), 'one deleted key').toBe('1\n');
+  await undoDeletion(operator, 'app/cache/a');
+  expect(await site.type('cat value')).toBe('unneeded');
+  await operator.follow('A disk is full', { step: 3 });
+}
+
+async function undoDeletion(operator: Operator, key: string): Promise<void> {
+  const withKey = (code: string): string => code.replaceAll('app/config', key);
+  const { revision } = JSON.parse(await operator.follow('Undo a deletion', { step: 0, adapt: withKey }));
+  const adapt = (code: string): string => withKey(code).replaceAll('411', String(revision - 1));
+  await operator.follow('Undo a deletion', { step: 1, adapt });
+}
+
+async function changeCertificates(operator: Operator): Promise<void> {
+  const { site } = operator;
+  const appGets = async (code: string): Promise<void> => {
+    const request = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/app/none`;
+    await waitFor(code, async () => ((await site.type(request)).includes(code) ? true : undefined));
+  };
+  await appGets('NOT_FOUND');
+  await operator.follow('Revoke a certificate');
+  await appGets('CERT_REVOKED');
+
+  await operator.follow('Renew certificates');
+  for (const [at, address] of ADDRESSES.entries()) {
+    const renewed = new X509Certificate(await readFile(path.join(site.home, `certs/n${at + 1}/tls.crt`)));
+    await waitFor(`the new certificate of ${address}`, async () =>
+      (await fingerprintOf(site.localize(address))) === renewed.fingerprint256 ? true : undefined,
+    );
+  }
+  await appGets('NOT_FOUND');
+}
+
+async function investigate(operator: Operator): Promise<void> {
+  await operator.site.newMachine('10.0.0.9');
+  // These sections are independent and mostly wait, so they run at the same time.
+  const sections = ['The leader changes often', 'Clocks', 'A backup is overdue', 'Back up'];
+  const [findings] = await Promise.all(
+    ['Find out what is wrong', ...sections].map((heading) => operator.follow(heading)),
+  );
+  expect(findings).toMatch(/^n3\t/mu);
+  expect(await operator.follow('The log of a node')).toMatch(/n\d leads/u);
+  // The leader refuses a transfer while the other nodes are behind, which they can be on a busy machine.
+  await waitFor('a transfer', async () => await operator.follow('A disk is slow'));
+}
+
+function echoScripts(code: string): string {
+  return code.replaceAll(/\.\/(\w+)\.sh/gu, 'echo $1 ran');
+}
+
+async function practise(operator: Operator): Promise<void> {
+  const output = await operator.follow('Run a command on one machine at a time', { adapt: echoScripts });
+  expect(output).toMatch(/^backup ran$.*^serve ran$/msu);
+  // A drill is refused while a node is behind, which it can be on a busy machine.
+  const report = await waitFor('a drill', async () => await operator.follow('Practise a failure'));
+  expect(report).toContain('leader-pause');
+}
+
+async function addAndRemoveNode(operator: Operator): Promise<void> {
+  const heading = 'Add and remove nodes';
+  const address = '10.0.0.5';
+  await operator.site.newMachine(address);
+  await operator.follow(heading, { step: 0 });
+  await operator.installService('n4', address);
+  await waitFor('the vote of n4', async () =>
+    /^n4\s.*voter/mu.test(await operator.follow(heading, { step: 1 })) ? true : undefined,
+  );
+  await operator.follow(heading, { step: 2 });
+  expect(await operator.site.type('quorate member list')).not.toContain('n4');
+  await operator.kill(address);
+}
+
+async function loseMajority(operator: Operator): Promise<void> {
+  const { site } = operator;
+  for (const address of [N2, N3]) await operator.kill(address);
+  await operator.follow('A node is down');
+  // While n2 is down, a write needs the disk of n1. No backup has this key.
+  await site.type('quorate put app/kept "by n1"');
+  await operator.kill(N3);
+  await operator.follow('Lose a majority', { step: 0 });
+
+  for (const address of [N2, N3]) {
+    await operator.kill(address);
+    await site.newMachine(address);
+  }
+  await operator.follow('Lose a majority', { step: 1 });
+  await prepareMachine(operator, 'n2', N2);
+  await prepareMachine(operator, 'n3', N3);
+  // The rescued file stands in for the scheduled backup of the example.
+  await site.type(`scp rescued-n1.snapshot root@10.0.0.9:/var/lib/quorate-backup/${SCHEDULED_BACKUP}`);
+  for (const step of [0, 1]) await operator.follow('Restore', { step });
+  await expect(operator.follow('Restore', { step: 3 }), 'a copy over old data').rejects.toThrow(
+    'exit code 1',
+  );
+  for (const step of [2, 3]) await operator.follow('Restore', { step });
+  expect(await site.type('quorate get app/kept')).toBe('by n1');
+}
+
+async function replaceNode(operator: Operator): Promise<void> {
+  const { site } = operator;
+  const address = '10.0.0.4';
+  await operator.kill(N3);
+  await site.newMachine(address);
+  await operator.follow('Replace a node', { step: 0 });
+  await prepareMachine(operator, 'n3', address);
+  await operator.follow('Replace a node', { step: 1 });
+  await operator.follow('A node was repaired', { node: address });
+  // While n1 is down, a read needs the new node.
+  await operator.kill(N1);
+  expect(await site.type('quorate get app/kept')).toBe('by n1');
+}
+
+/** Does step 3 of "Replace a node". */
+async function prepareMachine(operator: Operator, id: string, address: string): Promise<void> {
+  await operator.site.type(`ssh root@${address} mkdir -p certs/${id}
+    scp certs/${id}/* root@${address}:certs/${id}/`);
+  await operator.installService(id, address, auditSettings());
+}
+
+function auditSettings(): object {
+  return JSON.parse(codeBelow(PAGE, 'Give a cluster access rules', 'json').join(''));
+}
+
+/** Returns the options of curl for a client. */
+function certificateOf(client: string): string {
+  return `--cacert certs/ca.crt --cert certs/${client}/tls.crt --key certs/${client}/tls.key`;
+}
+
+async function fingerprintOf(host: string): Promise<string> {
+  const socket = connectTls({ host, port: 7400, rejectUnauthorized: false });
+  try {
+    await once(socket, 'secureConnect');
+    return socket.getPeerCertificate().fingerprint256;
+  } finally {
+    socket.destroy();
+  }
+}
+
+/** Answers as a name server with one record for each address, always in the same order. A test cannot add a real name. */
+function resolveEveryNameTo(addresses: readonly string[]): void {
+  const records = addresses.map((address) => ({ address, family: 4 }));
+  const lookup = vi.spyOn(dns, 'lookup').mockImplementation((...args: readonly unknown[]) => {
+    const response = args.at(-1);
+    if (typeof response === 'function') process.nextTick(response, null, records);
+  });
+  onTestFinished(() => lookup.mockRestore());
+}

@@ -1,0 +1,31 @@
+import { readText } from '../../../tidy/repository.ts';
+
+/** Matches a heading, or a code block with its indentation and language. */
+const PART = /^#+ (?<heading>.+)$|^(?<indent> *)```(?<language>\w*)\n(?<code>[^]*?)^ *```$/gmu;
+
+export interface Block {
+  /** The last heading before it. */
+  readonly heading: string;
+  /** Empty for the output of a command. */
+  readonly language: string;
+  readonly code: string;
+}
+
+/** Returns the code blocks of a Markdown page, without the indentation of lists. */
+export function blocksOf(page: string): readonly Block[] {
+  const blocks: Block[] = [];
+  let heading = '';
+  for (const { groups = {} } of readText(page).matchAll(PART)) {
+    const { indent = '', language = '', code } = groups;
+    if (code === undefined) heading = groups['heading'] ?? '';
+    else blocks.push({ heading, language, code: code.replaceAll(new RegExp(`^${indent}`, 'gmu'), '') });
+  }
+  return blocks;
+}
+
+/** Returns the code of the blocks in one language below a heading. Throws if there is none. */
+export function codeBelow(page: string, heading: string, language: string): readonly string[] {
+  const found = blocksOf(page).filter((block) => block.heading === heading && block.language === language);
+  if (found.length === 0) throw new Error(`${page} has no ${language} block below "${heading}"`);
+  return found.map(({ code }) => code);
+}

@@ -1,0 +1,146 @@
+/** `quorate recover` on clusters without zones. */
+import { existsSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+import { endpointsOf } from '../../support/harness/cluster.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { caughtUp, stateOf } from '../../support/agreement.ts';
+import { type Cluster, type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
+import { lostPuts, PutLoad } from '../../support/put-load.ts';
+import { type Ended, quorate } from './cli-process.ts';
+
+function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<Ended> {
+  return quorate([...args, '--endpoints', endpointsOf(nodes)]);
+}
+
+const refused = (text: string) => ({
+  code: 4,
+  err: expect.stringMatching(new RegExp(`error\\[RECOVERY_REJECTED\\]: .*${text}`)),
+});
+
+function nodesOf(cluster: Cluster, ...ids: readonly string[]): readonly LocalNode[] {
+  return ids.map((id) => cluster.node(id));
+}
+
+async function killAll(nodes: readonly LocalNode[]): Promise<void> {
+  await Promise.all(nodes.map((node) => node.kill9()));
+}
+
+async function reachesPhase(node: LocalNode, phase: string): Promise<void> {
+  await waitFor(`${node.id} is ${phase}`, async () =>
+    (await node.status()).phase === phase ? true : undefined,
+  );
+}
+
+test('one survivor of three becomes a cluster, which a running client follows', async () => {
+  await using cluster = await startCluster();
+  const db = await cluster.connect();
+  const { revision } = await db.put('before', 'the loss');
+  await caughtUp(cluster);
+  const survivor = nodesOf(cluster, 'n3');
+  await killAll(nodesOf(cluster, 'n1', 'n2'));
+
+  const file = path.join(cluster.backend.folder, 'survivor.snapshot');
+  expect(await run(survivor, 'snapshot', 'save', file, '--local')).toMatchObject({ code: 0 });
+  const verified = await quorate(['snapshot', 'verify', file, '--output', 'json']);
+  expect(JSON.parse(verified.out)).toMatchObject({ revision, keys: 1 });
+
+  expect(await run(survivor, 'recover')).toMatchObject(refused('writes may be lost'));
+  expect(await run(survivor, 'recover', '--accept-loss')).toMatchObject({ code: 0 });
+  expect((await db.put('after', 'the loss', { timeoutMs: 30_000 })).revision).toBeGreaterThan(revision);
+  expect((await db.get('before'))?.text()).toBe('the loss');
+});
+
+test('two survivors of five: refusals, what clients see, the lost writes, and the way back', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ nodes: 5 });
+  const [old, survivors] = [nodesOf(cluster, 'n1', 'n2', 'n3'), nodesOf(cluster, 'n4', 'n5')];
+  const [n1, n4] = [cluster.node('n1'), cluster.node('n4')];
+  const db = await cluster.connect();
+  await db.fences.set('jobs/', { lock: 'nightly' });
+  const lock = await db.lock('nightly', { ttlMs: 60_000 });
+  const cache = await db.cache({ prefix: 'cached/' });
+  const batches = db.watch({ prefix: 'watched/' })[Symbol.asyncIterator]();
+  const watched = batches.next().catch((error: unknown) => error);
+  await db.put('cached/kept', '1');
+  await caughtUp(cluster);
+  expect(await run(survivors, 'recover', '--accept-loss')).toMatchObject(refused('leads it'));
+
+  await killAll(survivors);
+  await cache.waitFor((await db.put('cached/lost', '1', { timeoutMs: 30_000 })).revision);
+  await killAll(old);
+  for (const node of survivors) node.launch();
+  for (const node of survivors) await reachesPhase(node, 'serving');
+  const dryRun = await run(survivors, 'recover', '--dry-run');
+  expect(dryRun).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/the age of their data is not known.*ends all locks/su),
+  });
+  expect(await run(survivors, 'recover', '--without', 'n9')).toMatchObject({ code: 2 });
+  expect(await n4.status()).toMatchObject({ phase: 'serving' });
+
+  const recovered = await run(survivors, 'recover', '--accept-loss', '-o', 'json');
+  const { clusterId, members } = JSON.parse(recovered.out);
+  expect(members).toEqual(['n4', 'n5']);
+  await cache.waitFor((await db.put('cached/new', '1', { timeoutMs: 30_000 })).revision);
+  expect([...cache].map(({ key }) => key)).toEqual(['cached/kept', 'cached/new']);
+  expect(await watched).toMatchObject({ code: 'COMPACTED' });
+  await expect(db.put('jobs/state', 'x', { fence: lock })).rejects.toMatchObject({ code: 'FENCED' });
+  expect(await run(survivors, 'recover')).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('Recovered already'),
+  });
+  expect((await run(survivors, 'report')).out).toMatch(/majority-lost\s+-\s+n[45]\s+unknown\s+unknown/);
+
+  // The old majority returns, meets the successor, and keeps its data.
+  for (const node of old) node.launch();
+  for (const node of old) await reachesPhase(node, 'retired');
+  const lost = path.join(n1.dataDir, 'lost');
+  await waitFor('the old data is moved', async () =>
+    (await n1.status()).clusterId === null ? true : undefined,
+  );
+  for (const { id } of old)
+    expect(await run(survivors, 'member', 'add', id, '--timeout', '30s')).toMatchObject({ code: 0 });
+  const statuses = await caughtUp(cluster);
+  expect(new Set(statuses.map((status) => `${status.clusterId} ${stateOf(status)}`)).size).toBe(1);
+  expect(statuses[0]?.clusterId).toBe(clusterId);
+  expect((await run(survivors, 'export', '--lost', lost)).out).toContain('"cached/lost"');
+  expect(survivors.filter(({ dataDir }) => existsSync(path.join(dataDir, 'lost')))).toEqual([]);
+  expect(await run(survivors, 'recover')).toMatchObject(refused('leads it'));
+});
+
+test('with TLS and access rules, nodes that have lost their disks join the successor', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await planCluster({ tls: true });
+  await cluster.startAll();
+  const certs = path.join(cluster.backend.folder, 'certs');
+  const tls = ['--tls', path.join(certs, 'client')];
+  const rules = path.join(cluster.backend.folder, 'rules');
+  await writeFile(rules, 'user client all\nuser board observe\n');
+  expect(await run(cluster.nodes, 'access', 'apply', rules, ...tls)).toMatchObject({ code: 0 });
+  const token = (await run(cluster.nodes, 'access', 'token', 'add', 'board', ...tls)).out.trim();
+  const db = await cluster.connect();
+  const load = new PutLoad(db);
+  await waitFor('some load', () => (load.acknowledged.size > 100 ? true : undefined));
+  await load.stop();
+  await caughtUp(cluster);
+  const wiped = nodesOf(cluster, 'n1', 'n2');
+  await killAll(wiped);
+  for (const node of wiped) {
+    await rm(node.dataDir, { recursive: true });
+    node.launch();
+    await reachesPhase(node, 'starting');
+  }
+
+  const denied = await run(nodesOf(cluster, 'n3'), 'recover', '--dry-run', ...tls, '--access-token', token);
+  expect(denied.err).toContain('PERMISSION_DENIED');
+  const recovered = await run(cluster.nodes, 'recover', '--accept-loss', '-o', 'json', ...tls);
+  expect(JSON.parse(recovered.out)).toMatchObject({ members: ['n1', 'n2', 'n3'] });
+  await cluster.node('n3').kill9();
+  await db.put('without', 'the founder', { timeoutMs: 30_000 });
+  expect(await lostPuts(db, load)).toEqual([]);
+});

@@ -1,0 +1,107 @@
+/** What a restored cluster does with the revisions, tokens and leases of the clusters before it. */
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+import { type Cluster, startCluster } from '../../support/cluster.ts';
+import { quorate } from './cli-process.ts';
+import { planRestored } from './restored-cluster.ts';
+
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
+
+async function saved(cluster: Cluster): Promise<string> {
+  const file = path.join(cluster.backend.folder, 'saved');
+  const ended = await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints]);
+  expect(ended, ended.err).toMatchObject({ code: 0 });
+  return file;
+}
+
+async function restored(file: string, old: Cluster, folder: string): Promise<Cluster> {
+  const { restore, fresh } = await planRestored(file, old, folder);
+  const ended = await quorate(restore);
+  expect(ended, ended.err).toMatchObject({ code: 0 });
+  return await fresh.startOrDispose();
+}
+
+/** Calls a method of etcd's API, and returns the first line of the response that has `wanted`. */
+async function etcd(cluster: Cluster, method: string, request: object, wanted = '{'): Promise<unknown> {
+  const url = `http://${(await cluster.leader()).client}/v3/${method}`;
+  const { body } = await fetch(url, { method: 'POST', body: JSON.stringify(request) });
+  let text = '';
+  for await (const chunk of body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    text += chunk;
+    if (text.includes(wanted) && text.trimEnd().endsWith('}')) break;
+  }
+  return JSON.parse(text.split('\n').find((line) => line.includes(wanted)) ?? text);
+}
+
+test('a second restore of one file issues higher tokens and other lease ids, and ends the watches of the first', {
+  tags: ['long'],
+}, async () => {
+  await using old = await startCluster({ nodes: 1 });
+  const file = await saved(old);
+  await using first = await restored(file, old, 'first');
+  const one = await first.connect();
+  const lease = await one.leases.grant({ ttlMs: 60_000 });
+  for (let count = 0; count < 20; count += 1) await one.increment('n');
+  const { token } = await one.lock('x');
+
+  await using second = await restored(file, old, 'second');
+  const two = await second.connect();
+  expect.soft((await two.leases.grant({ ttlMs: 60_000 })).id).not.toBe(lease.id);
+  expect((await two.lock('x')).token).toBeGreaterThan(token);
+  for (const from of [2, token + 1]) {
+    const changes = two.watch('n', { from })[Symbol.asyncIterator]();
+    await expect(changes.next()).rejects.toMatchObject({ code: 'COMPACTED' });
+    const create = { create_request: { key: base64('n'), start_revision: from } };
+    expect(await etcd(second, 'watch', create, 'canceled')).toMatchObject({
+      result: { canceled: true, compact_revision: expect.any(String) },
+    });
+  }
+});
+
+test('no holder from before a restore can use its token or its lease, also after a restart', {
+  tags: ['long'],
+}, async () => {
+  await using old = await startCluster({ nodes: 1 });
+  const db = await old.connect();
+  const hold = { ttlMs: 60_000 };
+  await db.queue('q').push('item');
+  const holds = [
+    await db.lock('x', hold),
+    await db.election('e').campaign('me', hold),
+    await db.semaphore('s', 2).acquire(hold),
+    await db.queue('q').take(hold),
+  ];
+  const lease = String((await db.leases.grant(hold)).id);
+  const waiter = { name: base64('etcd'), lease };
+  const won = await etcd(old, 'election/campaign', waiter);
+  const short = await db.lock('short', { ttlMs: 3_000 });
+  const file = await saved(old);
+
+  await using fresh = await restored(file, old, 'restored');
+  const other = await fresh.connect();
+  await using next = await other.lock('short');
+  expect(next.token, 'the old lease has ended by itself').toBeGreaterThan(short.token);
+  await fresh.restart(await fresh.leader());
+  for (const { waitQueue, token } of holds) {
+    const fence = { waitQueue, token };
+    await expect(other.put('k', 'v', { fence }), waitQueue).rejects.toMatchObject({ code: 'FENCED' });
+    await expect(other.txn({ do: [{ delete: 'k', fence }] }), waitQueue).rejects.toMatchObject({
+      code: 'FENCED',
+    });
+    expect(await other.verify(fence), waitQueue).toEqual({ holds: false, current: undefined });
+  }
+  expect(
+    (await other.lockStatus('x')).holder,
+    'its sequential key keeps the next holder waiting',
+  ).toBeDefined();
+  await expect(other.leases.renew(BigInt(lease))).rejects.toMatchObject({ code: 'LEASE_NOT_FOUND' });
+  expect(await etcd(fresh, 'lease/keepalive', { ID: lease })).not.toHaveProperty('result.TTL');
+  const notFound = { message: 'etcdserver: requested lease not found' };
+  expect(await etcd(fresh, 'lock/lock', waiter)).toMatchObject(notFound);
+  expect(await etcd(fresh, 'election/campaign', waiter)).toMatchObject(notFound);
+  expect(await etcd(fresh, 'lock/lock', { name: base64('new'), lease })).toMatchObject(notFound);
+  expect(await etcd(fresh, 'election/proclaim', Object.assign({ value: base64('v') }, won))).toMatchObject({
+    message: 'election: not leader',
+  });
+});

@@ -1,0 +1,211 @@
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { describe, expect, test } from 'vitest';
+
+import { initWhile } from '../../support/harness/status.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { quorate, Running } from './cli-process.ts';
+
+interface Place extends AsyncDisposable {
+  readonly folder: string;
+  readonly data: string;
+  readonly client: string;
+  readonly peer: string;
+  /** The arguments of `start` for a one-node cluster. */
+  readonly args: readonly string[];
+}
+
+async function place(): Promise<Place> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-start-'));
+  const [client = '', peer = ''] = await freeAddresses(2);
+  const data = path.join(folder, 'data');
+  const args = [
+    'start',
+    '--id',
+    'n1',
+    '--data',
+    data,
+    '--cluster',
+    'one',
+    '--peers',
+    `n1=${peer}`,
+    '--client',
+    client,
+  ];
+  return { folder, data, client, peer, args, [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
+}
+
+test('a node prints one line on standard output when it is ready, logs to standard error, and stops with 0', async () => {
+  await using there = await place();
+  await using node = new Running(there.args);
+  await initWhile(there, node.prints(/"event":"ready"/));
+  expect(
+    node.out
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toEqual([{ event: 'ready', id: 'n1', pid: node.pid, client: there.client, peer: there.peer }]);
+  node.signal('SIGTERM');
+  const { err, ...ended } = await node.ended;
+  expect(ended).toMatchObject({ code: 0, signal: null });
+  for (const line of err.trimEnd().split('\n')) expect(JSON.parse(line)).toMatchObject({ node: 'n1' });
+});
+
+test('all settings can be in a file or in variables, and a node with log level silent logs nothing', async () => {
+  await using there = await place();
+  const file = path.join(there.folder, 'n1.json');
+  const settings = {
+    '//': 'a comment',
+    cluster: 'one',
+    data: there.data,
+    peers: { n1: there.peer },
+    client: there.client,
+  };
+  await writeFile(file, JSON.stringify(settings));
+  await using node = new Running(['start'], {
+    QUORATE_CONFIG: file,
+    QUORATE_ID: 'n1',
+    QUORATE_LOG_LEVEL: 'silent',
+  });
+  await initWhile(there, node.prints(/"event":"ready"/));
+  node.signal('SIGINT');
+  expect(await node.ended).toMatchObject({ code: 0, err: '' });
+});
+
+test('a node that waits for others names them, and also stops with 0', async () => {
+  await using there = await place();
+  const [other] = await freeAddresses(1);
+  const peers = `n1=${there.peer},n2=${other}`;
+  await using node = new Running([...there.args, '--peers', peers]);
+  await node.logs(/run quorate init once.*lost its data, do not run it.*Not connected: n2/);
+  node.signal('SIGTERM');
+  expect(await node.ended).toMatchObject({ code: 0, out: '' });
+});
+
+test('a node continues if its ready line cannot be written', async () => {
+  await using there = await place();
+  await using node = new Running(there.args);
+  node.stopReading();
+  await initWhile(there, node.logs(/EPIPE.*the ready line cannot be written/));
+  node.signal('SIGTERM');
+  expect(await node.ended).toMatchObject({ code: 0, err: expect.stringContaining('"signal":"SIGTERM"') });
+});
+
+test('without a terminal, as with nohup, a hangup does not stop a node', async () => {
+  await using there = await place();
+  await using node = new Running(there.args);
+  await initWhile(there, node.prints(/"event":"ready"/));
+  node.signal('SIGHUP');
+  await node.logs(/SIGHUP ignored/);
+  node.signal('SIGTERM');
+  expect(await node.ended).toMatchObject({ code: 0, err: expect.stringContaining('"signal":"SIGTERM"') });
+});
+
+describe('invalid input ends with a code, an error message and a hint, and changes no data', () => {
+  test('a port in use', async () => {
+    await using there = await place();
+    for (const address of [there.client, there.peer]) {
+      const server = createServer();
+      await new Promise<void>((resolve) => {
+        const [host, port] = address.split(':');
+        server.listen(Number(port), host, resolve);
+      });
+      const { code, out, err } = await quorate(there.args);
+      expect(err).toMatch(new RegExp(`^error\\[ADDRESS_IN_USE\\]: .*${address.split(':')[1]}`, 'm'));
+      expect({ code, out }).toEqual({ code: 1, out: '' });
+      await new Promise((resolve) => {
+        server.close(resolve);
+      });
+    }
+  });
+
+  test('a second process on the same data directory', async () => {
+    await using there = await place();
+    await using node = new Running(there.args);
+    await initWhile(there, node.prints(/"event":"ready"/));
+    const [client = '', peer = ''] = await freeAddresses(2);
+    const second = await quorate([...there.args, '--client', client, '--peers', `n1=${peer}`]);
+    expect(second.err).toMatch(/^error\[DATA_LOCKED\]: .*\nhint: /m);
+    expect(second).toMatchObject({ code: 1, out: '' });
+  });
+
+  test('a data directory of another program', async () => {
+    await using there = await place();
+    await mkdir(there.data);
+    await writeFile(path.join(there.data, 'letter.txt'), 'mine');
+    const { code, out, err } = await quorate(there.args);
+    expect(err).toMatch(/^error\[DATA_DIR_UNUSABLE\]: /m);
+    expect({ code, out }).toEqual({ code: 1, out: '' });
+    expect(await readdir(there.data)).toEqual(['letter.txt']);
+  });
+
+  test('a data directory that is a file or below one', async () => {
+    await using there = await place();
+    await writeFile(there.data, 'mine');
+    for (const data of [there.data, path.join(there.data, 'below')]) {
+      const { code, err } = await quorate([...there.args, '--data', data]);
+      expect(err).toMatch(/^error\[DATA_DIR_UNUSABLE\]: /m);
+      expect(code).toBe(1);
+    }
+  });
+
+  test('the data directory of another node', async () => {
+    await using there = await place();
+    await using node = new Running(there.args);
+    await initWhile(there, node.prints(/"event":"ready"/));
+    node.signal('SIGTERM');
+    await node.ended;
+    const args = there.args.map((word) => (word === 'n1' ? 'n9' : word.replace(/^n1=/, 'n9=')));
+    const { code, err } = await quorate(args);
+    expect(err).toMatch(/^error\[WRONG_NODE\]: /m);
+    expect(code).toBe(1);
+  });
+
+  test('a node with data uses its log: other peers or addresses in its settings do not prevent it from joining', async () => {
+    await using there = await place();
+    await using founder = new Running(there.args);
+    await initWhile(there, founder.prints(/"event":"ready"/));
+    founder.signal('SIGTERM');
+    await founder.ended;
+    const [moved = '', other = ''] = await freeAddresses(2);
+    await using again = new Running([...there.args, '--peers', `n2=${other},n1=${moved}`]);
+    await again.prints(/"event":"ready"/);
+  });
+
+  test('the data of another cluster', async () => {
+    await using there = await place();
+    await using founder = new Running(there.args);
+    await initWhile(there, founder.prints(/"event":"ready"/));
+    founder.signal('SIGTERM');
+    await founder.ended;
+    const { code, out, err } = await quorate([...there.args, '--cluster', 'staging']);
+    expect(err).toMatch(/^error\[WRONG_CLUSTER\]: .* belongs to cluster "one", not to "staging"\nhint: /m);
+    expect({ code, out }).toEqual({ code: 1, out: '' });
+  });
+
+  test('misspelt, missing or insecure settings', async () => {
+    await using there = await place();
+    const file = path.join(there.folder, 'n1.json');
+    await writeFile(file, JSON.stringify({ hartbeatMs: 50 }));
+    const cases: readonly (readonly [readonly string[], RegExp])[] = [
+      [
+        ['--config', file],
+        /^error\[CONFIG_INVALID\]: "hartbeatMs" in .*\nhint: did you mean "heartbeatMs"\?$/m,
+      ],
+      [
+        ['--client', '0.0.0.0:7400'],
+        /^error\[CONFIG_INVALID\]: client is 0\.0\.0\.0:7400.*\nhint: .*--insecure/m,
+      ],
+      [['--peers', 'n2=127.0.0.1:7401'], /^error\[CONFIG_INVALID\]: peers does not name this node/m],
+      [['--hartbeat-ms', '50'], /^error\[INVALID_ARGUMENT\]: unknown option '--hartbeat-ms'/m],
+    ];
+    for (const [more, sentence] of cases) {
+      const { code, out, err } = await quorate([...there.args, ...more]);
+      expect(err).toMatch(sentence);
+      expect({ code, out }).toEqual({ code: 2, out: '' });
+    }
+    expect(await readdir(there.folder)).toEqual(['n1.json']);
+  });
+});

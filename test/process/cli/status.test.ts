@@ -1,0 +1,62 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { expect, test } from 'vitest';
+
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { STATUS_TIMEOUT_MS } from '../../../src/wire/defaults.ts';
+import { startCluster } from '../../support/cluster.ts';
+import { quorate, Running } from './cli-process.ts';
+
+/** Browsers and `fetch` refuse this port, but a node can use it. */
+const SHUNNED_PORT = 6_000;
+
+async function check(endpoints: string) {
+  return await quorate(['status', '--check', '-o', 'raw', '--endpoints', endpoints]);
+}
+
+test('status --check knows all members, with any endpoints', async () => {
+  await using cluster = await startCluster();
+  const [nobody = ''] = await freeAddresses(1);
+  const [first, , last] = cluster.nodes;
+  if (first === undefined || last === undefined) throw new Error('there are three nodes');
+  const one = `quorate://${first.client}`;
+  expect(await check(`${one},${nobody}`), 'a silent endpoint is no member').toMatchObject({
+    code: 0,
+    err: '',
+  });
+  await last.stop();
+  const { code, out, err } = await check(one);
+  expect({ code, err }).toEqual({ code: 7, err: expect.stringContaining(`${last.id} is not reachable`) });
+  expect(out).toContain(`${last.id}\tdown\t`);
+  await using unread = new Running(['status', '--check', '--endpoints', one]);
+  unread.stopReading();
+  expect(await unread.ended, 'whether somebody reads the table or not').toMatchObject({ code: 7 });
+});
+
+test('status works with every port', async () => {
+  const [address = ''] = await freeAddresses(1);
+  const [host = ''] = address.split(':');
+  const server = createServer((_, response) => response.writeHead(418).end());
+  await new Promise<void>((resolve) => {
+    server.listen(SHUNNED_PORT, host, resolve);
+  });
+  const { err } = await quorate(['status', '--endpoints', `quorate://${host}:${SHUNNED_PORT}`]);
+  server.close();
+  expect(err).toContain('the node returned HTTP 418');
+});
+
+test.each(['status', 'doctor'])(
+  '%s waits for a slow node as long as --timeout says',
+  { tags: ['long'] },
+  async (command) => {
+    const [address = ''] = await freeAddresses(1);
+    const [host = '', port] = address.split(':');
+    const server = createServer((_, response) => {
+      response.setTimeout(STATUS_TIMEOUT_MS + 500, () => response.writeHead(418).end());
+    });
+    await once(server.listen(Number(port), host), 'listening');
+    const { err } = await quorate([command, '--timeout', '60s', '--endpoints', address]);
+    server.close();
+    expect(err).toContain('the node returned HTTP 418');
+  },
+);

@@ -1,0 +1,18 @@
+/** Runs the command line in a separate terminal (`script` of util-linux). Standard input is typed into it. */
+import { spawn } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+
+const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
+const line = [process.execPath, MAIN, ...process.argv.slice(2)].map(
+  (word) => `'${word.replaceAll("'", String.raw`'\''`)}'`,
+);
+// Without `exec`, some shells stay as the parent of the command, and would end after the Ctrl-C that is meant for
+// it.
+const terminal = spawn(
+  'script',
+  ['--quiet', '--return', '--command', `exec ${line.join(' ')}`, '/dev/null'],
+  {
+    stdio: 'inherit',
+  },
+);
+terminal.on('exit', (code) => process.exit(code ?? 1));

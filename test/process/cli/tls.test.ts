@@ -1,0 +1,126 @@
+import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { expect, test } from 'vitest';
+
+import { initWhile } from '../../support/harness/status.mjs';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { quorate, Running } from './cli-process.ts';
+
+interface Place extends AsyncDisposable {
+  readonly folder: string;
+  readonly client: string;
+  readonly peers: string;
+}
+
+async function place(): Promise<Place> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-tls-'));
+  const [client = '', peer = ''] = await freeAddresses(2);
+  return {
+    folder,
+    client,
+    peers: `n1=${peer}`,
+    [Symbol.asyncDispose]: () => rm(folder, { recursive: true }),
+  };
+}
+
+async function filesIn(folder: string): Promise<readonly string[]> {
+  const found = await readdir(folder, { recursive: true, withFileTypes: true });
+  return found.filter((each) => each.isFile()).map(({ parentPath, name }) => path.join(parentPath, name));
+}
+
+test('two commands create all certificates for a cluster and its clients, and without them no request is served', {
+  tags: ['long'],
+}, async () => {
+  await using there = await place();
+  const certs = path.join(there.folder, 'certs');
+  const host = there.client.replace(/:.*/u, '');
+  const made = await quorate(['certs', '--dir', certs, '--peers', there.peers, '--names', host]);
+  expect(made).toMatchObject({ code: 0, out: `${certs}/n1\n${certs}/client\n${certs}/root\n` });
+  for (const file of await filesIn(certs)) expect((await stat(file)).mode & 0o777).toBe(0o600);
+
+  const data = path.join(there.folder, 'data');
+  const args = ['start', '--id', 'n1', '--data', data, '--cluster', 'one', '--peers', there.peers];
+  const secured = ['--client', there.client, '--tls', path.join(certs, 'n1')];
+  await using node = new Running([...args, ...secured]);
+  await initWhile({ client: there.client, tls: path.join(certs, 'root') }, node.prints(/"event":"ready"/));
+  const endpoints = ['--endpoints', there.client];
+  const tls = ['--tls', path.join(certs, 'client')];
+  expect(await quorate(['put', 'a', 'b', ...endpoints, ...tls])).toMatchObject({ code: 0 });
+  expect(await quorate(['status', '--check', ...endpoints, ...tls])).toMatchObject({ code: 0 });
+  expect(
+    await quorate(['snapshot', 'save', path.join(there.folder, 'saved'), ...endpoints, ...tls]),
+  ).toMatchObject({
+    code: 0,
+  });
+
+  const restore = ['--peers', there.peers, '--cluster', 'one', '--dir', path.join(there.folder, 'restored')];
+  expect((await quorate(['snapshot', 'restore', path.join(there.folder, 'saved'), ...restore])).err).toMatch(
+    /revoked or changed later are valid again.*\n.*need --tls/u,
+  );
+
+  const token = (await quorate(['access', 'token', 'add', 'ci', ...endpoints, ...tls])).out.trim();
+  // With a token, a client needs only the CA's certificate.
+  await rm(path.join(certs, 'client', 'tls.crt'));
+  await rm(path.join(certs, 'client', 'tls.key'));
+  const env = { QUORATE_ENDPOINTS: there.client, QUORATE_TLS: path.join(certs, 'client') };
+  const shown = { ...env, QUORATE_ACCESS_TOKEN: token };
+  expect(await quorate(['get', 'a'], { env: shown })).toMatchObject({ code: 0, out: 'b' });
+  expect(await quorate(['status'], { env: shown })).toMatchObject({ code: 0 });
+  const wrong = `${token}x`;
+  for (const command of [['get', 'a'], ['status']]) {
+    const rejected = await quorate(command, { env: { ...env, QUORATE_ACCESS_TOKEN: wrong } });
+    expect(rejected).toMatchObject({ code: 1, err: expect.stringContaining('error[UNAUTHENTICATED]') });
+    expect(rejected.err).toContain('the token is unknown');
+    expect(rejected.err).not.toContain(wrong);
+  }
+  for (const command of [['get', 'a'], ['status']]) {
+    const lacksCa = await quorate([...command, ...endpoints], { env: { QUORATE_ACCESS_TOKEN: token } });
+    expect(lacksCa.err).toMatch(/signed by an unknown CA.*\n.*--tls DIR or QUORATE_TLS/u);
+    const asNode = await quorate([...command, ...endpoints, '--tls', path.join(certs, 'n1')]);
+    expect(asNode.err).toContain('the certificate of node n1 is only for connections between nodes');
+  }
+  const plain = await quorate(['get', 'a', ...endpoints]);
+  expect(plain.err).toContain('error[PROTOCOL_MISMATCH]');
+  expect(plain.err).toContain('this port speaks TLS');
+  expect(node.err).not.toContain(token);
+});
+
+test('running the command again renews the certificates and keeps the CA', async () => {
+  await using there = await place();
+  const certs = path.join(there.folder, 'certs');
+  const read = async (file: string): Promise<string> => await readFile(path.join(certs, file), 'utf8');
+  const args = ['certs', '--dir', certs, '--peers', there.peers];
+  await quorate(args);
+  const before = [await read('ca.crt'), await read('n1/tls.crt')];
+  expect(await quorate(args)).toMatchObject({ code: 0 });
+  expect([await read('ca.crt'), await read('n1/ca.crt')]).toEqual([before[0], before[0]]);
+  expect(await read('n1/tls.crt')).not.toBe(before[1]);
+  await rm(path.join(certs, 'ca.key'));
+  expect(await quorate(args)).toMatchObject({ code: 2, err: expect.stringContaining('ca.key is missing') });
+});
+
+test('a node does not start with the certificate of another one, or on a network without TLS', async () => {
+  await using there = await place();
+  const certs = path.join(there.folder, 'certs');
+  await quorate(['certs', '--dir', certs, '--peers', `${there.peers},n2=127.0.0.1:1`]);
+  const args = [
+    'start',
+    '--id',
+    'n1',
+    '--data',
+    path.join(there.folder, 'data'),
+    '--cluster',
+    'one',
+    '--peers',
+    there.peers,
+  ];
+  const other = await quorate([...args, '--client', there.client, '--tls', path.join(certs, 'n2')]);
+  expect(other).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('is the certificate of n2, not of n1'),
+  });
+  const open = await quorate([...args, '--client', '0.0.0.0:7400']);
+  expect(open).toMatchObject({ code: 2, err: expect.stringContaining('quorate certs makes') });
+});

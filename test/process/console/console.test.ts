@@ -1,0 +1,368 @@
+/**
+ * @module-tag chromium
+ * @module-tag long
+ */
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { connect, type Db } from '../../../src/client/index.ts';
+import { quorate } from '../cli/cli-process.ts';
+import { planCluster } from '../../support/cluster.ts';
+import { openBrowser, reads } from './browser.ts';
+
+const MANY_KEYS = 100_000;
+const KEYS_IN_TXN = 100;
+const PHONE = { viewport: { width: 375, height: 720 } };
+const CONFIG = '{"host":"db1.internal","pool":20,"id":9007199254740993,"tls":true}';
+
+let browser: Browser;
+let cluster: Cluster;
+let db: Db;
+
+beforeAll(async () => {
+  [browser, cluster] = await Promise.all([openBrowser(), Cluster.start()]);
+  db = await connect(cluster.endpoints, { clientName: 'billing', timeoutMs: 30_000 });
+});
+
+afterAll(async () => {
+  await Promise.all([browser.close(), db.close()]);
+  await cluster.dispose();
+});
+
+/** Opens a view. The test fails if the page throws, or breaks its content security policy. */
+async function open(
+  view: string,
+  options: BrowserContextOptions = {},
+  node = cluster.nodes[0]?.client,
+): Promise<Page> {
+  const page = await browser.newPage(options);
+  const complaints: string[] = [];
+  page.on('pageerror', ({ message }) => complaints.push(message));
+  page.on('console', (line) => {
+    if (line.type() === 'error' && !/Failed to load resource|WebSocket connection/u.test(line.text()))
+      complaints.push(line.text());
+  });
+  onTestFinished(async () => {
+    await page.close();
+    expect(complaints).toEqual([]);
+  });
+  await page.goto(`http://${node}/#/${view}`);
+  return page;
+}
+
+/** Saves a picture if CONSOLE_PICTURES names a folder, and checks that the page is not wider than the window. */
+async function look(page: Page, name: string): Promise<void> {
+  const folder = process.env['CONSOLE_PICTURES'];
+  if (folder !== undefined) await page.screenshot({ path: path.join(folder, `${name}.png`) });
+  expect(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), name).toBe(0);
+}
+
+/** Presses Tab until the control with this text has the focus, and then Enter. */
+async function choose(page: Page, text: string): Promise<void> {
+  await page.locator('a, button', { hasText: text }).first().waitFor();
+  for (let presses = 0; (await page.evaluate('document.activeElement.textContent')) !== text; presses += 1) {
+    expect(presses, `Tab reaches "${text}"`).toBeLessThan(60);
+    await page.keyboard.press('Tab');
+  }
+  await page.keyboard.press('Enter');
+}
+
+async function click(page: Page, name: string, within = 'main'): Promise<void> {
+  await page.locator(within).getByRole('button', { name, exact: true }).first().click();
+}
+
+test('with the keyboard alone, a user finds when a key changed and what it was, and reverts it', async () => {
+  await db.put('config/db', CONFIG);
+  await db.put('config/db', CONFIG.replace('20', '2'));
+  const page = await open('');
+  await choose(page, 'Keys');
+  await choose(page, 'config/');
+  await choose(page, 'db');
+  await reads(page, '"id": 9007199254740993', '.value');
+  await look(page, 'value');
+  await choose(page, 'History');
+  await reads(page, /Changed about \d+ s ago/u, '.versions');
+  await reads(page, '"pool": 20,', '.removed');
+  await look(page, 'history');
+  await choose(page, 'Revert to this');
+  await choose(page, 'Revert');
+  await reads(page, 'has the value of revision', '.toast');
+  expect((await db.get('config/db'))?.text()).toBe(CONFIG);
+});
+
+test('an edit or a deletion does not overwrite a change that the user has not seen, and an edit keeps the expiry', async () => {
+  const page = await open('keys?tab=new', { colorScheme: 'dark' });
+  await page.getByLabel('Key', { exact: true }).fill('draft');
+  await page.locator('textarea').fill('first');
+  await click(page, 'Save');
+  await page.getByRole('link', { name: 'Edit' }).click();
+  await page.locator('textarea').fill('mine');
+  await db.put('draft', 'theirs', { ttlMs: 3_600_000 });
+  await reads(page, 'Another client has changed this key');
+  await click(page, 'Save');
+  await reads(page, 'Nothing was written');
+  await look(page, 'conflict');
+  await click(page, 'Let my value replace that change');
+  await click(page, 'Save');
+  await reads(page, 'mine', '.value');
+  expect((await db.get('draft'))?.remainingMs).toBeGreaterThan(0);
+  await page.getByRole('link', { name: 'Edit' }).click();
+  await page.locator('textarea').fill('lasting');
+  await page.getByLabel('Expires after').fill('0');
+  await click(page, 'Save');
+  await reads(page, 'lasting', '.value');
+  expect((await db.get('draft'))?.remainingMs).toBeUndefined();
+
+  await click(page, 'Delete');
+  await db.put('draft', 'newer');
+  await reads(page, 'newer', '.value');
+  await click(page, 'Delete', 'dialog');
+  await reads(page, 'Nothing was written', 'dialog');
+  await page.keyboard.press('Escape');
+  await click(page, 'Delete');
+  await click(page, 'Delete', 'dialog');
+  await reads(page, 'This key does not exist');
+
+  await page.getByRole('link', { name: 'Recent changes' }).click();
+  await reads(page, /draftDeletedabout/u);
+  await look(page, 'changes');
+  await db.compact((await db.get('config/db'))?.modRevision ?? 1);
+  await page.reload();
+  await page.locator('.list').getByRole('link', { name: 'draft' }).first().click();
+  await click(page, 'Revert to this');
+  await click(page, 'Revert', 'dialog');
+  await reads(page, 'Current');
+  expect((await db.get('draft'))?.text()).toBe('newer');
+});
+
+test('markup, hidden characters, binary keys and large values are shown as what they are', async () => {
+  await db.put('evil/a\u202Etxt\n', '<img src=x onerror="document.title = 1">\u001B[2J');
+  await db.put('evil/\uDCFF', Uint8Array.of(0, 1, 255));
+  await db.put('evil/deep', `${'['.repeat(400_000)}${']'.repeat(400_000)}`);
+  const page = await open('keys?prefix=evil/');
+  await page.getByRole('link', { name: String.raw`a\u{202e}txt\x0a` }).click();
+  await reads(page, String.raw`<img src=x onerror="document.title = 1">\x1b[2J`, '.value');
+  expect(await page.locator('main img').count()).toBe(0);
+  await look(page, 'hostile');
+  await page.getByRole('link', { name: String.raw`\xff` }).click();
+  await page.reload();
+  await reads(page, '00 01 ff', '.value.binary');
+  await page.getByRole('link', { name: 'deep' }).click();
+  await reads(page, 'Only the first 20,000 characters are shown');
+});
+
+test('keys that differ only in spaces look different', async () => {
+  for (const name of [' ', 'a', 'a ', 'a b', 'a\u00A0b']) await db.put(`spaces/${name}`, '');
+  const page = await open('keys?prefix=spaces/');
+  await reads(page, 'a b', '.tree');
+  const names = await page.locator('.tree .key').allTextContents();
+  expect(names.join('|')).toBe(String.raw`\x20|a|a\x20|a b|a\u{a0}b`);
+});
+
+test('the history shows a change at the end of a long line', async () => {
+  for (const end of ['old', 'new']) await db.put('long-line', 'x'.repeat(1_500) + end);
+  const page = await open('keys?key=long-line&tab=history');
+  expect(await page.locator('.removed').first().textContent()).toMatch(/…x+old$/u);
+  expect(await page.locator('.added').first().textContent()).toMatch(/…x+new$/u);
+});
+
+test('an old version can be read whole, and its time is not called unknown while it loads', async () => {
+  for (const value of [CONFIG, '{}']) await db.put('whole', value);
+  const page = await open('keys?key=whole');
+  await reads(page, 'ago', '.facts');
+  await page.route('**/v1/ages*', () => {});
+  await page.getByRole('link', { name: 'History' }).click();
+  expect.soft(await page.locator('.versions').textContent()).not.toContain('time unknown');
+  await page.getByRole('button', { name: 'Show the whole value' }).last().click();
+  await reads(page, '"pool": 20', '.value');
+  await look(page, 'whole');
+  await reads(page, 'time unknown');
+});
+
+test('recent changes reach back past the writes to other keys, and their pages leave out nothing', async () => {
+  await Promise.all(Array.from({ length: 250 }, (_, at) => db.put(`calm/${at}`, '')));
+  await Promise.all(Array.from({ length: 700 }, () => db.put('busy', '')));
+  const page = await open('keys?prefix=calm/&tab=changes');
+  const rows = page.locator('.list a');
+  const seen: string[] = [];
+  for (;;) {
+    const footer = await page.getByText('From revision').innerText();
+    expect(await rows.count()).toBeGreaterThan(0);
+    seen.push(...(await rows.allTextContents()));
+    if (seen.length >= 250) break;
+    await page.locator('.details').getByRole('link', { name: 'Next page' }).click();
+    await page.getByText(footer).waitFor({ state: 'detached' });
+  }
+  expect([seen.length, new Set(seen).size]).toEqual([250, 250]);
+});
+
+test('a new key does not replace one that exists, and neither a link nor Back discards what was typed', async () => {
+  await db.put('taken', 'theirs');
+  const page = await open('keys?tab=new');
+  await page.getByLabel('Key', { exact: true }).fill('taken');
+  await page.locator('textarea').fill('mine');
+  await click(page, 'Save');
+  expect.soft(await page.locator('.notice.bad').textContent()).toContain('exists already');
+  await page.getByRole('link', { name: 'Locks' }).click();
+  await click(page, 'Cancel', 'dialog');
+  await page.locator('dialog').waitFor({ state: 'detached' });
+  await page.evaluate('history.back()');
+  await click(page, 'Cancel', 'dialog');
+  await page.locator('dialog').waitFor({ state: 'detached' });
+  expect(page.url()).toContain('tab=new');
+  expect(await page.locator('textarea').inputValue()).toBe('mine');
+  await page.getByRole('link', { name: 'Locks' }).click();
+  await click(page, 'Discard', 'dialog');
+  await reads(page, 'Semaphores');
+});
+
+test('an action that fails after its dialog was closed is still reported', async () => {
+  const page = await open('');
+  const held: Route[] = [];
+  await page.route('**/v1/snapshot', (route) => void held.push(route));
+  await click(page, 'Back up');
+  await click(page, 'Download', 'dialog');
+  await expect.poll(() => held.length, { timeout: 30_000 }).toBe(1);
+  expect.soft(await page.locator('dialog').textContent()).not.toContain('Cancel');
+  await page.keyboard.press('Escape');
+  await held[0]?.abort();
+  await reads(page, 'This failed', '.toast');
+});
+
+test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases and clients', async () => {
+  const stuck = await db.lock('nightly', { who: 'worker-1' });
+  const next = db.lock('nightly', { who: 'worker-2' });
+  const mails = db.queue('mails', { maxAttempts: 1 });
+  await mails.push('{"to":"ada@example.org"}');
+  await (await mails.take()).fail(new Error('the mailbox is full'));
+  const page = await open('locks', { ...PHONE, colorScheme: 'dark' });
+  await reads(page, new RegExp(`worker-1${stuck.token}about .* ago.*worker-2`, 'u'));
+  await look(page, 'phone-locks');
+  await click(page, 'Release');
+  await look(page, 'phone-release');
+  await click(page, 'Release', 'dialog');
+  expect((await next).token).toBeGreaterThan(stuck.token);
+
+  await page.getByRole('link', { name: 'Queues' }).click();
+  await page.getByRole('link', { name: '1 dead' }).click();
+  await reads(page, 'the mailbox is full');
+  await look(page, 'phone-queues');
+  await click(page, 'Retry');
+  await click(page, 'Retry', 'dialog');
+  await reads(page, 'This queue has no dead jobs');
+  expect(await mails.counts()).toMatchObject({ waiting: 1, dead: 0 });
+
+  for (const [view, text] of [
+    ['leases', 'Revoke'],
+    ['clients', 'billing'],
+    ['keys?key=config/db&tab=history', 'Current'],
+    ['', 'Nodes'],
+  ] as const) {
+    await page.evaluate(`location.hash = '#/${view}'`);
+    await reads(page, text);
+    await look(page, `phone-${text}`);
+  }
+});
+
+test('the page of a follower transfers the leadership, and downloads a valid backup', async () => {
+  const old = await cluster.leader();
+  const follower = cluster.nodes.find((node) => node !== old);
+  const page = await open('', {}, follower?.client);
+  await click(page, 'Transfer leadership');
+  await page.getByLabel('New leader').selectOption({ label: follower?.id ?? '' });
+  await click(page, 'Transfer', 'dialog');
+  await reads(page, `${follower?.id} leads now`, '.toast');
+  await click(page, 'Back up');
+  const [backup] = await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
+  expect(await quorate(['snapshot', 'verify', await backup.path()])).toMatchObject({ code: 0 });
+});
+
+test('100,000 keys are paged, searched and updated live', { timeout: 120_000 }, async () => {
+  for (let first = 0; first < MANY_KEYS; first += 20 * KEYS_IN_TXN) {
+    const txns = Array.from({ length: 20 }, (_, txn) =>
+      Array.from({ length: KEYS_IN_TXN }, (__, at) => ({
+        put: `users/${String(first + txn * KEYS_IN_TXN + at).padStart(6, '0')}`,
+        value: '1',
+      })),
+    );
+    await Promise.all(txns.map((steps) => db.txn({ do: steps })));
+  }
+  const page = await open('keys');
+  await click(page, 'users/');
+  await page.getByRole('link', { name: 'Next page' }).click();
+  await reads(page, 'Keys 100,000');
+  await reads(page, '000199', '.tree');
+  expect(await page.locator('.tree .key').count()).toBe(100);
+  await db.put('users/000100-new', '1');
+  await reads(page, '000100-new', '.tree');
+  await look(page, 'many');
+  await page.fill('#search', '99999');
+  await page.keyboard.press('Enter');
+  await reads(page, 'users/099999', '.tree');
+});
+
+test('the page writes after its own node was killed, and still shows keys without a majority', async () => {
+  await db.put('survivor', 'old');
+  const [home, second] = cluster.nodes;
+  const page = await open('keys?key=survivor&tab=edit');
+  await page.locator('textarea').fill('new');
+  await home?.kill9();
+  await click(page, 'Save');
+  await reads(page, 'new', '.value');
+  await second?.kill9();
+  await reads(page, 'This page reaches no leader');
+  await page.evaluate(`location.hash = '#/keys?key=config/db'`);
+  await reads(page, 'db1.internal', '.value');
+  await look(page, 'no-majority');
+});
+
+test('a user logs in with a form, has only the rights of the login, and every write is audited', async () => {
+  await using secured = await planCluster();
+  const trail = path.join(secured.backend.folder, 'audit.log');
+  await Promise.all(secured.nodes.map((node) => node.start([...node.args, '--audit-file', trail])));
+  const env = { QUORATE_ENDPOINTS: secured.endpoints, QUORATE_TIMEOUT: '30s' };
+  await quorate(['put', 'shared', 'for all'], { env });
+  expect(await quorate(['access', 'password', 'root'], { env, input: 'secret-word' })).toMatchObject({
+    code: 0,
+  });
+  expect(
+    await quorate(['access', 'apply', '-'], { env, input: 'user ada use app/* read shared' }),
+  ).toMatchObject({
+    code: 0,
+  });
+  const asRoot = ['access', 'password', 'ada', '--user', 'root:secret-word'];
+  expect(await quorate(asRoot, { env, input: 'secret-word' })).toMatchObject({ code: 0 });
+  const page = await open('keys?prefix=app/&tab=new', {}, secured.nodes[0]?.client);
+  await page.getByLabel('User').fill('ada');
+  await page.getByLabel('Password').fill('wrong');
+  await page.keyboard.press('Enter');
+  await reads(page, 'does not accept this login');
+  await look(page, 'login');
+  await page.getByLabel('Password').fill('secret-word');
+  await page.keyboard.press('Enter');
+  await page.getByLabel('Key', { exact: true }).fill('other');
+  await click(page, 'Save');
+  await reads(page, 'Your login may not do this');
+  await page.getByLabel('Key', { exact: true }).fill('app/x');
+  await click(page, 'Save');
+  await reads(page, 'x', '.tree .key');
+  await expect
+    .poll(() => readFile(trail, 'utf8'))
+    .toMatch(/"audit":"write","keys":\["app\/x"\],"principal":"user:ada"/u);
+
+  await page.getByRole('link', { name: 'Locks' }).click();
+  await reads(page, 'only these semaphores');
+  await look(page, 'few-locks');
+  await page.getByRole('link', { name: 'app/*' }).first().click();
+  await reads(page, 'No lock is in use');
+  await page.getByRole('link', { name: 'Keys' }).click();
+  await page.getByRole('link', { name: 'shared' }).click();
+  await reads(page, 'for all', '.value');
+  expect(await page.locator('.details .heading').textContent()).toBe('sharedRead only');
+  await look(page, 'few-keys');
+  // Times go on although this login may not poll the nodes.
+  const facts = await page.locator('.facts', { hasText: 'ago' }).textContent();
+  await page.locator('.facts', { hasNotText: facts ?? '' }).waitFor();
+});

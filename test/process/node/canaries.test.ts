@@ -1,0 +1,64 @@
+/** @module-tag long */
+import { expect, test } from 'vitest';
+import type { TestContext } from 'vitest';
+
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { Build } from '../../support/planted/build.mjs';
+import { editsOf } from '../../sim/planted/bug.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../../sim/planted/canaries.mjs';
+import { withFaults } from '../../support/faults/with-faults.ts';
+import { powerCutAfterLies } from '../../support/scenarios/machines.ts';
+import { leaderDeaf, leaderIsolated } from '../../support/scenarios/partitions.ts';
+import { runScenario } from '../../support/scenarios/run-scenario.ts';
+import type { RunOptions } from '../../support/scenarios/run-scenario.ts';
+import type { Scenario, StartCluster } from '../../support/scenarios/scenario.ts';
+
+/**
+ * Proves that the scenarios can fail: each of these unsafe variants must make its scenario fail for the expected
+ * reason.
+ */
+const UNSAFE = [
+  {
+    variant: 'local reads that pass for linearizable',
+    bug: LOCAL_READS,
+    scenario: { ...leaderIsolated, load: { readers: true } },
+    reason: /not linearizable/,
+  },
+  {
+    variant: 'a leader without CheckQuorum',
+    bug: NO_CHECK_QUORUM,
+    scenario: leaderDeaf,
+    reason: /leads no more: not within/,
+  },
+] as const;
+
+test.for(UNSAFE)('the scenario detects $variant', async ({ bug, scenario, reason }, context) => {
+  const build = await Build.edited(editsOf(bug));
+  try {
+    expect(await complaintsOf(context, scenario, { main: build.main })).toMatch(reason);
+  } finally {
+    await build.dispose();
+  }
+});
+
+test('after a power cut, the audit reports acknowledged writes that were never synced', {
+  tags: ['cc'],
+}, async (context) => {
+  // Nodes that have detected the loss never elect a leader, so the run must not wait for one.
+  expect(await complaintsOf(context, powerCutAfterLies, { endAfter: LOST })).toMatch(LOST);
+});
+
+/** Either the nodes themselves detect the lost data, or they restart and the audit detects it. */
+const LOST = /acknowledged \d+ times, in the log 0 times|nodes miss what they acknowledged/;
+
+async function complaintsOf(
+  context: TestContext,
+  scenario: Scenario,
+  { main, ...run }: RunOptions & { readonly main?: string },
+): Promise<string> {
+  const options = main === undefined ? {} : { main };
+  const start: StartCluster = (plan) => Cluster.start(withFaults({ ...plan, ...options }));
+  const report = await runScenario(scenario, start, { ...run, evidence: false });
+  if (report.type === 'skipped') return context.skip(report.why);
+  return report.complaints.join('\n');
+}

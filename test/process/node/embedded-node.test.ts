@@ -1,0 +1,75 @@
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+
+import { freePorts } from '../../support/harness/free-ports.mjs';
+import { connect } from '../../../src/client/index.ts';
+import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
+import { startNode } from '../../../src/server/index.ts';
+import { readText } from '../../tidy/repository.ts';
+
+let data: string;
+
+beforeEach(async () => {
+  data = await mkdtemp(path.join(tmpdir(), 'quorate-embedded-'));
+});
+
+afterEach(async () => {
+  await rm(data, { recursive: true });
+});
+
+test('a node without peers serves on a free port, and finds its data at the next start', async () => {
+  const said: string[] = [];
+  const say = (_facts: object, message: string): void => void said.push(message);
+  const log = { error: say, warn: say, info: say, debug: say };
+  {
+    await using node = await startNode({ id: 'a', data, port: 0, log });
+    await using db = await connect(node.url);
+    await db.put('key', 'value');
+    expect(node.status().members).toMatchObject([{ client: new URL(node.url).host }]);
+    expect(JSON.stringify(node.status().members)).not.toContain(':0"');
+    await expect(startNode({ id: 'a', data, port: 0 })).rejects.toMatchObject({ code: 'DATA_LOCKED' });
+    const port = Number(new URL(node.url).port);
+    await expect(startNode({ id: 'a', data, port })).rejects.toMatchObject({ code: 'ADDRESS_IN_USE' });
+  }
+  expect(said).toContainEqual(expect.stringContaining('ready'));
+
+  await using node = await startNode({ id: 'a', data, client: '127.0.0.1:0' });
+  await using db = await connect(node.url);
+  expect((await db.get('key'))?.text()).toBe('value');
+});
+
+test.each<readonly [object, string, string]>([
+  [{ id: undefined }, 'id is not set', 'give "id" in the options of startNode'],
+  [{ heartbeatMS: 50 }, '"heartbeatMS" in the options of startNode is not a setting', '"heartbeatMs"'],
+  [{ ports: 0 }, '"ports" in the options', 'did you mean "port"?'],
+  [{ maxValueBytes: 1n }, 'maxValueBytes is 1n in the options of startNode; allowed: a whole number', ''],
+  [{ port: '80' }, "port is '80'", ''],
+  [{ client: '127.0.0.1:0' }, 'port and client exclude each other', ''],
+  [{ port: undefined, client: '0.0.0.0:0' }, 'which other machines can reach', ''],
+  [{ peers: { a: '127.0.0.1:1' } }, 'cluster is not set', ''],
+  [{ log: true }, 'log must have the methods', ''],
+  [{ log: console, logLevel: 'info' }, 'log and logLevel exclude each other', ''],
+])('startNode refuses wrong options, and creates nothing: %#', async (options, message, hint) => {
+  const error: unknown = await startNode({ id: 'a', data, port: 0, ...options }).catch(
+    (cause: unknown) => cause,
+  );
+  expect(error).toMatchObject({ code: 'CONFIG_INVALID', message: expect.stringContaining(message) });
+  expect(String(Object(error).details.hint)).toContain(hint);
+  expect(await readdir(data)).toEqual([]);
+});
+
+test('every setting of the table has a typed option', () => {
+  const declared = readText('src/server/config/setting-options.ts').matchAll(/^ {2}readonly (\w+)/gmu);
+  expect([...declared].map(([, key]) => key)).toEqual(SETTINGS.map(({ key }) => key));
+});
+
+test('a node with peers waits for init, and its ready promise rejects at a stop', async () => {
+  const peers = { a: '127.0.0.1:1', b: '127.0.0.1:2' };
+  const peer = `127.0.0.1:${(await freePorts(1)).join('')}`;
+  const node = await startNode({ id: 'a', data, port: 0, cluster: 'c', peers, peer, logLevel: 'silent' });
+  expect(node.status().waitingFor).toContain('quorate init');
+  await node.stop();
+  await expect(node.ready).rejects.toMatchObject({ code: 'SHUTTING_DOWN' });
+});

@@ -1,0 +1,36 @@
+/** @module-tag long */
+import { expect, test } from 'vitest';
+
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { startCluster } from '../../support/cluster.ts';
+
+test('when members move with their data, the others find them without a restart', async () => {
+  await using cluster = await startCluster();
+  const { backend } = cluster;
+  const [n1, n2, n3] = cluster.nodes;
+  if (n1 === undefined || n2 === undefined || n3 === undefined) expect.unreachable('there are three');
+  const db = await cluster.connect();
+  await db.put('before', 'the move');
+
+  // Of two nodes, the one with the smaller id connects. So n2 finds the leader, but n1 does not find n2, which it
+  // needs when n3 has moved.
+  const asked = { method: 'POST', headers: { 'quorate-request': '1' } };
+  await waitFor('n3 to lead', async () => {
+    // The leader refuses or abandons a transfer while n3 is slow to answer, and does not repeat it.
+    const response = await fetch(`http://${(await cluster.leader()).client}/v1/transfer?to=n3`, asked);
+    await response.text();
+    return (await cluster.leader()) === n3 ? true : undefined;
+  });
+  await n2.stop();
+  await (await backend.move('n2')).start();
+  await n3.stop();
+  await (await cluster.connect({ only: [n1] })).put('without', 'n3', { timeoutMs: 30_000 });
+
+  // Both other nodes connect to n3.
+  await (await backend.move('n3')).start();
+  await waitFor('every node to know where the others live', async () => {
+    const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
+    const lists = statuses.map(({ members }) => members.map(({ id, peer }) => `${id}=${peer}`).join());
+    return lists.every((list) => list === backend.peers) ? true : undefined;
+  });
+});

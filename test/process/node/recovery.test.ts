@@ -1,0 +1,171 @@
+import { cp, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+
+import { expect, test } from 'vitest';
+
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { caughtUp, stateOf } from '../../support/agreement.ts';
+import { startCluster, type LocalNode } from '../../support/cluster.ts';
+import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
+
+const LOAD = { inFlight: 64, milestones: [] };
+
+const DAMAGES: readonly { readonly name: string; readonly inflict: (log: string) => Promise<void> }[] = [
+  { name: 'a few bytes in the middle of the log are wrong', inflict: spoil },
+  { name: 'the database cannot be opened', inflict: (log) => rm(path.join(log, 'CURRENT')) },
+  { name: 'the log is gone', inflict: (log) => rm(log, { recursive: true }) },
+  {
+    name: 'a bit of its identity has flipped',
+    inflict: (log) => flip(path.join(log, '..', 'quorate.identity')),
+  },
+  { name: 'its identity is gone', inflict: (log) => rm(path.join(log, '..', 'quorate.identity')) },
+  { name: 'its whole directory is gone', inflict: (log) => rm(path.dirname(log), { recursive: true }) },
+];
+
+test.each(DAMAGES)(
+  'a node recovers by itself with every acknowledged record when $name',
+  { tags: ['long'] },
+  async ({ name, inflict }) => {
+    await using cluster = await startCluster();
+    const db = await cluster.connect();
+    const load = await loadRecords(db, MIME_RECORDS, LOAD);
+    const [damaged] = await cluster.followers();
+    if (damaged === undefined) expect.unreachable('there are followers');
+    await damaged.kill9();
+    await inflict(path.join(damaged.dataDir, 'log'));
+
+    await damaged.start();
+    const states = (await caughtUp(cluster)).map(stateOf);
+    expect(new Set(states).size, states.join('\n')).toBe(1);
+    const own = await cluster.connect({ only: [damaged] });
+    expect(await differences(own, load)).toEqual([]);
+    // Without its identity, the node cannot tell to which cluster the old data belongs.
+    expect((await readdir(damaged.dataDir)).includes('lost')).toBe(name.includes('identity'));
+
+    // The recovered node counts for the quorum again: with another node down, every write needs it.
+    const other = (await cluster.followers()).find((node) => node !== damaged);
+    await other?.kill9();
+    await db.put('after', 'recovery');
+  },
+);
+
+test('of two nodes, one that lost its log waits, and the other explains how to continue with its own data', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ nodes: 2 });
+  const db = await cluster.connect();
+  await db.put('before', 'damage');
+  const [damaged] = await cluster.followers();
+  if (damaged === undefined) expect.unreachable('two nodes have a follower');
+  await damaged.kill9();
+  await rm(path.join(damaged.dataDir, 'log'), { recursive: true });
+  damaged.launch();
+  await waitFor('the way out', async () => {
+    const status = await damaged.status().catch(() => null);
+    return status?.waitingFor.includes('quorate recover ') === true ? true : undefined;
+  });
+});
+
+test('while another node is down, a node that lost data waits to be admitted, also after restarts, and serves nothing', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster();
+  const db = await cluster.connect();
+  await db.put('before', 'damage');
+  await caughtUp(cluster);
+  const [damaged, away] = await cluster.followers();
+  if (damaged === undefined || away === undefined) expect.unreachable('three nodes have two followers');
+  // A graceful stop records all writes in the watermark file. After a kill, that file can lack the last few writes,
+  // which are half of this short log, and the node would not notice their loss.
+  await Promise.all([damaged.stop(), away.kill9()]);
+  await spoil(path.join(damaged.dataDir, 'log'));
+
+  for (const life of ['first', 'second']) {
+    damaged.launch();
+    await waitFor(`${damaged.id} waits in its ${life} life`, () => waits(damaged));
+    const response = await fetch(`http://${damaged.client}/v1/kv/before?level=local`);
+    expect(response.ok).toBe(false);
+    expect(await response.json()).toMatchObject({ code: 'RECOVERING' });
+    if (life === 'first') await damaged.kill9();
+  }
+
+  await away.start();
+  await damaged.ready();
+  expect((await db.get('before'))?.text()).toBe('damage');
+  expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
+});
+
+const COPIES: readonly {
+  readonly name: string;
+  readonly since: (node: LocalNode) => Promise<void>;
+  readonly says: string;
+}[] = [
+  { name: 'of a directory', since: async () => {}, says: 'is an older copy' },
+  {
+    name: 'from before the node was replaced',
+    since: async (node) => {
+      await node.stop();
+      await rm(node.dataDir, { recursive: true });
+      await node.start();
+    },
+    says: 'this data directory is no longer a member of cluster',
+  },
+];
+
+test.each(COPIES)(
+  'an older copy $name is detected, and no acknowledged write is lost',
+  { tags: ['long'] },
+  async ({ since, says }) => {
+    await using cluster = await startCluster();
+    const db = await cluster.connect();
+    await db.put('before', 'copy');
+    await caughtUp(cluster);
+    const [older] = await cluster.followers();
+    if (older === undefined) expect.unreachable('there are followers');
+    await older.stop();
+    await cp(older.dataDir, `${older.dataDir}.copy`, { recursive: true });
+    await older.start();
+    await since(older);
+    const load = await loadRecords(db, MIME_RECORDS, LOAD);
+    await caughtUp(cluster);
+    await older.stop();
+    await rm(older.dataDir, { recursive: true });
+    await rename(`${older.dataDir}.copy`, older.dataDir);
+
+    await older.start();
+    await waitFor('the older copy is named', () =>
+      older.log.some((line) => line.includes(says)) ? true : undefined,
+    );
+    await waitFor('it serves again', async () =>
+      (await older.status()).phase === 'serving' ? true : undefined,
+    );
+    expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
+    const own = await cluster.connect({ only: [older] });
+    expect(await differences(own, load)).toEqual([]);
+  },
+);
+
+async function waits(damaged: LocalNode): Promise<true | undefined> {
+  const status = await damaged.status().catch(() => null);
+  return status?.phase === 'recovering' && status.waitingFor.includes('to let it join again')
+    ? true
+    : undefined;
+}
+
+async function flip(name: string): Promise<void> {
+  const bytes = await readFile(name);
+  const at = bytes.length >> 1;
+  bytes[at] = (bytes[at] ?? 0) ^ 1;
+  await writeFile(name, bytes);
+}
+
+/** Damages LevelDB's newest log files. They contain the data until LevelDB is opened again. */
+async function spoil(log: string): Promise<void> {
+  const names = (await readdir(log)).filter((name) => name.endsWith('.log'));
+  for (const name of names) {
+    const file = await open(path.join(log, name), 'r+');
+    const { size } = await stat(path.join(log, name));
+    await file.write(new Uint8Array(64).fill(0xa5), 0, 64, size >> 1);
+    await file.close();
+  }
+}

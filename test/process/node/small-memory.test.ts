@@ -1,0 +1,86 @@
+/**
+ * @module-tag long
+ * @module-tag cgroups
+ */
+import { randomBytes } from 'node:crypto';
+
+import { expect, test } from 'vitest';
+
+import { Cluster } from '../../support/harness/cluster.mjs';
+import { MemoryLimit } from '../../support/harness/memory-limit.mjs';
+import { connect } from '../../../src/client/index.ts';
+import { minMemoryFor } from '../../../src/server/config/memory-shares.ts';
+
+const MIB = 1_024 * 1_024;
+const WRITERS = 16;
+
+interface Load {
+  readonly maxValueBytes: number;
+  readonly valueBytes: number;
+  readonly writes: number;
+  readonly keys: number;
+}
+
+/** Far more values than a node may keep in memory. */
+const LOADS: readonly Load[] = [
+  { maxValueBytes: 64 * 1_024, valueBytes: 13_000, writes: 6_000, keys: 1_000 },
+  { maxValueBytes: 1.5 * MIB, valueBytes: 1.5 * MIB - 1_024, writes: 170, keys: 40 },
+];
+/** src/cli/terminal/exit-codes.ts */
+const EXIT_USAGE = 2;
+
+/** One node with limited memory, which includes the system's cache of its files. */
+class SmallNode implements AsyncDisposable {
+  readonly #limit: MemoryLimit;
+  readonly cluster: Cluster;
+
+  private constructor(limit: MemoryLimit, cluster: Cluster) {
+    this.#limit = limit;
+    this.cluster = cluster;
+  }
+
+  static async of(bytes: number, maxValueBytes: number): Promise<SmallNode> {
+    const limit = await MemoryLimit.of(bytes / MIB);
+    const args = ['--max-value-bytes', String(maxValueBytes)];
+    return new SmallNode(limit, await Cluster.plan({ nodes: 1, cgroup: limit.folder, args }));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.cluster.dispose();
+    await this.#limit.lift();
+  }
+}
+
+test.for(LOADS)(
+  'with the least allowed memory, a node survives 16 writers of $valueBytes bytes each, and a restart after them',
+  async ({ maxValueBytes, valueBytes, writes, keys }) => {
+    await using running = await SmallNode.of(minMemoryFor(maxValueBytes), maxValueBytes);
+    const { cluster } = running;
+    await cluster.startAll();
+    const [node] = cluster.nodes;
+    const db = await connect(cluster.endpoints);
+    const value = randomBytes(valueBytes);
+    let next = 0;
+    const write = async (): Promise<void> => {
+      while (next < writes) {
+        next += 1;
+        await db.put(`${next % keys}`, value, { timeoutMs: 60_000 });
+      }
+    };
+    await Promise.all(Array.from({ length: WRITERS }, write));
+    expect(node?.alive).toBe(true);
+    await node?.kill9();
+    await cluster.startAll();
+    expect(await db.count({ prefix: '' })).toBe(keys);
+    await db.close();
+  },
+);
+
+test.for(LOADS)('with less memory, `start` refuses and says how much it needs', async ({ maxValueBytes }) => {
+  const neededBytes = minMemoryFor(maxValueBytes);
+  await using running = await SmallNode.of(neededBytes - 8 * MIB, maxValueBytes);
+  const [node] = running.cluster.nodes;
+  node?.launch();
+  expect(await node?.exit).toEqual({ code: EXIT_USAGE, signal: null });
+  expect(node?.tail()).toContain(`a node needs ${neededBytes / MIB} MiB`);
+});

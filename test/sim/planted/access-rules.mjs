@@ -1,0 +1,126 @@
+/** @type {import('./bug.mjs').Finder} */
+const SIMULATED = { simulator: { load: 'light', kinds: ['other-rules'] } };
+
+/** Planted bugs in the server's access rules. @type {readonly import('./bug.mjs').Bug[]} */
+export const ACCESS_RULES = [
+  {
+    name: 'server-rules-anyone-administers',
+    effect:
+      'Members, transfers, snapshots and the status need no right. Every named principal saves all keys.',
+    file: 'src/server/admin/backend.ts',
+    find: 'const denial = this.#owner.access.check(sender, right, operation);',
+    replace: "const denial = this.#owner.access.check({ principal: 'node' }, right, operation);",
+    finder: { test: 'test/unit/server/admin/http-backend.test.ts' },
+  },
+  {
+    name: 'server-rules-compare-is-no-read',
+    effect:
+      'Comparisons of a transaction need no right to read. A principal finds out hidden values by comparing.',
+    file: 'src/ops/touched-keys.ts',
+    find: '...step.when.map(({ target }) => toReadAccess(target)),',
+    replace: '',
+    finder: { test: 'test/property/server/authorization.property.test.ts' },
+  },
+  {
+    name: 'server-rules-conflict-shows-record',
+    effect:
+      'A write with a condition needs no right to read. A principal that may only write learns the present record from the CONFLICT.',
+    file: 'src/ops/touched-keys.ts',
+    find: "return 'conditions' in write && write.conditions.length > 0;",
+    replace: 'return false;',
+    finder: { test: 'test/property/server/authorization.property.test.ts' },
+  },
+  {
+    name: 'server-rules-fence-of-any-lock',
+    effect:
+      'A write with a fence needs no right on the lock. A principal writes as the holder of a lock that it cannot take.',
+    file: 'src/ops/touched-keys.ts',
+    find: "if (write.fence !== undefined) touches.push({ does: 'read', key: write.fence.waitQueue, isPrefix: true });",
+    replace: '',
+    finder: { test: 'test/property/server/authorization.property.test.ts' },
+  },
+  {
+    name: 'server-rules-lease-shows-keys',
+    effect: 'A lease is shown to every principal, with the names of its keys.',
+    file: 'src/server/access/authorization/request-checks.ts',
+    find: 'return maySee ? found :',
+    replace: 'return maySee || true ? found :',
+    finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
+  },
+  {
+    name: 'server-rules-previous-is-no-read',
+    effect:
+      'Previous values need no right to read. A principal that may only write reads the value that it replaces.',
+    file: 'src/ops/touched-keys.ts',
+    find: "if ('returnPrevious' in write && write.returnPrevious) return true;",
+    replace: '',
+    finder: { test: 'test/property/server/authorization.property.test.ts' },
+  },
+  {
+    name: 'server-rules-reads-unchecked',
+    effect: 'Reads need no rights. A principal reads every key.',
+    file: 'src/server/loop/clients/connections.ts',
+    find: 'rights?.check(requiredRightsForQuery(request.query))',
+    replace: 'rights?.check([])',
+    finder: SIMULATED,
+  },
+  {
+    name: 'server-rules-second-branch-free',
+    effect:
+      'The second branch of a transaction needs no rights. A principal reads and writes everything with a comparison that fails.',
+    file: 'src/ops/touched-keys.ts',
+    find: '...step.otherwise.flatMap(touchedKeysOf),',
+    replace: '',
+    finder: { test: 'test/property/server/authorization.property.test.ts' },
+  },
+  {
+    name: 'server-rules-sequential-put-checks-one-key',
+    effect: 'A sequential put needs the right to write one key, but creates another one behind it.',
+    file: 'src/ops/put.ts',
+    find: "({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }]",
+    replace: "({ key }) => [{ does: 'write', key }]",
+    finder: { test: 'test/property/server/authorization.property.test.ts' },
+  },
+  {
+    name: 'server-rules-token-of-any-lock',
+    effect:
+      'Verifying a fencing token needs no right on the lock. A principal learns whether any lock is held.',
+    file: 'src/kv/access/required-rights.ts',
+    find: 'return [readRight(rangeOfPrefix(query.waitQueue))];',
+    replace: 'return NOTHING;',
+    finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
+  },
+  {
+    name: 'server-rules-credential-not-logged',
+    effect: 'The log has no credentials. A write takes effect although its token was revoked before it.',
+    file: 'src/wire/log/envelope.ts',
+    find: 'credential: sender.credential,',
+    replace: "credential: '',",
+    finder: SIMULATED,
+  },
+  {
+    name: 'server-rules-watch-goes-on',
+    effect: 'A watch continues after the access rules have taken its right away.',
+    file: 'src/server/loop/clients/connections.ts',
+    find: 'this.watches.recheckRights();',
+    replace: '{}',
+    finder: SIMULATED,
+  },
+  {
+    name: 'server-rules-watch-of-any-range',
+    effect: 'A watch needs no rights. A principal gets the changes of every key.',
+    file: 'src/kv/access/required-rights.ts',
+    find: 'return [readRight(keys)];',
+    replace: 'return NOTHING;',
+    finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
+  },
+  {
+    name: 'server-rules-writes-unchecked',
+    effect:
+      'Only the leader judges a write, before the log. A write takes effect after the loss of its right.',
+    file: 'src/kv/operations/execute-operations.ts',
+    find: 'rights?.check(requiredRights(operation))',
+    replace: 'rights?.check([])',
+    finder: SIMULATED,
+  },
+];

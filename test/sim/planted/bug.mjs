@@ -1,0 +1,20 @@
+/**
+ * The form of a row in the table of planted bugs.
+ *
+ * @typedef {import('../../support/planted/edits.mjs').Edit} Edit
+ * @typedef {import('../../support/planted/run-seeds.mjs').Options} Options
+ *
+ * What is expected to find a bug. `simulator` has the options of a seed; by default it runs half a simulated minute
+ * under full load, with every kind of fault. `test` is a file that runs the source in its own process, as the unit
+ * and property tests do. `nothing` gives the reason why the bug has no finder.
+ * @typedef {{ readonly simulator: Partial<Options> } | { readonly test: string } | { readonly nothing: string }} Finder
+ *
+ * `effect` says what the bug does to a user. `also` has further edits, for a bug that needs more than one.
+ * @typedef {Edit & { readonly name: string, readonly effect: string, readonly also?: readonly Edit[] }} Mistake
+ * @typedef {Mistake & { readonly finder: Finder }} Bug
+ */
+
+/** @param {Mistake} mistake @returns {readonly Edit[]} */
+export function editsOf({ file, find, replace, also = [] }) {
+  return [{ file, find, replace }, ...also];
+}

@@ -1,0 +1,35 @@
+/** The table of planted bugs, from one file for each area. */
+import { ACCESS_RULES } from './access-rules.mjs';
+import { ADAPTERS } from './adapters.mjs';
+import { ARCHIVE } from './archive.mjs';
+import { CLIENT } from './client.mjs';
+import { HISTORIES } from './histories.mjs';
+import { KV } from './kv.mjs';
+import { PLACEMENT } from './placement.mjs';
+import { RAFT } from './raft.mjs';
+import { RECOVERY } from './recovery.mjs';
+import { SERVER } from './server.mjs';
+import { STORAGE } from './storage.mjs';
+import { WIRE } from './wire.mjs';
+
+export const BUGS = [
+  ...CLIENT,
+  ...HISTORIES,
+  ...KV,
+  ...PLACEMENT,
+  ...RAFT,
+  ...RECOVERY,
+  ...SERVER,
+  ...ACCESS_RULES,
+  ...ADAPTERS,
+  ...ARCHIVE,
+  ...STORAGE,
+  ...WIRE,
+];
+
+/** @param {string} name */
+export function bugNamed(name) {
+  const bug = BUGS.find((each) => each.name === name);
+  if (bug === undefined) throw new Error(`no planted bug is called "${name}"; test/sim/planted lists them`);
+  return bug;
+}

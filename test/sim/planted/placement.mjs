@@ -1,0 +1,88 @@
+/** Bugs in the choice of voters and leaders by zone, and in replicas. */
+
+/** The simulator finds such bugs too, but needs about ten seeds. @type {import('./bug.mjs').Finder} */
+const RULES = { test: 'test/unit/server/cluster/placement/choose-voters.test.ts' };
+/** @type {import('./bug.mjs').Finder} */
+const SCRIPTED = { test: 'test/property/sim/placement.test.ts' };
+
+/** @type {readonly import('./bug.mjs').Bug[]} */
+export const PLACEMENT = [
+  {
+    name: 'placement-absent-voter-dropped',
+    effect: 'An absent voter loses its vote although its zone has no spare, so the number of voters shrinks.',
+    file: 'src/server/cluster/placement/choose-voters.ts',
+    find: 'chosen.push(...ofZone);',
+    replace: "chosen.push(...ofZone.filter(({ standing }) => standing !== 'absent voter'));",
+    finder: RULES,
+  },
+  {
+    name: 'placement-age-from-response',
+    effect:
+      'A replica counts its age from the response of the leader, so a recovery loses more than it has announced.',
+    file: 'src/server/loop/reads/bounded-reads.ts',
+    find: 'const newest = { requestedAt, index };',
+    replace: 'const newest = { requestedAt: Math.max(requestedAt, now), index };',
+    finder: { simulator: { minutes: 0.5, reads: 'plain', kinds: ['other-placement', 'slow-links'] } },
+  },
+  {
+    name: 'placement-leader-stays',
+    effect: 'The leadership never returns to the preferred zone.',
+    file: 'src/server/loop/leader/transfer-requests.ts',
+    find: 'if (ownRank === 0) return;',
+    replace: 'if (ownRank >= 0) return;',
+    finder: SCRIPTED,
+  },
+  {
+    name: 'placement-no-doubling',
+    effect:
+      'A preferred node that keeps failing gets the leadership back every time, and each failure stops the writes.',
+    file: 'src/server/cluster/placement/steadiness.ts',
+    find: 'STEADY_MS * 2 ** Math.max(0, failures - 1)',
+    replace: 'STEADY_MS + 0 * failures',
+    finder: SCRIPTED,
+  },
+  {
+    name: 'placement-replica-acknowledges',
+    effect:
+      "A replica's acknowledgement counts, so an acknowledged write can be missing on a majority of the voters.",
+    file: 'src/raft/members/quorum.ts',
+    find: 'highestValueReachedByMajority(membership.voters, valueOf),',
+    replace: 'highestValueReachedByMajority([...membership.voters, ...membership.learners], valueOf),',
+    finder: { simulator: { load: 'light', kinds: ['other-placement', 'zone-cut'] } },
+  },
+  {
+    name: 'placement-replica-not-compared',
+    effect: 'A replica with a wrong state keeps serving it, and may found a successor from it.',
+    file: 'src/server/maintenance/integrity/state-comparison.ts',
+    find: 'new Set([...this.#options.voters(), this.#options.self])',
+    replace: 'this.#options.voters()',
+    finder: SCRIPTED,
+  },
+  {
+    name: 'placement-spare-of-other-zone',
+    effect:
+      'A spare of another zone takes the vote of an absent voter, so the loss of that zone can stop the cluster.',
+    file: 'src/server/cluster/placement/choose-voters.ts',
+    find: 'ranked.filter((candidate) => candidate.zone === zone)',
+    replace:
+      "ranked.filter((each) => !chosen.includes(each) && (each.zone === zone || each.standing === 'ready replica'))",
+    finder: RULES,
+  },
+  {
+    name: 'placement-switchover-incomplete',
+    effect: 'A switchover begins with two of three replicas ready, so the new site tolerates no failure.',
+    file: 'src/server/cluster/placement/choose-voters.ts',
+    find: 'if (ofZone.length < count) return',
+    replace: 'if (ofZone.length === 0) return',
+    finder: RULES,
+  },
+  {
+    name: 'placement-transfer-to-lagging-voter',
+    effect:
+      'A new leader transfers to a preferred voter that has not answered it, and writes wait until that has failed.',
+    file: 'src/server/loop/leader/placement-keeper.ts',
+    find: '(id) => conditionOf(id).isCaughtUp',
+    replace: '() => true',
+    finder: SCRIPTED,
+  },
+];

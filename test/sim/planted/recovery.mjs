@@ -1,0 +1,137 @@
+/** Bugs of `quorate recover`, of the nodes that meet a successor, and of the clients that follow it. */
+
+/** @type {import('./bug.mjs').Finder} */
+const SIMULATED = { simulator: { minutes: 0.6, load: 'light', kinds: ['recover'] } };
+/** @type {import('./bug.mjs').Finder} */
+const PROCEDURE = { test: 'test/unit/server/restore/recovery/procedure.test.ts' };
+
+/** @type {readonly import('./bug.mjs').Bug[]} */
+export const RECOVERY = [
+  {
+    name: 'recovery-position-read-before-retiring',
+    effect:
+      'A survivor that got more entries before it retired is passed over, and they are lost without a warning.',
+    file: 'src/server/restore/recovery/procedure.ts',
+    find: 'const chosen = requireRecoverable(assessment, this.#options);',
+    replace:
+      'requireRecoverable(assessment, this.#options); const chosen = assess(this.#participants).chosen;',
+    finder: PROCEDURE,
+  },
+  {
+    name: 'recovery-retired-not-synced',
+    effect:
+      'A survivor that restarts votes in the old cluster again, which can then commit beside the successor.',
+    file: 'src/storage/data-directory.ts',
+    find: 'await this.#log?.close(); await this.#updateIdentityFile({ retired });',
+    replace: 'await this.#log?.close(); this.#identity = { ...this.#identity, retired };',
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-choice-by-index',
+    effect: 'The long log of a deposed leader is chosen, and the writes of its successor are lost.',
+    file: 'src/server/restore/recovery/assessment.ts',
+    find: 'return one.term - other.term || one.index - other.index;',
+    replace: 'return one.index - other.index;',
+    finder: PROCEDURE,
+  },
+  {
+    name: 'recovery-half-of-joint-membership',
+    effect:
+      'During a change of voters, a recovery promises no loss although the old voters can have committed more.',
+    file: 'src/server/restore/recovery/assessment.ts',
+    find: 'voterLists.flat().every(',
+    replace: 'voterLists.map(([first = []]) => first).every(',
+    finder: PROCEDURE,
+  },
+  {
+    name: 'recovery-only-committed-entries',
+    effect:
+      'The last acknowledged writes are lost, because the survivor had not heard that they were committed.',
+    file: 'src/server/restore/recovery/found-successor.ts',
+    find: 'for (const entry of entries) applyEntry(machine, entry);',
+    replace:
+      "for (const entry of entries) applyEntry(machine, entry.index > log.recovered.commitHint ? { ...entry, kind: 'noop' } : entry);",
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-founder-forgotten',
+    effect: 'While the founder is down, a repeated command founds a second successor.',
+    file: 'src/server/restore/recovery/assessment.ts',
+    find: 'const founders = new Set(survivors.flatMap((each) => founderOf(each) ?? []));',
+    replace: 'const founders = new Set();',
+    finder: PROCEDURE,
+  },
+  {
+    name: 'recovery-constant-jump',
+    effect: 'A successor repeats revisions and tokens that the old site has issued meanwhile.',
+    file: 'src/server/restore/recovery/found-successor.ts',
+    find: 'revision: firstRevision(machine.revision, clock),',
+    replace: 'revision: machine.revision + 1,',
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-old-node-rejoins-old-cluster',
+    effect:
+      'A node that has met the successor asks its old cluster for a place, and keeps that cluster alive.',
+    file: 'src/storage/directory/data-loss.ts',
+    find: "if (former?.retired?.kind === 'succeeded') return replacedBySuccessor(former.incarnation, former.retired);",
+    replace: '',
+    finder: { test: 'test/unit/storage/replacement.test.ts' },
+  },
+  {
+    name: 'recovery-old-nodes-never-told',
+    effect: 'The old site goes on serving after the network has healed.',
+    file: 'src/server/cluster/peers.ts',
+    find: 'if (roster !== null && isSuccessorOf(',
+    replace: 'if (roster !== null && this.#effects.core() === null && isSuccessorOf(',
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-client-keeps-old-connection',
+    effect: 'A client that reaches both sites keeps writing to the old one, and those writes are lost.',
+    file: 'src/client/engine/connection-pool.ts',
+    find: 'for (const link of this.#links) this.drop(link.connection, replacedError(), now);',
+    replace: '',
+    finder: { test: 'test/unit/client/engine-histories.test.ts' },
+  },
+  {
+    name: 'recovery-asks-only-given-addresses',
+    effect:
+      'A survivor that is cut off, or was retired earlier, replaces a healthy majority that the command could have asked.',
+    file: 'src/server/restore/recovery/search.ts',
+    find: '[...report.clients, ...report.lastClients.map(({ address }) => address)]',
+    replace: 'report.clients',
+    also: [
+      {
+        file: 'src/server/cluster/members/canvasser.ts',
+        find: 'this.#ask(this.#options.others(), resolve)',
+        replace: 'this.#ask([], resolve)',
+      },
+    ],
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-returning-node-deletes-newer-writes',
+    effect: 'An old node that is added again deletes the only copy of writes that the successor lacks.',
+    file: 'src/storage/directory/lost-folders.ts',
+    find: "return { kind: 'kept', fromIndex: shared === null ? null : shared + 1 };",
+    replace: "return { kind: 'taken over' };",
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-kept-writes-not-reported',
+    effect: 'Nothing tells the operator that lost/ has acknowledged writes.',
+    file: 'src/storage/data-directory.ts',
+    find: "if (verdict.kind !== 'kept') return [];",
+    replace: "if (verdict.kind !== 'kept' || this.#identity.genesis !== null) return [];",
+    finder: SIMULATED,
+  },
+  {
+    name: 'recovery-two-successors-never-meet',
+    effect: 'After a recovery in both sites, two clusters grant the same lock, and neither raises an alarm.',
+    file: 'src/server/cluster/members/canvasser.ts',
+    find: 'identity.retired === null ? formerPeers() : others()',
+    replace: 'identity.retired === null ? [] : others()',
+    finder: SIMULATED,
+  },
+];

@@ -1,0 +1,382 @@
+/** Planted bugs in the server. @type {readonly import('./bug.mjs').Bug[]} */
+export const SERVER = [
+  {
+    name: 'server-age-from-response',
+    effect:
+      "The age of a state is measured from the leader's response instead of from the request. A bounded read is older than stated by a round trip.",
+    file: 'src/server/loop/reads/read-path.ts',
+    find: 'this.#updateBoundedReads(pending.requestedAt, index, now);',
+    replace: 'this.#updateBoundedReads(now, index, now);',
+    finder: { test: 'test/unit/server/loop/reads/read-levels.test.ts' },
+  },
+  {
+    name: 'server-backup-misses-newest-writes',
+    effect:
+      'Saving a snapshot can return one that was begun earlier. Writes that were acknowledged before the backup are missing.',
+    file: 'src/server/maintenance/snapshots/on-demand.ts',
+    find: 'if (request.id !== null || manifest.last.index < request.through) continue;',
+    replace: 'if (request.id !== null) continue;',
+    finder: { test: 'test/unit/server/restore/backups/on-demand.test.ts' },
+  },
+  {
+    name: 'server-bounded-ignores-applied',
+    effect:
+      'A bounded read does not wait until the node has applied the index that the leader has confirmed. The result is older than stated.',
+    file: 'src/server/loop/reads/bounded-reads.ts',
+    find: 'const reached = this.#unappliedProofs.filter(({ index }) => index <= applied);',
+    replace: 'const reached = this.#unappliedProofs;',
+    finder: { simulator: { locks: 'never', reads: 'every', load: 'light' } },
+  },
+  {
+    name: 'server-close-forgets-snapshots',
+    effect:
+      "A node closes its directory while a snapshot's chunk is still being written. The next process that opens it shares the file with the old one.",
+    file: 'src/server/node/node-core.ts',
+    find: 'await this.#snapshotStore.idle();',
+    replace: '',
+    finder: { test: 'test/unit/server/maintenance/snapshots/closing.test.ts' },
+  },
+  {
+    name: 'server-cluster-time-goes-back',
+    effect:
+      'A new leader continues cluster time from the last timestamp that it has applied instead of the highest in its log.',
+    file: 'src/server/loop/leader/cluster-clock.ts',
+    find: 'this.#last = Math.max(this.highestTimestamp, inheritedMs);',
+    replace: 'this.#last = this.#applied;',
+    finder: { simulator: { snapshots: 'never' } },
+  },
+  {
+    name: 'server-compacts-past-kept-snapshot',
+    effect:
+      'The log is trimmed up to the newest snapshot instead of the oldest one. If the newest is damaged, the node cannot start from the older one.',
+    file: 'src/server/maintenance/snapshots/retention.ts',
+    find: 'const oldest = store.manifests.findLast(({ id }) => withLog.has(id));',
+    replace: 'const oldest = store.manifests.find(({ id }) => withLog.has(id));',
+    finder: { test: 'test/unit/server/maintenance/snapshots/fetching.test.ts' },
+  },
+  {
+    name: 'server-deletion-under-way-for-ever',
+    effect:
+      'A leader delays all writes during a large deletion, and continues to do so after its end. Writes only succeed when another node leads.',
+    file: 'src/server/loop/writes/long-writes.ts',
+    find: 'const isInLog = term === this.#view.term && index > this.#machine.appliedIndex;',
+    replace: 'const isInLog = term === this.#view.term && index > 0;',
+    finder: { simulator: { minutes: 0.3, load: 'heavy', kinds: ['crash'], extras: 'never' } },
+  },
+  {
+    name: 'server-displaced-write-answered',
+    effect:
+      "A write that was replaced in the log by another leader's entry gets the response to that entry. An acknowledged write is lost.",
+    file: 'src/server/loop/writes/appended-writes.ts',
+    find: 'this.#waiters = this.#byIndex.get(index)?.find((group) => group.term === term)?.waiters ?? null;',
+    replace: `const places = this.#byIndex.get(index) ?? [];
+    const group = places.find((other) => other.term === term) ?? places[0];
+    this.#waiters = group?.waiters ?? null;`,
+    finder: { test: 'test/unit/server/loop/writes/appended-writes.test.ts' },
+  },
+  {
+    name: 'server-old-state-kept-while-installing',
+    effect:
+      'A node builds the state of a fetched snapshot before it has released its old one. If the keys fill half of its heap, it aborts at every start.',
+    file: 'src/server/node/core-lifecycle.ts',
+    find: 'this.#closeCore(this.#core); this.#enqueue(() => this.#installSnapshotAndOpen(manifest));',
+    replace:
+      'const old = this.#core; this.#closeCore(old); this.#enqueue(() => this.#installSnapshotAndOpen(manifest).then(() => old.halt()));',
+    finder: { test: 'test/unit/server/maintenance/snapshots/installing.test.ts' },
+  },
+  {
+    name: 'server-first-response-for-all',
+    effect:
+      'All clients with a write in the same log entry get the response to its first write. They get wrong values and revisions as soon as two clients write at once.',
+    file: 'src/server/loop/writes/appended-writes.ts',
+    find: 'const request = this.#waiters?.get(ordinal); if (request === undefined) return; this.#waiters?.delete(ordinal); this.#callbacks.respond(request, this.#current.term, response);',
+    replace: `if (ordinal > 0 || this.#waiters === null) return;
+    for (const request of this.#waiters.values()) this.#callbacks.respond(request, this.#current.term, response);
+    this.#waiters.clear();`,
+    finder: { simulator: { snapshots: 'never' } },
+  },
+  {
+    name: 'server-forwarded-write-may-not-apply',
+    effect:
+      'A forwarded write is considered as certainly not applied. At its deadline the client gets "not applied" for a write that the leader commits.',
+    file: 'src/server/loop/writes/write-forwarder.ts',
+    find: 'for (const request of group) request.mayApply = true;',
+    replace: '',
+    finder: { test: 'test/unit/server/loop/writes/write-forwarder.test.ts' },
+  },
+  {
+    name: 'server-full-disks-stay-full',
+    effect:
+      'After disks were full, writes that grow the store are refused forever, although there is space again.',
+    file: 'src/server/maintenance/space/shortage-tracker.ts',
+    find: 'this.#rejection = null;',
+    replace: '',
+    finder: { simulator: { load: 'heavy', kinds: ['short-disk'], extras: 'never' } },
+  },
+  {
+    name: 'server-installs-what-it-has',
+    effect:
+      "A snapshot is installed although the missing entries have arrived through the log in the meantime. The node's state goes back.",
+    file: 'src/server/maintenance/snapshots/fetcher.ts',
+    find: 'return this.#options.machine.appliedIndex >= snapshotLastIndex(id);',
+    replace: 'return snapshotLastIndex(id) < 0;',
+    finder: { test: 'test/unit/server/maintenance/snapshots/fetching.test.ts' },
+  },
+  {
+    name: 'server-learner-promoted-behind',
+    effect:
+      'A learner gets a vote as soon as it is connected. A majority that needs it has to wait until it has caught up.',
+    file: 'src/server/loop/leader/placement-keeper.ts',
+    find: 'return linkUp && match > 0 && match >= through;',
+    replace: 'return linkUp && match >= 0 && through >= 0;',
+    finder: {
+      simulator: {
+        minutes: 1,
+        locks: 'never',
+        kinds: ['other-members', 'damage', 'copied-directory', 'partition', 'crash'],
+      },
+    },
+  },
+  {
+    name: 'server-lost-read-index-not-retried',
+    effect:
+      'If a request for a read index is lost with the link to the leader, the node waits for its response forever. It serves no linearizable reads until it restarts.',
+    file: 'src/server/loop/reads/read-path.ts',
+    find: 'this.#pending = null; this.bounded.onReadIndexFailed();',
+    replace: 'this.bounded.onReadIndexFailed();',
+    finder: { test: 'test/unit/server/loop/node-loop.test.ts' },
+  },
+  {
+    name: 'server-missed-write-offered-again',
+    effect:
+      'A write that is applied before its position in the log is known counts as lost and is proposed again. An increment counts twice.',
+    file: 'src/server/loop/writes/appended-writes.ts',
+    find: 'if (index <= this.#current.index) return this.#callbacks.missed(request);',
+    replace: 'if (index <= this.#current.index) return this.#callbacks.lost([request]);',
+    finder: { test: 'test/unit/server/loop/writes/appended-writes.test.ts' },
+  },
+  {
+    name: 'server-older-copy-believed',
+    effect:
+      'A node whose disk has had fewer writes than other nodes remember is accepted. It runs on an older copy of its directory, and votes as if it had kept its promises.',
+    file: 'src/server/cluster/divergence/rollback-detector.ts',
+    find: "if (message.type === 'durableWrites' && message.writes >= remembered) {",
+    replace: "if (message.type === 'durableWrites') {",
+    also: [
+      {
+        file: 'src/server/cluster/divergence/rollback-detector.ts',
+        find: "} else if (message.type === 'durableWrites') { this.#rolledBack.add(peer); this.#notifyOfRollback(peer);",
+        replace: '',
+      },
+    ],
+    finder: { test: 'test/unit/server/cluster/rollback-detector.test.ts' },
+  },
+  {
+    name: 'server-peer-reads-unconfirmed',
+    effect:
+      "A leader answers other nodes' requests for a read index without confirming its leadership. If it was replaced, reads return old values.",
+    file: 'src/server/loop/reads/read-path.ts',
+    find: "this.#requestReadIndex( { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now }, now, );",
+    replace: `const index = this.#raft.status().committed;
+    this.#ports.sendToPeer(peer, { type: 'readIndexResponse', batch, index });`,
+    finder: { test: 'test/unit/server/loop/node-loop-leading.test.ts' },
+  },
+  {
+    name: 'server-appended-write-may-not-apply',
+    effect:
+      'A write in the leader\'s log is considered as certainly not applied. At its deadline the client gets "not applied", repeats it, and it takes effect twice.',
+    file: 'src/server/loop/writes/write-path.ts',
+    find: 'request.mayApply = true;',
+    replace: '',
+    finder: { simulator: { snapshots: 'never', load: 'light' } },
+  },
+  {
+    name: 'server-quarantined-node-serves',
+    effect:
+      'A node that knows that its state is wrong disconnects its clients, but serves new ones from that state.',
+    file: 'src/server/node/core-lifecycle.ts',
+    find: 'return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#core;',
+    replace: 'return this.stallReason !== null ? null : this.#core;',
+    finder: { test: 'test/property/sim/wrong-state.test.ts' },
+  },
+  {
+    name: 'server-read-before-applied',
+    effect:
+      "A follower answers a linearizable read when it knows the leader's index, without waiting until it has applied it. A client does not see its own write.",
+    file: 'src/server/loop/reads/read-path.ts',
+    find: 'if (index > this.#machine.appliedIndex) this.#awaitApply(index, requests);',
+    replace:
+      'if (index > this.#machine.appliedIndex && requests.length === 0) this.#awaitApply(index, requests);',
+    finder: { simulator: { snapshots: 'never' } },
+  },
+  {
+    name: 'server-read-joins-pending-read-index',
+    effect:
+      'A read that arrives while a request to the leader is pending uses its response, although the index can be older than the read. It returns an old value.',
+    file: 'src/server/loop/reads/read-path.ts',
+    find: 'if (leader === null || this.#pending !== null) return;',
+    replace: `if (leader === null) return;
+    if (this.#pending !== null) {
+      this.#pending = { ...this.#pending, requests: [...this.#pending.requests, ...this.#unconfirmed.takeAll()] };
+      return;
+    }`,
+    finder: { test: 'test/unit/server/loop/node-loop.test.ts' },
+  },
+  {
+    name: 'server-restore-believes-checksum-alone',
+    effect:
+      'Chunks of a snapshot file are only checked as a whole. A restore does not report which chunk is damaged, and uses its contents.',
+    file: 'src/server/restore/backups/read-backup.ts',
+    find: 'if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {',
+    replace: 'if (chunk.length === to - from) {',
+    finder: { test: 'test/unit/server/restore/backups/restoring.test.ts' },
+  },
+  {
+    name: 'server-second-entry-forgotten',
+    effect:
+      'If the writes of one turn need several log entries, all of them are assigned to the first entry. Clients get the responses to other writes.',
+    file: 'src/server/loop/writes/write-path.ts',
+    find: 'this.#onAppended(proposal, settled.term, settled.first + offset, ordinal);',
+    replace: 'this.#onAppended(proposal, settled.term, settled.first, ordinal);',
+    finder: { simulator: { extras: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'server-slow-client-stays-slow',
+    effect:
+      'A client that has not read for a while and then continues gets no more events, and its reads time out.',
+    file: 'src/server/loop/clients/client-port.ts',
+    find: "this.#post({ type: 'clientSlow', connection, isSlow: false });",
+    replace: '',
+    finder: { test: 'test/unit/server/loop/clients/client-port.test.ts' },
+  },
+  {
+    name: 'server-snapshot-before-its-term',
+    effect:
+      "A node keeps a fetched snapshot before the snapshot's term is durable. After a restart it accepts a leader that was replaced before these entries were committed.",
+    file: 'src/server/maintenance/snapshots/fetcher.ts',
+    find: 'if (this.#options.durableTerm() < manifest.term) return;',
+    replace: '',
+    finder: { test: 'test/unit/server/maintenance/snapshots/fetching.test.ts' },
+  },
+  {
+    name: 'server-states-compared-anywhere',
+    effect:
+      "The nodes' states are compared by their last reports, even if these are of different log positions.",
+    file: 'src/server/maintenance/integrity/state-comparison.ts',
+    find: 'const reports = this.#reports.get(voter)?.find(({ at }) => at.index === index);',
+    replace: 'const reports = this.#reports.get(voter)?.at(-1);',
+    finder: { test: 'test/unit/server/maintenance/integrity/state-comparison.test.ts' },
+  },
+  {
+    name: 'server-unknown-write-offered-again',
+    effect:
+      'When the link to the leader breaks, forwarded writes without a known position are sent again instead of being answered as unknown. Those that the leader had proposed are applied twice.',
+    file: 'src/server/loop/writes/write-path.ts',
+    find: "for (const request of this.#forwarding.abandonBatches(peer)) this.#failWithUnknownOutcome(request, 'UNAVAILABLE', message);",
+    replace: 'this.#retryLost([...this.#forwarding.abandonBatches(peer)]);',
+    finder: { test: 'test/unit/server/loop/node-loop.test.ts' },
+  },
+  {
+    name: 'server-watch-filter-inverted',
+    effect: 'Watches of deletions receive puts, and watches of puts receive deletions.',
+    file: 'src/server/loop/watches/watch-groups.ts',
+    find: "return filter === 'all' || (filter === 'deletes') === isDeletion;",
+    replace: "return filter === 'all' || (filter === 'deletes') !== isDeletion;",
+    finder: { simulator: { locks: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'server-watch-gap-after-credit',
+    effect:
+      'A watch without credit skips the change that could not be sent. It continues after that change when it has credit again.',
+    file: 'src/server/loop/watches/watches.ts',
+    find: 'watch.at = at;',
+    replace: 'watch.at = at + 1;',
+    finder: { simulator: { locks: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'server-watch-half-a-revision',
+    effect: 'Each change is sent as a separate batch, so a watch receives a transaction in parts.',
+    file: 'src/server/loop/watches/event-batches.ts',
+    find: 'if (changes[at]?.revision === changes[start]?.revision) continue;',
+    replace: '',
+    finder: { simulator: { locks: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'server-watch-outlives-leader',
+    effect:
+      'A node without a leader keeps its watches. They receive nothing, although other nodes have newer events.',
+    file: 'src/server/loop/clients/no-leader-timeout.ts',
+    find: "const hasFailedAll = clients.watches.failSomeWatches('NO_QUORUM', rejection);",
+    replace: 'const hasFailedAll = true;',
+    finder: { test: 'test/unit/server/loop/watches/in-the-loop.test.ts' },
+  },
+  {
+    name: 'server-watch-part-drops-event',
+    effect: "If a revision's events need a second message, the first event of that message is missing.",
+    file: 'src/server/loop/watches/event-batches.ts',
+    find: '({ position } = change);',
+    replace: '({ position } = change); continue;',
+    finder: { simulator: { extras: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'server-watch-progress-ahead',
+    effect:
+      'An idle watch is told that it has received everything, even if it waits for credit. A client that continues at another node from there misses events.',
+    file: 'src/server/loop/watches/watches.ts',
+    find: 'if (watch.at !== null || !this.#canReceive(watch)) continue;',
+    replace: '',
+    finder: { test: 'test/unit/server/loop/watches/watches.test.ts' },
+  },
+  {
+    name: 'server-watch-skips-compact-revision',
+    effect:
+      'A watch from the oldest readable revision begins after it, and misses a deletion at that revision.',
+    file: 'src/server/loop/watches/watches.ts',
+    find: 'const at = from > revision ? null : changes.positionOf(from);',
+    replace:
+      'const at = from > revision ? null : changes.positionOf(Math.max(from, this.#machine.history.compactRevision + 1));',
+    finder: { test: 'test/unit/server/loop/watches/watches.test.ts' },
+  },
+  {
+    name: 'server-watch-notified-twice',
+    effect:
+      'A watch that has caught up from history follows new changes before the others have been sent the earlier ones, and receives those twice.',
+    file: 'src/server/loop/watches/watches.ts',
+    find: 'if (watch.at === changes.end && !this.#unsent.hasAny) watch.at = null;',
+    replace: 'if (watch.at === changes.end) watch.at = null;',
+    finder: { test: 'test/property/server/watches.property.test.ts' },
+  },
+  {
+    name: 'server-wrong-minority-wins',
+    effect:
+      'Two nodes with the same state count as a majority in a cluster of any size. Two wrong nodes replace the state of the others.',
+    file: 'src/server/maintenance/integrity/state-comparison.ts',
+    find: 'const majority = states.find((ids) => 2 * ids.filter((id) => voters.includes(id)).length > voters.length);',
+    replace: 'const majority = states.find((ids) => ids.length > 1);',
+    finder: { test: 'test/unit/server/maintenance/integrity/state-comparison.test.ts' },
+  },
+  {
+    name: 'server-keys-expire-late',
+    effect: 'The leader expires a key only when it has been due for three seconds.',
+    file: 'src/server/loop/leader/expirer.ts',
+    find: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs',
+    replace: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs + 3_000',
+    finder: { simulator: { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['crash'] } },
+  },
+  {
+    name: 'server-stalled-leader-looks-healthy',
+    effect: 'The disks of a majority hang, and doctor finds no problem.',
+    file: 'src/raft/raft.ts',
+    find: 'return now - Math.min(role.uncommitted.oldestSince ?? now, askedAt);',
+    replace: 'return now - Math.min(now, askedAt);',
+    finder: { test: 'test/property/sim/health.test.ts' },
+  },
+  {
+    name: 'server-link-shown-one-way',
+    effect: 'A status names a connection only in one direction, and doctor warns about a healthy network.',
+    file: 'src/server/node/describe-node.ts',
+    find: 'peers?.linked.has(member) === true),',
+    replace: 'id < settings.id && peers?.linked.has(member) === true),',
+    finder: { simulator: { minutes: 0.5, load: 'light', kinds: ['crash'] } },
+  },
+];

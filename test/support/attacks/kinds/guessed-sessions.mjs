@@ -1,0 +1,37 @@
+import { connect } from 'quorate';
+
+import { writeAll } from '../many-writes.mjs';
+
+/** An entry of the log may open several. */
+const SESSIONS_OF_ENTRY = 2;
+
+/** @type {import('../attack.mjs').Attack} */
+export const attack = {
+  title: 'guessed session ids of other clients, to answer their next writes',
+  full: { writes: 50, entries: 500, lingerMs: 2_000 },
+  small: { writes: 5, entries: 100, lingerMs: 500 },
+  isHonest: true,
+  async run({ size, ...target }) {
+    const honest = await connect(target.cluster.endpoints, { timeoutMs: 30_000 });
+    await honest.put('honest/guessed', '');
+    const last = await lastIndex(target.leader.client);
+    const resolutions = [];
+    for (let index = last; index > Math.max(0, last - size.entries); index -= 1) {
+      for (let place = 0; place < SESSIONS_OF_ENTRY; place += 1) {
+        const session = BigInt(index) * 2n ** 20n + BigInt(place);
+        for (let sequence = 2; sequence < 2 + size.writes; sequence += 1) {
+          resolutions.push(/** @type {const} */ ({ type: 'resolve', session, sequence }));
+        }
+      }
+    }
+    await writeAll(target, resolutions, size.lingerMs);
+    for (let count = 0; count < size.writes; count += 1) await honest.put('honest/guessed', String(count));
+    await honest.close();
+  },
+};
+
+/** Of the log. @param {string} client @returns {Promise<number>} */
+async function lastIndex(client) {
+  const response = await fetch(`http://${client}/v1/status`);
+  return Object(await response.json()).commitIndex;
+}

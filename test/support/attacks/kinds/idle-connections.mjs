@@ -1,0 +1,29 @@
+import { once } from 'node:events';
+import { get } from 'node:http';
+import { connect } from 'node:net';
+
+/** @type {import('../attack.mjs').Attack} */
+export const attack = {
+  title: 'idle connections that fill both ports during health checks',
+  full: { clients: 3_000, peers: 3_000, checks: 55 },
+  small: { clients: 1_100, peers: 100, checks: 20 },
+  async run({ leader, size, localAddress, signal }) {
+    await occupy(leader.client, size.clients, localAddress);
+    await occupy(leader.peer, size.peers, localAddress);
+    for (let check = 0; check < size.checks && !signal.aborted; check += 1) {
+      const [response] = await once(get(`http://${leader.client}/livez`, { agent: false }), 'response');
+      if (response.statusCode !== 200) throw new Error(`/livez is answered with ${response.statusCode}`);
+      response.resume();
+    }
+  },
+};
+
+/** @param {string} at @param {number} count @param {string} localAddress */
+async function occupy(at, count, localAddress) {
+  const [host = '', port] = at.split(':');
+  for (let opened = 1; opened <= count; opened += 1) {
+    const socket = connect({ host, port: Number(port), localAddress });
+    socket.on('error', () => {});
+    if (opened % 100 === 0) await once(socket, 'connect');
+  }
+}

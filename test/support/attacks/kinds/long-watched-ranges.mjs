@@ -1,0 +1,52 @@
+import { setTimeout as pause } from 'node:timers/promises';
+
+import { answeredBy, connectRaw, pack } from '../raw-client.mjs';
+
+const WATCHES = 1_024;
+/** The number of watches that fit into a frame. */
+const TOGETHER = 128;
+const KEY_BYTES = 4_096;
+/** A revision that is never reached, so the watches have no events. */
+const FROM_REVISION = 2 ** 31;
+const LINGER_MS = 1_000;
+
+/** JSON needs six characters for each byte of such a key. @param {number} place */
+function keyAt(place) {
+  const key = Buffer.alloc(KEY_BYTES, 1);
+  key.writeUInt32BE(place, KEY_BYTES - 4);
+  return key;
+}
+
+/** @param {number} id @param {number} place */
+function watch(id, place) {
+  const [filter, previous, progressMs, credit] = [0, false, 0, 1_000_000];
+  return [
+    5,
+    id,
+    [keyAt(2 * place), keyAt(2 * place + 1)],
+    FROM_REVISION,
+    filter,
+    previous,
+    progressMs,
+    credit,
+  ];
+}
+
+/** @type {import('../attack.mjs').Attack} */
+export const attack = {
+  title: 'watches of long ranges',
+  full: { connections: 236 },
+  small: { connections: 8 },
+  nodeArgs: ['--client-memory-bytes', String(48 * 1024 * 1024)],
+  async run({ leader, size, localAddress, signal }) {
+    for (let connection = 0; connection < size.connections && !signal.aborted; connection += 1) {
+      const socket = await connectRaw(leader.client, localAddress);
+      for (let from = 0; from < WATCHES; from += TOGETHER) {
+        const ids = Array.from({ length: TOGETHER }, (_, at) => from + at + 1);
+        socket.send(pack(ids.map((id) => watch(id, connection * WATCHES + id))));
+      }
+      await answeredBy(socket);
+    }
+    await pause(LINGER_MS);
+  },
+};

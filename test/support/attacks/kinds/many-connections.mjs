@@ -1,0 +1,38 @@
+import { frameOf } from '../many-writes.mjs';
+import { answeredBy, connectRaw } from '../raw-client.mjs';
+
+const VALUE = new Uint8Array(100);
+
+/** @type {import('../attack.mjs').Attack} */
+export const attack = {
+  title: 'one principal that writes over a hundred connections',
+  full: { connections: 100, inFlight: 100, forMs: 20_000 },
+  small: { connections: 100, inFlight: 30, forMs: 3_000 },
+  async run({ leader, size, localAddress, signal }) {
+    const until = performance.now() + size.forMs;
+    const write = async (/** @type {number} */ place) => {
+      // On a busy machine this process is too slow for some of the handshakes.
+      const socket = await connectRaw(leader.client, localAddress).catch(() => null);
+      if (socket === null) return;
+      const key = Buffer.from(`greedy/${place}`);
+      const put = /** @type {const} */ ({
+        type: 'put',
+        key,
+        value: VALUE,
+        conditions: [],
+        returnPrevious: false,
+      });
+      for (let id = 1; performance.now() < until && !signal.aborted; id += size.inFlight) {
+        socket.send(
+          frameOf(
+            Array.from({ length: size.inFlight }, () => put),
+            id,
+          ),
+        );
+        await answeredBy(socket);
+      }
+      socket.terminate();
+    };
+    await Promise.all(Array.from({ length: size.connections }, (_, place) => write(place)));
+  },
+};

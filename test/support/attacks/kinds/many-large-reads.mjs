@@ -1,0 +1,70 @@
+import { connect } from 'quorate';
+
+import { connectRaw } from '../raw-client.mjs';
+
+/** @type {typeof import('../../../../src/wire/messages/client-codec.ts')} */
+const { encodeClientMessages } = await import(
+  new URL('../../../../dist/wire/messages/client-codec.js', import.meta.url).href
+);
+
+const MIB = 1024 * 1024;
+const KEY = Buffer.from('large');
+const TIMEOUT_MS = 60_000;
+const PING_EVERY_MS = 5_000;
+
+/** @type {import('../attack.mjs').Attack} */
+export const attack = {
+  title: 'large values that many clients read at the same time',
+  full: { clients: 300, reads: 3 },
+  small: { clients: 30, reads: 2 },
+  nodeArgs: ['--client-memory-bytes', `${6 * MIB}`],
+  isHonest: true,
+  async run({ cluster, leader, size, localAddress }) {
+    const db = await connect(cluster.endpoints, { timeoutMs: 30_000 });
+    await db.put('large', new Uint8Array(MIB));
+    await db.close();
+    const sockets = await Promise.all(
+      Array.from({ length: size.clients }, () => connectRaw(leader.client, localAddress)),
+    );
+    const query = /** @type {const} */ ({ type: 'get', keys: [KEY] });
+    const read = {
+      timeoutMs: TIMEOUT_MS,
+      level: /** @type {const} */ ('linearizable'),
+      minRevision: 0,
+      query,
+    };
+    const reads = Array.from({ length: size.reads }, (_, at) => ({
+      type: /** @type {const} */ ('read'),
+      id: at + 1,
+      ...read,
+    }));
+    // The node disconnects clients that say nothing for 30 s.
+    const pings = setInterval(() => {
+      for (const socket of sockets) socket.send(encodeClientMessages([{ type: 'ping', nonce: 1 }]));
+    }, PING_EVERY_MS);
+    const bytes = await Promise.all(
+      sockets.map(async (socket) => {
+        socket.send(encodeClientMessages(reads));
+        return await bytesTaken(socket, size.reads * MIB);
+      }),
+    );
+    clearInterval(pings);
+    const left = bytes.filter((each) => each < size.reads * MIB).length;
+    if (left > 0) throw new Error(`${left} of ${size.clients} clients did not receive their complete answer`);
+  },
+};
+
+/**
+ * Resolves when enough bytes were received, or when the node has closed the connection.
+ * @param {import('ws').WebSocket} socket @param {number} enough @returns {Promise<number>}
+ */
+function bytesTaken(socket, enough) {
+  let bytes = 0;
+  return new Promise((resolve) => {
+    socket.on('close', () => resolve(bytes));
+    socket.on('message', (data) => {
+      bytes += Buffer.isBuffer(data) ? data.length : 0;
+      if (bytes >= enough) resolve(bytes);
+    });
+  });
+}

@@ -1,0 +1,26 @@
+import { connect } from 'quorate';
+
+import { writeAll } from '../many-writes.mjs';
+
+const TTL_MS = 2 ** 40;
+
+/** @type {import('../attack.mjs').Attack} */
+export const attack = {
+  title: 'one principal that grants 100,000 leases',
+  full: { leases: 200_000, lingerMs: 5_000 },
+  async run({ size, ...target }) {
+    await writeAll(
+      target,
+      Array.from(
+        { length: size.leases },
+        () => /** @type {const} */ ({ type: 'leaseGrant', id: 0n, ttlMs: TTL_MS }),
+      ),
+      size.lingerMs,
+    );
+    const honest = await connect(target.cluster.endpoints, { timeoutMs: 30_000 });
+    // Rejects where no lease is left for another principal.
+    const lock = await honest.lock('honest');
+    await lock.release();
+    await honest.close();
+  },
+};

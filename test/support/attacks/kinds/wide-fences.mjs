@@ -1,0 +1,21 @@
+import { connect } from 'quorate';
+
+import { writeAll } from '../many-writes.mjs';
+
+/** @type {import('../attack.mjs').Attack} */
+export const attack = {
+  title: 'one principal that fences all one-byte prefixes',
+  full: { lingerMs: 10_000 },
+  small: { lingerMs: 3_000 },
+  async run({ size, ...target }) {
+    const operations = Array.from({ length: 256 }, (_, byte) => {
+      // The prefix of the candidates must not start with the fenced prefix.
+      const waitQueue = Buffer.from(byte === 0x78 ? 'y#' : 'x#');
+      return /** @type {const} */ ({ type: 'fenceSet', prefix: Uint8Array.of(byte), waitQueue });
+    });
+    await writeAll(target, operations, size.lingerMs);
+    const honest = await connect(target.cluster.endpoints, { timeoutMs: 30_000 });
+    await honest.put('honest/late', '');
+    await honest.close();
+  },
+};

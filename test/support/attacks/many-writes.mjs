@@ -1,0 +1,48 @@
+/** Sends many writes at once, without the limits that the SDK keeps. */
+import { setTimeout as pause } from 'node:timers/promises';
+
+import { connectRaw } from './raw-client.mjs';
+
+const dist = new URL('../../../dist/wire/', import.meta.url);
+/** @type {typeof import('../../../src/wire/messages/client-codec.ts')} */
+const { encodeClientMessages } = await import(new URL('messages/client-codec.js', dist).href);
+/** @type {typeof import('../../../src/wire/operations/operation-codec.ts')} */
+const { encodeOperation } = await import(new URL('operations/operation-codec.js', dist).href);
+
+/** @typedef {import('../../../src/kv/contract/operation-and-query-types.ts').Operation} Operation */
+
+const TIMEOUT_MS = 30_000;
+/** The number of unanswered requests per connection. */
+const MAX_EACH = 1_000;
+const REST_MS = 50;
+
+/** A frame with these writes, whose ids follow `firstId`. @param {readonly Operation[]} operations */
+export function frameOf(operations, firstId = 1, session = 0n) {
+  return encodeClientMessages(
+    operations.map((operation, at) => ({
+      type: 'write',
+      id: firstId + at,
+      timeoutMs: TIMEOUT_MS,
+      session,
+      sequence: session === 0n ? 0 : at + 1,
+      operation: encodeOperation(operation),
+    })),
+  );
+}
+
+/**
+ * Sends each operation once. Then keeps the connections open for this time, so that the node can process all of them.
+ * @param {{ readonly leader: { readonly client: string }, readonly localAddress: string, readonly signal: AbortSignal }} target
+ * @param {readonly Operation[]} operations @param {number} lingerMs
+ */
+export async function writeAll({ leader, localAddress, signal }, operations, lingerMs) {
+  const sockets = [];
+  for (let from = 0; from < operations.length && !signal.aborted; from += MAX_EACH) {
+    const socket = await connectRaw(leader.client, localAddress);
+    socket.send(frameOf(operations.slice(from, from + MAX_EACH)));
+    sockets.push(socket);
+    await pause(REST_MS);
+  }
+  await pause(lingerMs);
+  for (const socket of sockets) socket.terminate();
+}

@@ -1,0 +1,151 @@
+/** Provides a Docker Engine: the one that is running, or a separate one for this run. */
+import { spawn } from 'node:child_process';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+
+import { Leftovers } from '../harness/leftovers.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
+import { attempt, CommandFailed, linesOf, run } from './command.mjs';
+import { EngineMissing } from './missing.mjs';
+import { ENGINE_PROGRAMS, findProgram, howToInstall, missingOf, provide } from './system-packages.mjs';
+
+/**
+ * @typedef {object} Engine
+ * @property {string} host for DOCKER_HOST
+ * @property {() => Promise<void>} stop nothing for an engine that was there before
+ */
+
+/** Separate from the folders of an installed Docker. */
+const RUN_DIR = '/run/quorate-docker';
+/** Contains images, and cached layers for the next build. */
+const DATA_DIR = '/var/lib/quorate-docker';
+const PID_FILE = `${RUN_DIR}/docker.pid`;
+const HOST = `unix://${RUN_DIR}/docker.sock`;
+/** dockerd prints this when it accepts requests. */
+const READY = 'API listen on';
+const LINES_KEPT = 40;
+/** A socket can accept connections although its engine hangs. */
+const RESPONSE_TIMEOUT_MS = 20_000;
+
+/**
+ * Returns the engine that is running, or null if `startEngine` can start one. Otherwise throws `EngineMissing`.
+ * @param {(line: string) => void} print @returns {Promise<Engine | null>}
+ */
+export async function findEngine(print) {
+  const first = await askEngine();
+  if ('host' in first) return first;
+  if (process.platform !== 'linux' || process.getuid?.() !== 0) throw new EngineMissing(first.advice);
+  if (missingOf(ENGINE_PROGRAMS).length === 0) return null;
+  const missing = await provide(ENGINE_PROGRAMS, print);
+  if (missing.length > 0) throw new EngineMissing(`No Docker Engine answers. ${howToInstall(missing)}`);
+  // Debian starts the service after installation, if the system has services.
+  const second = await askEngine();
+  return 'host' in second ? second : null;
+}
+
+/** @returns {Promise<Engine | { readonly advice: string }>} */
+async function askEngine() {
+  if (findProgram('docker') === null)
+    return {
+      advice: 'Docker is not installed. Install and start it, and add this user to the group docker.',
+    };
+  try {
+    await run('docker', ['version', '--format', '{{.Server.Version}}'], { timeoutMs: RESPONSE_TIMEOUT_MS });
+    const host = await run('docker', ['context', 'inspect', '--format', '{{.Endpoints.docker.Host}}']);
+    return { host: process.env['DOCKER_HOST'] ?? host.trim(), stop: async () => {} };
+  } catch (error) {
+    if (!(error instanceof CommandFailed)) throw error;
+    // The client has the same exit code for all failures.
+    const advice = /permission denied/iu.test(linesOf(error.said).at(-1) ?? '')
+      ? 'This user may not use the Docker Engine. Add the user to the group docker, and log in again.'
+      : 'No Docker Engine answers. Start one that this user may use (see `docker version`).';
+    return { advice };
+  }
+}
+
+/**
+ * This run holds the lock, so a running daemon in our folder was left by a run that crashed. @param {(line: string) =>
+ * void} print
+ */
+async function endLeftover(print) {
+  const pid = daemonPid();
+  if (pid === null) return;
+  print(`ending the dockerd that a crashed run left (pid ${pid})`);
+  process.kill(pid, 'SIGTERM');
+  await waitFor('the end of dockerd', () => (daemonPid() === null ? true : undefined));
+}
+
+/** @returns {number | null} */
+function daemonPid() {
+  try {
+    const pid = Number(readFileSync(PID_FILE, 'utf8'));
+    return readFileSync(`/proc/${pid}/comm`, 'utf8').trim() === 'dockerd' ? pid : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Needs root and the lock. @param {(line: string) => void} print @returns {Promise<Engine>} */
+export async function startEngine(print) {
+  await endLeftover(print);
+  mkdirSync(RUN_DIR, { recursive: true, mode: 0o700 });
+  const leftovers = new Leftovers();
+  const child = spawn(findProgram('dockerd') ?? 'dockerd', daemonArgs(), {
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  leftovers.born(child.pid);
+  const ended = new Promise((resolve) => child.once('close', resolve));
+  const stop = async () => {
+    child.kill('SIGTERM');
+    await ended;
+    // A daemon that was killed leaves its data folder mounted on itself. Otherwise this does nothing.
+    await attempt('umount', [DATA_DIR]);
+    leftovers.gone(child.pid);
+    await leftovers.close();
+  };
+  try {
+    await untilReady(child);
+  } catch (error) {
+    await leftovers.close();
+    throw error;
+  }
+  print(`dockerd started for this run (pid ${child.pid})`);
+  return { host: HOST, stop };
+}
+
+function daemonArgs() {
+  const places = [
+    '--host',
+    HOST,
+    '--data-root',
+    DATA_DIR,
+    '--exec-root',
+    `${RUN_DIR}/exec`,
+    '--pidfile',
+    PID_FILE,
+  ];
+  // Each cluster creates its own network. The addresses do not overlap with Docker's defaults, and ports are only open
+  // on this machine.
+  const pool = 'base=10.213.0.0/16,size=24';
+  return [...places, '--bridge', 'none', '--ip', '127.0.0.1', '--default-address-pool', pool];
+}
+
+/**
+ * Rejects with dockerd's output if it ends. @param {import('node:child_process').ChildProcessByStdio<null, null,
+ * import('node:stream').Readable>} child
+ */
+function untilReady(child) {
+  /** @type {string[]} */
+  const lines = [];
+  return new Promise((resolve, reject) => {
+    child.once('error', (error) => reject(new EngineMissing(`dockerd does not start: ${error.message}`)));
+    child.once('close', (code) =>
+      reject(new EngineMissing(`dockerd does not start here (exit code ${code}):\n${lines.join('\n')}`)),
+    );
+    createInterface({ input: child.stderr }).on('line', (line) => {
+      lines.push(line);
+      if (lines.length > LINES_KEPT) lines.shift();
+      if (line.includes(READY)) resolve(undefined);
+    });
+  });
+}

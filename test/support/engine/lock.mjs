@@ -1,0 +1,65 @@
+import { connect, createServer } from 'node:net';
+
+import { EngineMissing } from './missing.mjs';
+
+/** Just below the ports of test clusters (test/support/harness/free-ports.mjs). */
+const PORT = 19_999;
+const HOST = '127.0.0.1';
+/** The holder sends this to a waiting run. It tells the holder from another program on the port. */
+const GREETING = 'quorate-engine\n';
+/** The holder only supervises the tests, so it answers long before this on a busy machine, too. */
+const GREETING_TIMEOUT_MS = 10_000;
+
+/**
+ * Allows one run at a time on a machine, so everything with our label was left by an earlier run. The lock is a
+ * listening port: every user can take it, and the system releases it when its holder ends.
+ * @param {(line: string) => void} print @returns {Promise<() => void>} releases it
+ */
+export async function holdLock(print) {
+  for (;;) {
+    const release = await tryLock();
+    if (release !== null) return release;
+    await untilReleased(print);
+  }
+}
+
+/** @returns {Promise<(() => void) | null>} null if the port is taken */
+function tryLock() {
+  /** @type {import('node:net').Socket[]} */
+  const waiting = [];
+  const server = createServer((socket) => {
+    waiting.push(socket);
+    socket.on('error', () => {}).write(GREETING);
+  });
+  const release = () => {
+    server.close();
+    for (const socket of waiting) socket.destroy();
+  };
+  return new Promise((resolve, reject) => {
+    server.once('error', (error) => {
+      if ('code' in error && error.code === 'EADDRINUSE') resolve(null);
+      else reject(new EngineMissing(`The container tests cannot take their lock: ${error.message}.`));
+    });
+    server.listen(PORT, HOST, () => resolve(release));
+  });
+}
+
+/** @param {(line: string) => void} print @returns {Promise<void>} */
+function untilReleased(print) {
+  return new Promise((resolve, reject) => {
+    const socket = connect(PORT, HOST).setTimeout(GREETING_TIMEOUT_MS);
+    const refuse = () => {
+      reject(
+        new EngineMissing(`The container tests use port ${PORT} as a lock. End the program that has it.`),
+      );
+      socket.destroy();
+    };
+    socket.once('timeout', refuse).once('data', (data) => {
+      if (String(data) !== GREETING) return refuse();
+      socket.setTimeout(0);
+      print('waiting for the end of another run on this machine');
+    });
+    // An error means that the holder has ended, and 'close' follows.
+    socket.on('error', () => {}).once('close', () => resolve());
+  });
+}

@@ -1,0 +1,102 @@
+/** Builds a node's image from cluster/Dockerfile and the built package. Its tag is a hash of the contents. */
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { imageId, provideBaseImages } from './base-image.mjs';
+import { linesOf, run } from './command.mjs';
+
+/** @typedef {Readonly<Record<string, string>>} Env */
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const REPOSITORY = 'quorate-test';
+const DOCKERFILE = 'cluster/Dockerfile';
+/** Types and source maps are most of the files, and a node does not load them. */
+const NOT_LOADED = /\.(?:d\.ts|map)$/u;
+const HASH_CHARS = 16;
+
+/**
+ * @param {Env} env @param {(line: string) => void} print
+ * @returns {Promise<{ readonly node: string, readonly tools: string }>} the names of the images
+ */
+export async function provideImages(env, print) {
+  const { base, tools } = await provideBaseImages(
+    readFileSync(path.join(ROOT, DOCKERFILE), 'utf8'),
+    env,
+    print,
+  );
+  const files = filesOfImage();
+  const node = `${REPOSITORY}:${digestOf(String(await imageId(base, env)), files)}`;
+  if ((await imageId(node, env)) === null) {
+    await removeOlder(env);
+    await build(node, base, files, env);
+    print(`built ${node} on ${base}`);
+  }
+  return { node, tools };
+}
+
+/** Returns the files that the Dockerfile copies, relative to the root of the repository. */
+export function filesOfImage() {
+  return ['package.json', ...['dist', 'cluster', ...productionPackages()].flatMap(filesIn)];
+}
+
+/** @param {string} name @param {string} base @param {readonly string[]} files @param {Env} env */
+async function build(name, base, files, env) {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-image-'));
+  try {
+    const context = path.join(folder, 'context.tar');
+    await run('tar', ['-c', '-f', context, '-T', '-'], { cwd: ROOT, input: `${files.join('\n')}\n` });
+    const options = ['--network', 'none', '--file', DOCKERFILE, '--build-arg', `BASE_IMAGE=${base}`];
+    await run('docker', ['build', ...options, '--tag', name, '-'], { env, input: readFileSync(context) });
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/**
+ * The folders of the packages that `npm ci --omit=dev` would install. The lock file tells which are needed.
+ * @returns {readonly string[]}
+ */
+function productionPackages() {
+  const lock = JSON.parse(readFileSync(path.join(ROOT, 'package-lock.json'), 'utf8'));
+  /** @type {string[]} */
+  const found = [];
+  for (const [folder, each] of Object.entries(lock.packages)) {
+    if (folder === '' || each.dev === true || each.devOptional === true) continue;
+    if (existsSync(path.join(ROOT, folder))) found.push(folder);
+    else if (each.optional !== true) throw new Error(`${folder} is not installed: npm ci`);
+  }
+  return found;
+}
+
+/** @param {string} baseId @param {readonly string[]} files */
+function digestOf(baseId, files) {
+  const hash = createHash('sha256').update(baseId);
+  for (const file of files) hash.update(`\0${file}\0`).update(readFileSync(path.join(ROOT, file)));
+  return hash.digest('hex').slice(0, HASH_CHARS);
+}
+
+/**
+ * Excludes packages in nested node_modules, which have their own entries in the lock file.
+ * @param {string} folder @returns {readonly string[]} relative to the root, in order
+ */
+function filesIn(folder) {
+  const top = path.join(ROOT, folder);
+  return readdirSync(top, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile() && !NOT_LOADED.test(entry.name))
+    .map((entry) => path.relative(top, path.join(entry.parentPath, entry.name)))
+    .filter((file) => !file.startsWith('node_modules/'))
+    .map((file) => path.join(folder, file))
+    .toSorted();
+}
+
+/** Removes images of earlier builds. Their layers were kept for the build of this one. @param {Env} env */
+async function removeOlder(env) {
+  const names = linesOf(
+    await run('docker', ['image', 'ls', '--format', '{{.Repository}}:{{.Tag}}', REPOSITORY], { env }),
+  );
+  if (names.length > 0) await run('docker', ['image', 'rm', '--force', ...names], { env });
+}

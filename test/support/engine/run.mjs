@@ -1,0 +1,40 @@
+/**
+ * `node test/support/engine/run.mjs COMMAND ARG…` runs a command with an engine and a node's image, and exits with its code.
+ */
+import { spawn } from 'node:child_process';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { withEngine } from './engine.mjs';
+import { EngineMissing } from './missing.mjs';
+
+const BIN = fileURLToPath(new URL('../../../node_modules/.bin', import.meta.url));
+
+const [command, ...args] = process.argv.slice(2);
+process.exitCode = await main();
+
+async function main() {
+  if (command === undefined) {
+    process.stderr.write('usage: node test/support/engine/run.mjs COMMAND ARG…\n');
+    return 2;
+  }
+  try {
+    return await withEngine((env) => execute(command, env));
+  } catch (error) {
+    if (!(error instanceof EngineMissing)) throw error;
+    process.stderr.write(`${error.message}\n`);
+    return 1;
+  }
+}
+
+/** @param {string} program @param {Readonly<Record<string, string>>} env @returns {Promise<number>} */
+function execute(program, env) {
+  // Ctrl-C reaches the whole process group. This process waits until the command has ended, and then cleans up.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {});
+  return new Promise((resolve, reject) => {
+    const PATH = `${BIN}${path.delimiter}${process.env['PATH'] ?? ''}`;
+    const child = spawn(program, args, { stdio: 'inherit', env: { ...process.env, PATH, ...env } });
+    child.once('error', reject);
+    child.once('exit', (code) => resolve(code ?? 128));
+  });
+}

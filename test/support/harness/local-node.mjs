@@ -1,0 +1,123 @@
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { initWhile, readStatus } from './status.mjs';
+import { SupervisedProcess } from './supervised-process.mjs';
+
+/**
+ * @typedef {object} NodePlan
+ * @property {string} id
+ * @property {string} client HOST:PORT on which the process listens for clients
+ * @property {string} peer
+ * @property {string} dataDir
+ * @property {readonly string[]} args
+ * @property {{ isNew: boolean }} [founding] shared by the nodes of a cluster; `isNew` until one of them has been ready
+ * @property {string | undefined} [proxy] HOST:PORT at which clients reach the node, if that is not `client`
+ * @property {string | undefined} [main] another program than the `quorate` of this tree
+ * @property {Readonly<Record<string, string>>} [env] more variables
+ * @property {string | undefined} [cgroup] the folder of the control group that it runs in; that of this process unless given
+ * @property {string | undefined} [tls] it speaks TLS, and this folder has a client's certificates
+ * @property {import('./backend.ts').Machine | null | undefined} [machine] simulates faults of its clock and disk
+ */
+
+export const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
+/** The nodes share one machine, so each gets one background thread of V8, as in src/cli/demo/node-process.ts. */
+const ONE_V8_THREAD = '--v8-pool-size=1';
+/** The process must be in the control group before it starts, because Node chooses its memory limits then. */
+const ENTER_AND_RUN = 'echo $$ > "$0/cgroup.procs" && exec "$@"';
+/** On a machine with thirty other processes, a node under load needed more than a second to answer. */
+const STATUS_TIMEOUT_MS = 10_000;
+
+/** One real `quorate start` process with its arguments, so that it can be restarted. */
+export class LocalNode extends SupervisedProcess {
+  /** HOST:PORT at which clients reach the node. @readonly */ client;
+  /** @readonly */ peer;
+  /** The addresses on which the process itself listens, without any proxy. @readonly */ addresses;
+  /** @readonly */ dataDir;
+  /** The folder with a client's certificates, if the node uses TLS. @readonly */ tls;
+  /** The default arguments. @readonly */ args;
+  #plan;
+  #main;
+  #isReady = false;
+  /** With `--tls`: the folder `client` beside the node's own, as `quorate certs` makes it. @type {string | undefined} */
+  #clientKeys;
+
+  /** @param {NodePlan} plan @param {import('./process-group.mjs').ProcessGroup} group */
+  constructor(plan, group) {
+    super(plan.id, group);
+    this.client = plan.proxy ?? plan.client;
+    this.peer = plan.peer;
+    this.addresses = { client: plan.client, peer: plan.peer };
+    this.dataDir = plan.dataDir;
+    this.tls = plan.tls;
+    this.args = plan.args;
+    this.#plan = plan;
+    this.#main = plan.main ?? MAIN;
+  }
+
+  /** Runs another program from the next start on, such as another version. @param {string} [main] that of this tree by default */
+  use(main = MAIN) {
+    this.#main = main;
+  }
+
+  /** Starts the process without waiting for it. @param {readonly string[]} [args] instead of those it was made with */
+  launch(args = this.args) {
+    const { cgroup, env, machine, founding } = this.#plan;
+    const command = [process.execPath, ONE_V8_THREAD, this.#main, 'start', ...args];
+    const [program = '', ...rest] =
+      cgroup === undefined ? command : ['/bin/sh', '-c', ENTER_AND_RUN, cgroup, ...command];
+    const keys = args.includes('--tls') ? args[args.lastIndexOf('--tls') + 1] : undefined;
+    this.#clientKeys = keys === undefined ? undefined : path.join(keys, '..', 'client');
+    machine?.clearCrash();
+    this.spawn({ program, args: rest, env: { ...machine?.env, ...env } }, (line) => {
+      this.#isReady ||= eventOf(line) === 'ready';
+      if (this.#isReady && founding !== undefined) founding.isNew = false;
+    });
+    this.#isReady = false;
+  }
+
+  /**
+   * Resolves when the node is ready. Rejects at once if the process ends. Runs `init` if no node of the cluster has ever
+   * been ready, and never afterwards.
+   */
+  async ready() {
+    const ready = this.untilReady(() => this.#isReady);
+    const tls = this.#clientKeys === undefined ? undefined : path.join(this.#clientKeys, '..', 'root');
+    await (this.#plan.founding?.isNew === true
+      ? initWhile({ client: this.addresses.client, tls }, ready)
+      : ready);
+  }
+
+  /** @param {readonly string[]} [args] */
+  async start(args) {
+    this.launch(args);
+    await this.ready();
+  }
+
+  /** Starts the process with additional arguments, only this time. @param {readonly string[]} args */
+  async startWith(args) {
+    await this.start([...this.args, ...args]);
+  }
+
+  /** @param {number} [timeoutMs] less where others wait for the response of a node that may hang */
+  async status(timeoutMs = STATUS_TIMEOUT_MS) {
+    return await readStatus({ client: this.addresses.client, tls: this.tls }, timeoutMs);
+  }
+}
+
+/** @param {{ id: string, client: string, peer: string, dataDir: string }} plan @param {string} name @param {string} peers */
+export function startArgs(plan, name, peers) {
+  const { id, dataDir, client, peer } = plan;
+  const flags = { id, data: dataDir, cluster: name, peers, client, peer };
+  return Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
+}
+
+/** @param {string} line @returns {string | null} */
+function eventOf(line) {
+  try {
+    const value = JSON.parse(line);
+    return typeof value.event === 'string' ? value.event : null;
+  } catch {
+    return null;
+  }
+}

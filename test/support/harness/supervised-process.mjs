@@ -1,0 +1,175 @@
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+
+import { waitFor } from './wait-for.mjs';
+
+/**
+ * @typedef {{ code: number | null, signal: NodeJS.Signals | null }} Exit
+ * @typedef {object} Command
+ * @property {string} program
+ * @property {readonly string[]} args
+ * @property {Readonly<Record<string, string>> | undefined} [env] more variables
+ * @property {string} [cwd]
+ */
+
+const MAX_LOG_LINES = 4_000;
+/** Not a guarantee, only a timeout. A start can be slow on a busy machine. */
+const START_TIMEOUT_MS = 60_000;
+const STOP_TIMEOUT_MS = 15_000;
+
+/** One server process of any program, with its output. It can be started again after it has ended. */
+export class SupervisedProcess {
+  /** @readonly */ id;
+  /** Standard output and standard error of all starts. The newest line is last. @type {string[]} */
+  log = [];
+  #group;
+  /** @type {import('node:child_process').ChildProcess | null} */
+  #child = null;
+  /** @type {Promise<Exit>} */
+  #exit = Promise.resolve({ code: null, signal: null });
+  /** @type {number | null} */
+  #exitCode = null;
+  #paused = false;
+  #count = { starts: 0, kills: 0, pauses: 0, faulted: 0 };
+
+  /** @param {string} id @param {import('./process-group.mjs').ProcessGroup} group */
+  constructor(id, group) {
+    this.id = id;
+    this.#group = group;
+  }
+
+  get alive() {
+    return this.#child !== null;
+  }
+
+  get paused() {
+    return this.#paused;
+  }
+
+  get pid() {
+    if (this.#child?.pid === undefined) throw new Error(`${this.id} is not running`);
+    return this.#child.pid;
+  }
+
+  /** How the process ended. Waits while it is running. */
+  get exit() {
+    return this.#exit;
+  }
+
+  /** @returns {import('../faults/vocabulary.ts').NodeProof} */
+  get proof() {
+    const running = this.#paused ? 'paused' : 'running';
+    return { id: this.id, state: this.alive ? running : 'down', ...this.#count, exitCode: this.#exitCode };
+  }
+
+  /**
+   * Starts the process without waiting for it.
+   * @param {Command} command @param {(line: string) => void} [printed] is called with each line of standard output
+   */
+  spawn({ program, args, env, cwd }, printed) {
+    if (this.#child !== null) throw new Error(`${this.id} is already running`);
+    const child = spawn(program, args, {
+      stdio: ['ignore', 'pipe', 'pipe'],
+      env: { ...process.env, ...env },
+      cwd,
+    });
+    this.#group.add(child);
+    this.#child = child;
+    this.#exitCode = null;
+    this.#count.starts += 1;
+    this.#note(`-- launched as pid ${child.pid}`);
+    child.on('error', ({ message }) => this.#note(`-- ${message}`));
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      this.#note(line);
+      printed?.(line);
+    });
+    createInterface({ input: child.stderr }).on('line', (line) => this.#note(line));
+    this.#exit = new Promise((resolve) => {
+      child.once('close', (code, signal) => {
+        this.#note(`-- ended: code ${code}, signal ${signal}`);
+        this.#child = null;
+        this.#paused = false;
+        this.#exitCode = code;
+        resolve({ code, signal });
+      });
+    });
+  }
+
+  /**
+   * Resolves when `isReady` returns true. Rejects with the log after a timeout, and at once if the process ends.
+   * @param {() => boolean | Promise<boolean>} isReady
+   */
+  async untilReady(isReady) {
+    await waitFor(
+      `${this.id} ready`,
+      async () => (this.#child === null || (await isReady()) ? true : undefined),
+      START_TIMEOUT_MS,
+    ).catch((/** @type {Error} */ error) => {
+      throw new Error(`${error.message}:\n${this.tail()}`, { cause: error });
+    });
+    if (this.#child === null) throw new Error(`${this.id} ended before it was ready:\n${this.tail()}`);
+  }
+
+  /** Kills the process without a graceful stop, so unsynced data is lost. */
+  async kill9() {
+    this.signal('SIGKILL');
+    this.#count.kills += 1;
+    return await this.#exit;
+  }
+
+  /** Pauses the process. Its sockets stay open, so the machine seems to be available, but the node does not answer. */
+  pause() {
+    this.signal('SIGSTOP');
+    this.#count.pauses += 1;
+    this.#paused = true;
+  }
+
+  resume() {
+    this.signal('SIGCONT');
+    this.#paused = false;
+  }
+
+  /** Stops the process gracefully with SIGTERM, and returns how it ended. After a timeout, kills it and rejects. */
+  async stop() {
+    if (this.#paused) this.resume();
+    this.signal('SIGTERM');
+    try {
+      await waitFor(`${this.id} stopped`, () => (this.#child === null ? true : undefined), STOP_TIMEOUT_MS);
+    } catch (error) {
+      await this.kill9();
+      throw error;
+    }
+    return await this.#exit;
+  }
+
+  /** @param {NodeJS.Signals} signal */
+  signal(signal) {
+    if (this.#child === null) throw new Error(`${this.id} is not running`);
+    this.#note(`-- ${signal}`);
+    this.#child.kill(signal);
+  }
+
+  /** Counts a fault of the process's clock, disk or data for `proof`. */
+  wasFaulted() {
+    this.#count.faulted += 1;
+  }
+
+  /** The newest lines of the log. @param {number} [lines] */
+  tail(lines) {
+    return tailOf(this, lines);
+  }
+
+  /** @param {string} line */
+  #note(line) {
+    this.log.push(line);
+    if (this.log.length > MAX_LOG_LINES) this.log.splice(0, MAX_LOG_LINES / 2);
+  }
+}
+
+/** The newest lines of a log, each with the id. @param {{ id: string, log: readonly string[] }} source */
+export function tailOf({ id, log }, lines = 60) {
+  return log
+    .slice(-lines)
+    .map((line) => `  ${id} │ ${line}`)
+    .join('\n');
+}

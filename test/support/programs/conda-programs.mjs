@@ -1,0 +1,69 @@
+/**
+ * Provides programs that Debian lacks from conda-forge. Each set of packages gets a cache folder, and nothing is
+ * installed on the machine. Delete that folder to look for newer versions.
+ * @typedef {object} CondaPrograms
+ * @property {string} name of the cache folder
+ * @property {readonly string[]} packages as conda names them, such as `vault` or `kubernetes-server>=1.34`
+ * @property {readonly string[]} programs the files that the packages put into `bin`
+ */
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import path from 'node:path';
+
+import { run } from '../engine/command.mjs';
+import { findProgram } from '../engine/system-packages.mjs';
+import { CACHE } from './cache-folder.mjs';
+
+const INSTALLERS = ['micromamba', 'mamba', 'conda'];
+const INSTALL_TIMEOUT_MS = 600_000;
+
+/**
+ * Returns the folder that contains the programs, and downloads them first if one is missing. Rejects with the reason if
+ * that is impossible. Two processes must not download the same set at once, so the test command does it before the tests.
+ * @param {CondaPrograms} wanted
+ */
+export async function provideFromConda({ name, packages, programs }) {
+  const folder = path.join(CACHE, name);
+  const bin = path.join(folder, 'bin');
+  const missing = () => programs.filter((program) => !existsSync(path.join(bin, program))).join(', ');
+  if (missing() === '') return bin;
+  const installer = INSTALLERS.map(findProgram).find((found) => found !== null);
+  if (installer === undefined)
+    throw new Error(
+      `Not found in ${bin}: ${missing()}. Put the programs there, or put one of ${INSTALLERS.join(', ')} on the PATH, which then gets them from conda-forge.`,
+    );
+  // Packages can contain the path of their folder, so it cannot be filled elsewhere and renamed.
+  await rm(folder, { recursive: true, force: true });
+  const args = ['create', '-y', '-q', '-p', folder, '--override-channels', '-c', 'conda-forge', ...packages];
+  try {
+    await run(installer, args, { timeoutMs: INSTALL_TIMEOUT_MS });
+  } catch (error) {
+    await rm(folder, { recursive: true, force: true });
+    throw error;
+  }
+  if (missing() !== '') throw new Error(`The packages ${packages.join(', ')} do not contain ${missing()}.`);
+  return bin;
+}
+
+/** The programs of `test/etcd/programs`. @type {CondaPrograms} */
+export const CLIENTS_OF_ETCD = {
+  name: 'clients-of-etcd',
+  packages: ['vault', 'coredns', 'traefik'],
+  programs: ['vault', 'coredns', 'traefik'],
+};
+
+/** The programs of `test/etcd/kubernetes`. @type {CondaPrograms} */
+export const KUBERNETES = {
+  name: 'kubernetes',
+  packages: ['kubernetes-server=1.34', 'kubernetes-node=1.34', 'kubernetes-client=1.34', 'coredns'],
+  programs: [
+    'kube-apiserver',
+    'kube-controller-manager',
+    'kube-scheduler',
+    'kubelet',
+    'kube-proxy',
+    'kubeadm',
+    'kubectl',
+    'coredns',
+  ],
+};

@@ -1,0 +1,187 @@
+/**
+ * What tests can need from the machine. A test names a capability as a tag, and is skipped if the machine lacks it.
+ * @typedef {import('../engine/system-packages.mjs').Requirement} Requirement
+ * @typedef {object} Capability
+ * @property {string} offers
+ * @property {'linux' | 'root'} [requires] `root` means root on Linux
+ * @property {readonly Requirement[]} [programs] they must be present, and root on Debian installs them
+ * @property {() => Promise<unknown>} [download] fills a cache folder, and rejects with the reason if that fails
+ * @property {() => Promise<unknown>} [probe] uses the capability once, and rejects with the reason if that fails
+ * @property {true} [onlyFull] only long tests need it, so `npm test` neither installs nor checks it
+ * @typedef {keyof typeof TABLE} CapabilityName
+ * @typedef {Readonly<Partial<Record<CapabilityName, string>>>} Lacks for each missing capability, the reason and how to get it
+ */
+import { mkdtemp, rmdir } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { MemoryLimit } from '../harness/memory-limit.mjs';
+import { run } from '../engine/command.mjs';
+import {
+  COMPILER,
+  DISK_TOOLS,
+  CONTAINER_RUNTIME,
+  HAPROXY,
+  howToInstall,
+  missingOf,
+  NAMESPACE_TOOLS,
+  NETWORK_TOOLS,
+  POSTGRES_TOOLS,
+} from '../engine/system-packages.mjs';
+import { MachineRoom } from '../powercuts/disks.mjs';
+import { CLIENTS_OF_ETCD, KUBERNETES, provideFromConda } from '../programs/conda-programs.mjs';
+import { GO } from '../programs/go-programs.mjs';
+import { provideRuntimes } from '../programs/javascript-runtimes.mjs';
+import { etcdToCompareAccess, newestEtcdctl } from '../programs/newest-etcd.mjs';
+
+/** @satisfies {Record<string, Capability>} */
+const TABLE = {
+  linux: {
+    offers: '/proc, the address 127.0.0.2, script and pkill',
+    requires: 'linux',
+    programs: [
+      { program: 'script', packages: ['bsdutils'] },
+      { program: 'pkill', packages: ['procps'] },
+    ],
+  },
+  cc: {
+    offers: 'a C compiler, to simulate failing disks and clocks',
+    requires: 'linux',
+    programs: [COMPILER],
+  },
+  mount: { offers: 'small disks that fill up', requires: 'root', probe: mountOnce, onlyFull: true },
+  cgroups: {
+    offers: 'a limit on the memory of a node',
+    requires: 'root',
+    probe: async () => await (await MemoryLimit.of(64)).lift(),
+    onlyFull: true,
+  },
+  'power-cuts': {
+    offers: 'disks whose power can be cut (loop devices, XFS)',
+    requires: 'root',
+    programs: [...DISK_TOOLS, COMPILER],
+    probe: async () => await (await MachineRoom.open('ext4')).close(),
+  },
+  shells: {
+    offers: 'zsh and fish, for the completion of commands',
+    programs: [
+      { program: 'zsh', packages: ['zsh'] },
+      { program: 'fish', packages: ['fish'] },
+    ],
+    onlyFull: true,
+  },
+  curl: {
+    offers: 'the commands of the docs',
+    programs: [{ program: 'curl', packages: ['curl'] }],
+    onlyFull: true,
+  },
+  etcd: {
+    offers: 'etcdctl as a client, and etcd to compare with',
+    programs: [
+      { program: 'etcdctl', packages: ['etcd-client'] },
+      { program: 'etcd', packages: ['etcd-server'] },
+    ],
+  },
+  'newest-etcd': {
+    offers: 'etcd 3.5, unpacked into a cache folder, to compare users, roles and rights with',
+    requires: 'linux',
+    download: etcdToCompareAccess,
+    onlyFull: true,
+  },
+  'clients-of-etcd': {
+    offers: 'Vault, CoreDNS and Traefik, from conda-forge into a cache folder',
+    download: async () => await provideFromConda(CLIENTS_OF_ETCD),
+    onlyFull: true,
+  },
+  runtimes: {
+    offers: 'Bun, Deno, workerd, Next.js, Jest and bundlers, from npm into a cache folder',
+    download: provideRuntimes,
+    onlyFull: true,
+  },
+  go: { offers: "etcd's Go client", programs: GO, onlyFull: true },
+  chromium: {
+    offers: 'the dashboard in a browser',
+    programs: [{ program: 'chromium', packages: ['chromium'] }],
+  },
+  // test/support/engine finds or starts the engine, and says what is missing.
+  docker: { offers: 'nodes in containers, and partitions between them' },
+  compose: {
+    offers: 'cluster/compose.yaml',
+    programs: [{ program: 'docker-compose', packages: ['docker-compose'] }],
+    onlyFull: true,
+  },
+  systemd: {
+    offers: 'the unit of a node',
+    requires: 'linux',
+    programs: [{ program: 'systemd-analyze', packages: ['systemd'] }],
+    onlyFull: true,
+  },
+  haproxy: { offers: 'a load balancer in front of the nodes', programs: [HAPROXY], onlyFull: true },
+  prometheus: {
+    offers: 'the metrics and the alert rules',
+    programs: [{ program: 'prometheus', packages: ['prometheus'] }],
+    onlyFull: true,
+  },
+  namespaces: {
+    offers: 'hosts with their own networks, for a virtual IP',
+    requires: 'root',
+    programs: NAMESPACE_TOOLS,
+    probe: async () => await run('unshare', ['--net', '--pid', '--fork', '--mount-proc', 'true']),
+    onlyFull: true,
+  },
+  kubernetes: {
+    offers: 'Kubernetes and etcd 3.5 in cache folders, and hosts with their own networks for them',
+    requires: 'root',
+    programs: NETWORK_TOOLS,
+    download: async () =>
+      await Promise.all([provideFromConda(KUBERNETES), etcdToCompareAccess(), newestEtcdctl()]),
+    probe: async () => await run('unshare', ['--net', 'ip', 'link', 'add', 'bridge0', 'type', 'bridge']),
+    onlyFull: true,
+  },
+  kubelets: {
+    offers: 'pods, for cluster/kubernetes',
+    requires: 'root',
+    programs: CONTAINER_RUNTIME,
+    probe: async () => await run('unshare', ['--mount', '--uts', '--pid', '--fork', '--mount-proc', 'true']),
+    onlyFull: true,
+  },
+  postgres: { offers: 'PostgreSQL that fails over with Patroni', programs: POSTGRES_TOOLS, onlyFull: true },
+};
+
+/** @type {Readonly<Record<CapabilityName, Capability>>} */
+export const CAPABILITIES = TABLE;
+
+/**
+ * Returns why this machine lacks the capability and how to get it, or null if it has it. Installs no package.
+ * @param {Capability} capability @returns {Promise<string | null>}
+ */
+export async function lackOf({ requires, programs = [], download, probe }) {
+  if (requires !== undefined && process.platform !== 'linux') return 'It needs Linux.';
+  if (requires === 'root' && process.getuid?.() !== 0) return 'Run the tests as root.';
+  const missing = missingOf(programs);
+  if (missing.length > 0) return howToInstall(missing);
+  const notDownloaded = await failureOf(download);
+  if (notDownloaded !== null) return notDownloaded;
+  const refusal = await failureOf(probe);
+  return refusal === null ? null : `This machine refuses it (${refusal}). In a container, add --privileged.`;
+}
+
+/** Returns the error of the action on one line, or null. @param {(() => Promise<unknown>) | undefined} action */
+async function failureOf(action) {
+  try {
+    await action?.();
+    return null;
+  } catch (error) {
+    return (error instanceof Error ? error.message : String(error)).replaceAll(/\s+/gu, ' ');
+  }
+}
+
+async function mountOnce() {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-mount-'));
+  try {
+    await run('mount', ['-t', 'tmpfs', 'tmpfs', folder]);
+    await run('umount', [folder]);
+  } finally {
+    await rmdir(folder);
+  }
+}

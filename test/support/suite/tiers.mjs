@@ -1,0 +1,101 @@
+/**
+ * The tiers of tests. Each is a folder of `test/` and a project of vitest.
+ * @typedef {object} Tier
+ * @property {string} name
+ * @property {string} [parent] the folder of `test/` that contains its folder, if it is a subfolder
+ * @property {number} timeoutMs of one test. It is generous, because it must hold on a busy machine
+ * @property {number} group groups run one after another, in ascending order
+ * @property {boolean} parallel whether its files may run beside each other and beside those of its group
+ * @property {readonly import('./capabilities.mjs').CapabilityName[]} [needs] the capabilities that its tests may be tagged with
+ * @property {true} [shared] its files share processes, so that modules are loaded and compiled once
+ * @property {string} [setup] a module that runs once, before the first file
+ * @property {true} [campaign] it writes a report and runs as long as its script says, so no test command includes it
+ */
+
+const SECOND = 1_000;
+
+/**
+ * The tiers from `faults` on run one file at a time, because their long tests have bounds on real time.
+ * @type {readonly Tier[]}
+ */
+export const TIERS = [
+  { name: 'unit', timeoutMs: 30 * SECOND, group: 0, parallel: true, shared: true, needs: ['linux'] },
+  { name: 'property', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
+  { name: 'tidy', timeoutMs: 60 * SECOND, group: 0, parallel: true },
+  { name: 'browser', parent: 'package', timeoutMs: 30 * SECOND, group: 0, parallel: true },
+  { name: 'sim', timeoutMs: 900 * SECOND, group: 1, parallel: false, setup: './test/sim/global-setup.ts' },
+  { name: 'package', timeoutMs: 90 * SECOND, group: 2, parallel: true },
+  {
+    name: 'cli',
+    parent: 'process',
+    timeoutMs: 90 * SECOND,
+    group: 2,
+    parallel: true,
+    needs: ['linux', 'cc', 'curl', 'shells'],
+  },
+  {
+    name: 'node',
+    parent: 'process',
+    timeoutMs: 90 * SECOND,
+    group: 2,
+    parallel: true,
+    needs: ['linux', 'cc', 'mount', 'cgroups'],
+  },
+  { name: 'etcd', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['linux', 'etcd', 'newest-etcd'] },
+  { name: 'upgrade', parent: 'process', timeoutMs: 90 * SECOND, group: 2, parallel: true },
+  {
+    name: 'console',
+    parent: 'process',
+    timeoutMs: 90 * SECOND,
+    group: 2,
+    parallel: true,
+    needs: ['chromium'],
+  },
+  {
+    name: 'runtimes',
+    parent: 'package',
+    timeoutMs: 300 * SECOND,
+    group: 2,
+    parallel: true,
+    needs: ['runtimes'],
+  },
+  {
+    name: 'programs',
+    parent: 'etcd',
+    timeoutMs: 600 * SECOND,
+    group: 3,
+    parallel: false,
+    needs: ['clients-of-etcd', 'newest-etcd'],
+  },
+  {
+    name: 'faults',
+    timeoutMs: 90 * SECOND,
+    group: 3,
+    parallel: false,
+    needs: ['go', 'linux', 'cc', 'mount', 'power-cuts'],
+  },
+  { name: 'audit', parent: 'faults', timeoutMs: 600 * SECOND, group: 3, parallel: false, needs: ['linux'] },
+  { name: 'containers', timeoutMs: 90 * SECOND, group: 4, parallel: false, needs: ['docker', 'cc'] },
+  {
+    name: 'deploy',
+    timeoutMs: 120 * SECOND,
+    group: 5,
+    parallel: false,
+    needs: ['docker', 'compose', 'systemd', 'haproxy', 'prometheus', 'postgres', 'etcd', 'namespaces', 'cc'],
+  },
+  {
+    name: 'kubernetes',
+    parent: 'etcd',
+    timeoutMs: 600 * SECOND,
+    group: 6,
+    parallel: false,
+    needs: ['kubernetes', 'kubelets'],
+  },
+  { name: 'matrix', parent: 'faults', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
+  { name: 'soak', parent: 'faults', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
+];
+
+/** Returns the folder of a tier, relative to the repository. @param {Tier} tier */
+export function folderOf({ name, parent }) {
+  return parent === undefined ? `test/${name}` : `test/${parent}/${name}`;
+}

@@ -1,0 +1,133 @@
+/**
+ * An election with many processes. Its leader is repeatedly killed or paused. Measures the time until the next leader,
+ * and checks that there are never two.
+ * @typedef {import('../harness/cluster.mjs').Cluster} Cluster
+ * @typedef {{ readonly token: number, readonly program: Program }} Leader
+ * @typedef {{ readonly child: import('node:child_process').ChildProcess }} Program
+ * @typedef {'killed' | 'paused'} Fault
+ * @typedef {object} Plan
+ * @property {number} programs
+ * @property {number} candidates in each program
+ * @property {number} ttlMs
+ */
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+
+import { connect } from 'quorate';
+
+import { Leftovers } from '../harness/leftovers.mjs';
+import { waitFor } from '../harness/wait-for.mjs';
+
+const PROGRAM = fileURLToPath(new URL('candidate-process.mjs', import.meta.url));
+const ELECTION = 'trial';
+const PATIENCE_MS = 20_000;
+
+export class ElectionTrial {
+  #cluster;
+  #plan;
+  #leftovers = new Leftovers();
+  /** In the order of their messages. @type {Leader[]} */
+  #leaders = [];
+  /** Tokens with which a write was too late. @type {Set<number>} */
+  #rejected = new Set();
+
+  /** @param {Cluster} cluster @param {Plan} plan */
+  constructor(cluster, plan) {
+    this.#cluster = cluster;
+    this.#plan = plan;
+  }
+
+  /** Resolves when all candidates are queued. */
+  async begin() {
+    for (let program = 0; program < this.#plan.programs; program += 1) this.#launch();
+    await this.#allStand();
+  }
+
+  /**
+   * Kills or pauses the leader's process, and optionally the node that leads the cluster. Returns the time until
+   * another leader has written. When it resolves, all processes run again, and a paused leader's late write was
+   * refused.
+   * @param {Fault} fault @param {boolean} withNode
+   */
+  async round(fault, withNode) {
+    const { token, program } = await this.#leaderAfter(0);
+    const node = withNode ? await this.#cluster.leader() : null;
+    const since = performance.now();
+    program.child.kill(fault === 'killed' ? 'SIGKILL' : 'SIGSTOP');
+    const gone = node?.kill9();
+    await this.#leaderAfter(token);
+    const tookMs = performance.now() - since;
+    await gone;
+    await node?.start();
+    if (fault === 'killed') this.#launch();
+    else {
+      program.child.kill('SIGCONT');
+      await waitFor('the stale leader refused', () => this.#rejected.has(token) || undefined, PATIENCE_MS);
+    }
+    await this.#allStand();
+    return tookMs;
+  }
+
+  /**
+   * Returns the violations that the store and the processes report. It is empty if there are none. @returns
+   * {Promise<string[]>}
+   */
+  async complaints() {
+    const tokens = this.#leaders.map(({ token }) => token);
+    const twice = tokens.filter((token, place) => tokens.indexOf(token) !== place);
+    const complaints = twice.map((token) => `two were elected with token ${token}`);
+    const db = await connect(this.#cluster.endpoints);
+    try {
+      const { revision } = await db.read(ELECTION);
+      let highest = 0;
+      for await (const batch of db.watch(ELECTION, { from: 1, progress: 100 })) {
+        for (const { entry } of batch.events) {
+          const token = Number(entry?.text());
+          if (token < highest)
+            complaints.push(`${token} wrote after ${highest}, at revision ${batch.revision}`);
+          highest = Math.max(highest, token);
+        }
+        if (batch.revision >= revision) break;
+      }
+    } finally {
+      await db.close();
+    }
+    return complaints;
+  }
+
+  async end() {
+    await this.#leftovers.close();
+  }
+
+  #launch() {
+    const { candidates, ttlMs } = this.#plan;
+    const args = [PROGRAM, this.#cluster.endpoints, ELECTION, `${candidates}`, `${ttlMs}`];
+    const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+    this.#leftovers.born(child.pid);
+    child.once('exit', () => this.#leftovers.gone(child.pid));
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      /** @type {{ led?: number, rejected?: number }} */
+      const { led, rejected } = JSON.parse(line);
+      if (led !== undefined) this.#leaders.push({ token: led, program: { child } });
+      if (rejected !== undefined) this.#rejected.add(rejected);
+    });
+  }
+
+  /** @param {number} token */
+  async #leaderAfter(token) {
+    const newest = () => this.#leaders.findLast((leader) => leader.token > token);
+    return await waitFor(`a leader after ${token}`, newest, PATIENCE_MS);
+  }
+
+  async #allStand() {
+    const count = this.#plan.programs * this.#plan.candidates;
+    const db = await connect(this.#cluster.endpoints);
+    try {
+      const all = async () => (await db.count({ prefix: `~election/${ELECTION}#` })) === count || undefined;
+      await waitFor(`${count} candidates`, all, PATIENCE_MS);
+    } finally {
+      await db.close();
+    }
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * Measures what clients notice when the leader ends, in one trial each for a crash and a graceful stop. After a trial
+ * the node runs again and the cluster is complete.
+ * @typedef {import('../harness/cluster.mjs').Cluster} Cluster
+ * @typedef {{ put(key: string, value: string): Promise<unknown> }} Writer
+ */
+import { waitFor } from '../harness/wait-for.mjs';
+
+const WRITERS = 8;
+/** The number of writes before and after a graceful stop. */
+const WRITES_AROUND = 200;
+const PATIENCE_MS = 20_000;
+
+/**
+ * Returns the milliseconds from SIGKILL of the leader to the first acknowledgement of a write that began after it.
+ * @param {Cluster} cluster @param {Writer} db @returns {Promise<number>}
+ */
+export async function killLeaderTrial(cluster, db) {
+  const leader = await cluster.leader();
+  const killedAt = performance.now();
+  const gone = leader.kill9();
+  await firstAcknowledged(db, killedAt + PATIENCE_MS);
+  const failoverMs = performance.now() - killedAt;
+  await gone;
+  await leader.start();
+  await cluster.wholeAgain();
+  return failoverMs;
+}
+
+/** @param {Writer} db @param {number} deadline */
+async function firstAcknowledged(db, deadline) {
+  for (;;) {
+    try {
+      return await db.put('failover/kill', 'x');
+    } catch (error) {
+      if (performance.now() > deadline) throw error;
+    }
+  }
+}
+
+/**
+ * Stops the leader with SIGTERM while clients write continuously. Returns the slowest write, the longest time without
+ * any acknowledgement, and every error.
+ * @param {Cluster} cluster @param {Writer} db
+ * @returns {Promise<{ slowestWriteMs: number, longestGapMs: number, writes: number, errors: string[] }>}
+ */
+export async function stopLeaderTrial(cluster, db) {
+  const leader = await cluster.leader();
+  const traffic = new Traffic(db);
+  await traffic.acknowledge(WRITES_AROUND);
+  traffic.watch();
+  await leader.stop();
+  await traffic.acknowledge(WRITES_AROUND);
+  const felt = await traffic.end();
+  await leader.start();
+  await cluster.wholeAgain();
+  return felt;
+}
+
+/** Clients that write sequentially without pauses. Collects their latencies and errors since `watch`. */
+class Traffic {
+  #running = true;
+  #writes = 0;
+  #slowestWriteMs = 0;
+  #longestGapMs = 0;
+  #lastAt = performance.now();
+  /** @type {string[]} */
+  #errors = [];
+  #lanes;
+
+  /** @param {Writer} db */
+  constructor(db) {
+    this.#lanes = Array.from({ length: WRITERS }, (_, lane) => this.#write(db, `failover/stop/${lane}`));
+  }
+
+  watch() {
+    this.#writes = 0;
+    this.#slowestWriteMs = 0;
+    this.#longestGapMs = 0;
+    this.#errors = [];
+  }
+
+  /** Resolves after this number of further acknowledgements. @param {number} count */
+  async acknowledge(count) {
+    const goal = this.#writes + count;
+    await waitFor(`${count} writes`, () => (this.#writes >= goal ? true : undefined), PATIENCE_MS);
+  }
+
+  async end() {
+    this.#running = false;
+    await Promise.all(this.#lanes);
+    return {
+      slowestWriteMs: this.#slowestWriteMs,
+      longestGapMs: this.#longestGapMs,
+      writes: this.#writes,
+      errors: this.#errors,
+    };
+  }
+
+  /** @param {Writer} db @param {string} key */
+  async #write(db, key) {
+    while (this.#running) {
+      const begunAt = performance.now();
+      try {
+        await db.put(key, 'x');
+        this.#acknowledged(begunAt, performance.now());
+      } catch (error) {
+        this.#errors.push(String(error));
+      }
+    }
+  }
+
+  /** @param {number} begunAt @param {number} now */
+  #acknowledged(begunAt, now) {
+    this.#writes += 1;
+    this.#slowestWriteMs = Math.max(this.#slowestWriteMs, now - begunAt);
+    this.#longestGapMs = Math.max(this.#longestGapMs, now - this.#lastAt);
+    this.#lastAt = now;
+  }
+}

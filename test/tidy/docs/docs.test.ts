@@ -1,0 +1,72 @@
+/** After a change of a setting, a route or a measurement, run this file with -u. */
+import { expect, test } from 'vitest';
+
+import { buildProgram } from '../../../src/cli/program.ts';
+import { OPEN_PATHS } from '../../../src/server/protocols/client-gate.ts';
+import { ROUTE_LIST } from '../../../src/server/protocols/http/route-list.ts';
+import { paths, readText, textFiles } from '../../tidy/repository.ts';
+import { fakeIo } from '../../unit/cli/fake-io.ts';
+import { untiedFigures, withPresentFigures } from './figures.ts';
+import { httpPage } from './http-page.ts';
+import { settingsPage } from './settings-page.ts';
+import { unknownCommands } from './typed-commands.ts';
+
+const README = readText('README.md');
+
+test('docs/settings.md has every setting', async () => {
+  await expect(settingsPage()).toMatchFileSnapshot('../../../docs/settings.md');
+});
+
+test('docs/http.md has every route, parameter and status', async () => {
+  await expect(httpPage()).toMatchFileSnapshot('../../../docs/http.md');
+});
+
+test('the list of routes has the paths that routes.ts serves, and says which need no login', () => {
+  const served: readonly string[] =
+    readText('src/server/protocols/http/routes.ts').match(/(?<=')\/[\w/]+(?=')/gu) ?? [];
+  const routes = ROUTE_LIST.map(({ request, right }) => ({
+    path: request.replace(/^\w+ /u, '').replace('KEY', '').replace('CHECK', 'linearizable_read'),
+    right,
+  }));
+  expect(served.filter((each) => !routes.some(({ path }) => path === each))).toEqual([]);
+  expect(routes.filter(({ path }) => !served.includes(path) && !OPEN_PATHS.has(path))).toEqual([]);
+  expect(routes.filter(({ path, right }) => OPEN_PATHS.has(path) !== (right === 'none'))).toEqual([]);
+});
+
+test('the figures of the README are those of the pages that record the measurements', async () => {
+  await expect(withPresentFigures(README)).toMatchFileSnapshot('../../../README.md');
+  expect(untiedFigures(README)).toEqual([]);
+});
+
+test('a changed figure of the README is put right, and one without a source is found', () => {
+  const changed = README.replaceAll(/\*\*[\d,]+ ms\*\*/gu, '**1 ms**');
+  expect(changed).not.toBe(README);
+  expect(withPresentFigures(changed)).toBe(withPresentFigures(README));
+  expect(untiedFigures(`${README}It starts in 0.5 s.`)).toEqual(['0.5 s']);
+});
+
+test('docs/README.md lists every page', () => {
+  const index = readText('docs/README.md');
+  const pages = paths('docs').filter((name) => name.endsWith('.md') && name !== 'docs/README.md');
+  // The package lacks the pages for contributors, so the index names them without a link.
+  const isListed = (name: string): boolean =>
+    index.includes(`](${name.slice('docs/'.length)})`) || index.includes(`\`${name}\``);
+  expect(pages.filter((name) => !isListed(name))).toEqual([]);
+});
+
+test('the pages, scripts and units use only commands and flags that exist', () => {
+  const program = buildProgram(fakeIo(), () => {});
+  const names = ['README.md', 'SECURITY.md', 'CONTRIBUTING.md', ...paths('cluster/systemd')];
+  const files = [
+    ...names.map((path) => ({ path, text: readText(path) })),
+    ...['docs', 'cluster', 'examples'].flatMap((folder) => textFiles(folder)),
+    // The decisions also name what was not built.
+  ].filter(({ path }) => /\.(?:md|sh|service)$/u.test(path) && path !== 'docs/decisions.md');
+  expect(files.flatMap((file) => unknownCommands(file, program))).toEqual([]);
+
+  const text = '`quorate member drop n1`\n```sh\nquorate get a --revison 1 | head --lines 1\n```\n';
+  expect(unknownCommands({ path: 'a.md', text }, program)).toEqual([
+    'a.md: drop in "quorate member drop n1"',
+    'a.md: --revison in "quorate get a --revison 1 "',
+  ]);
+});

@@ -1,0 +1,67 @@
+import { toEnvName, toFlagName } from '../../../src/server/config/flag-and-env-names.ts';
+import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
+import type { SettingRow } from '../../../src/server/config/setting-types.ts';
+
+const HEADINGS: Readonly<Record<SettingRow['group'], string>> = {
+  node: 'The node',
+  listening: 'Addresses',
+  security: 'Access',
+  timing: 'Timing',
+  limits: 'Limits',
+  history: 'History',
+};
+
+/** Generates docs/settings.md. Its introduction is here, and its sections come from the code. */
+export function settingsPage(): string {
+  const groups = Object.entries(HEADINGS).map(([name, heading]) => ({
+    heading,
+    rows: SETTINGS.filter(({ group }) => group === name),
+  }));
+  const contents = groups.map(
+    ({ heading, rows }) =>
+      `- **${heading}:** ${rows.map(({ key }) => `[${key}](#${key.toLowerCase()})`).join(' · ')}\n`,
+  );
+  const sections = groups.flatMap(({ heading, rows }) => [`## ${heading}\n`, ...rows.map(sectionOf)]);
+  return [ABOUT, contents.join(''), ...sections].join('\n');
+}
+
+function sectionOf(row: SettingRow): string {
+  const flag = `${toFlagName(row.key)} ${row.metavar}`.trim();
+  return `### ${row.key}
+
+${row.about.replaceAll(/--[a-z-]+/gu, '`$&`').replaceAll(/(?<=\S)\*|\*(?=\S)/gu, '\\*')}
+
+- Flag and variable: \`${flag}\`, \`${toEnvName(row.key)}\`
+- Value: ${ruleOf(row)}
+- ${defaultOf(row)}
+`;
+}
+
+/** No setting accepts null, so checking it returns the rule for the value. */
+function ruleOf(row: SettingRow): string {
+  const parsed = row.check(null);
+  if (parsed.ok) throw new Error(`${row.key} accepts null`);
+  return parsed.rule;
+}
+
+function defaultOf({ fallback, metavar }: SettingRow): string {
+  if (fallback.type === 'required') return 'Required';
+  if (fallback.type === 'derived') return `Default: ${fallback.from}`;
+  if (fallback.value === '') return 'Default: none';
+  const mib = metavar === 'BYTES' ? Number(fallback.value) / 2 ** 20 : 0;
+  return `Default: \`${fallback.value}\`${mib >= 1 ? ` (${mib} MiB)` : ''}`;
+}
+
+const ABOUT = `# Settings
+
+These are all settings of a node. Each is a flag of \`quorate start\`, a variable, and a key of the JSON file that \`--config\` names. A flag
+takes precedence over a variable, and a variable over the file. [\`startNode\`](embedding.md) takes the same keys as options.
+
+- \`quorate config print --config FILE\` shows the values that a node would use, and where each comes from.
+- A node reads its settings when it starts. It refuses an unknown key or an invalid value, with exit code 2.
+- Times may have the units \`ms\`, \`s\`, \`m\` and \`h\`, and sizes \`KiB\`, \`MiB\` and \`GiB\`. In a file, write such a value as a string: \`"2s"\`.
+- A list is separated by commas, or is an array in a file. Keys that begin with \`//\` are comments.
+
+This page is generated from \`src/server/config/setting-definitions.ts\`, and a test compares them. To update it:
+\`npx vitest run test/tidy/docs -u\`.
+`;

@@ -1,0 +1,81 @@
+/** Tests the files that a node reads, with unusual and incomplete content. */
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
+import { openAuditTrail } from '../../../../src/server/access/audit/trail.ts';
+import { readSettingsFile, resolveSettings } from '../../../../src/server/config/resolve.ts';
+import { machineHost } from '../../../../src/server/node/machine-host.ts';
+import { TestAuthority } from '../../../support/test-authority.ts';
+
+const say = (): void => {};
+const LOG = { error: say, warn: say, info: say, debug: say };
+const KEYS = new TestAuthority().keys('n1');
+const TEXTS = {
+  'node.json': '{\n  "peers": { "n1": "a:1" },\n  "id": "n1"\n}\n',
+  'tls.crt': KEYS.cert,
+  'tls.key': KEYS.key,
+  'ca.crt': `${KEYS.ca}${new TestAuthority().authority.cert}`,
+};
+
+let folder = '';
+const at = (name: string): string => path.join(folder, name);
+
+beforeEach(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'quorate-input-'));
+  await writeAll((text) => text);
+});
+afterEach(async () => await rm(folder, { recursive: true }));
+
+async function writeAll(encode: (text: string) => string | Buffer): Promise<void> {
+  for (const [name, text] of Object.entries(TEXTS)) await writeFile(at(name), encode(text), { mode: 0o600 });
+}
+
+async function readAll(): Promise<object> {
+  const keys = (await NodeCertificates.open({ id: 'n1', tls: folder }, LOG)).keysOf('peer');
+  return {
+    settings: (await readSettingsFile(at('node.json'))).content,
+    keys: [keys.cert, keys.key, keys.ca],
+  };
+}
+
+test.for([
+  ['a byte order mark', (text: string) => `\uFEFF${text}`],
+  ['CRLF', (text: string) => text.replaceAll('\n', '\r\n')],
+  ['UTF-16', (text: string) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
+] as const)('settings and certificates mean the same with %s', async ([, encode]) => {
+  const plain = await readAll();
+  await writeAll(encode);
+  expect(await readAll()).toEqual(plain);
+});
+
+test.for([
+  ['node.json', 0],
+  ['node.json', TEXTS['node.json'].indexOf('}') + 1],
+  ['tls.crt', 0],
+  ['tls.crt', 100],
+  ['tls.key', 0],
+  ['tls.key', 100],
+  ['ca.crt', 0],
+  ['ca.crt', KEYS.ca.length + 100],
+] as const)('an empty or half-written file is a reason to start again later: %s', async ([name, length]) => {
+  await writeFile(at(name), TEXTS[name].slice(0, length));
+  await expect(readAll()).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
+});
+
+test('a named pipe in place of a file is refused without blocking', async () => {
+  execFileSync('mkfifo', ['-m', '600', at('pipe')]);
+  await rm(at('ca.crt'));
+  execFileSync('mkfifo', ['-m', '600', at('ca.crt')]);
+  await expect(readAll()).rejects.toThrow('is not a regular file');
+  const audit = openAuditTrail({ id: 'n1', auditFile: at('pipe') }, machineHost, LOG);
+  await expect(audit).rejects.toThrow('the audit trail cannot be written');
+});
+
+test('a line break at the end of a variable is not part of its value', () => {
+  const env = { QUORATE_ID: 'n1\n', QUORATE_DATA: '/data\r', QUORATE_TLS: '\r\n' };
+  const { settings } = resolveSettings({ env, flags: { cluster: 'one', peers: 'n1=127.0.0.1:7401' } });
+  expect(settings).toMatchObject({ id: 'n1', dataDir: '/data', tls: null });
+});

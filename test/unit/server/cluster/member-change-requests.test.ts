@@ -1,0 +1,87 @@
+/** What a follower and a leader do with a forwarded change of members. The simulator runs both together, under faults. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import { expect, test } from 'vitest';
+
+import type { MemberId } from '../../../../src/raft/contract/types.ts';
+import {
+  type MemberChangeNode,
+  MemberChangeRequests,
+} from '../../../../src/server/cluster/members/member-change-requests.ts';
+import { LeaderView } from '../../../../src/server/runtime/core/leader-view.ts';
+import { QuorateError } from '../../../../src/wire/errors.ts';
+import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
+import { memberId } from '../../../../src/wire/names/member-id.ts';
+
+const idOf = (name: string): MemberId => memberId(name, '0'.repeat(32));
+const [n1, n2, n3] = [idOf('n1'), idOf('n2'), idOf('n3')];
+const change = { type: 'remove', id: 'n4' } as const;
+const sender = { principal: 'user:ops', credential: 'certificate:1F' } as const;
+
+function unused(): never {
+  throw new Error('not expected in this test');
+}
+
+/** Returns the node n3, which is connected to n1 and n2. */
+function createNode(leader: MemberId, authorize: MemberChangeNode['authorize'] = () => Promise.resolve()) {
+  const view = new LeaderView(n3, 0);
+  const core = { raft: { status: unused, membershipAt: unused }, loop: { view } };
+  const sent: (readonly [MemberId, PeerMessage])[] = [];
+  const requests = new MemberChangeRequests({
+    clock: { now: () => 0 },
+    core: () => core,
+    authorize,
+    begin: unused,
+    send: (peer, message) => void sent.push([peer, message]),
+    newRequestId: () => `request ${sent.length}`,
+  });
+  const follow = (next: MemberId): void =>
+    view.update(
+      { term: view.term + 1, leader: next, role: next === n3 ? 'leader' : 'follower', isTransfer: false },
+      0,
+    );
+  const turn = async (): Promise<void> => {
+    requests.poll();
+    await nextTurn();
+  };
+  for (const peer of [n1, n2]) view.linkUp(peer);
+  follow(leader);
+  return { view, sent, requests, follow, turn };
+}
+
+test('a change goes to the next leader only if the former one says that it has not begun', async () => {
+  const { view, sent, requests, follow, turn } = createNode(n1);
+  const failure = requests.request(change, sender, 1_000).catch((error: unknown) => error);
+  await turn();
+  follow(n2);
+  await turn();
+  expect(sent).toMatchObject([[n1, { type: 'memberChange', change, ...sender }]]);
+
+  requests.receive(n1, { type: 'memberChangeResponse', request: 'request 0', result: { type: 'notLeader' } });
+  await turn();
+  await turn();
+  view.linkDown(n2);
+  follow(n1);
+  await turn();
+  expect(await failure).toMatchObject({ outcome: 'unknown' });
+  expect(sent.map(([peer]) => peer)).toEqual([n1, n2]);
+});
+
+const deny: MemberChangeNode['authorize'] = ({ principal, credential }) =>
+  Promise.reject(new QuorateError('PERMISSION_DENIED', `${principal} ${credential}`));
+
+test('the leader checks the rights of the client whose change a follower has forwarded', async () => {
+  const { sent, requests, turn } = createNode(n3, deny);
+  requests.receive(n1, { type: 'memberChange', request: 'a', change, ...sender, timeoutMs: 1_000 });
+  await turn();
+  const result = { code: 'PERMISSION_DENIED', message: 'user:ops certificate:1F', outcome: 'not-applied' };
+  expect(sent).toMatchObject([[n1, { request: 'a', result }]]);
+});
+
+test('at most 64 changes are open on a node', async () => {
+  const { requests } = createNode(n1);
+  const open = Array.from({ length: 64 }, () => requests.request(change, sender, 1_000));
+  await expect(requests.request(change, sender, 1_000)).rejects.toMatchObject({ code: 'OVERLOADED' });
+  requests.close();
+  await Promise.allSettled(open);
+});

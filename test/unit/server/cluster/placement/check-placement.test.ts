@@ -1,0 +1,70 @@
+import { expect, test } from 'vitest';
+import {
+  checkPlacement,
+  checkRemoval,
+  parsePlacement,
+} from '../../../../../src/server/cluster/placement/check-placement.ts';
+
+const placementOf = (voters: string) => parsePlacement({ voters, leader: null, replaceAfter: null });
+
+/** n1 leads. */
+const MEMBERS = [
+  { id: 'n1', zone: 'a', isVoter: true, isConnected: true },
+  { id: 'n2', zone: 'a', isVoter: true, isConnected: true },
+  { id: 'n3', zone: 'c', isVoter: true, isConnected: false },
+  { id: 'n4', zone: 'b', isVoter: false, isConnected: true },
+  { id: 'n5', zone: 'b', isVoter: false, isConnected: false },
+  { id: 'n6', zone: null, isVoter: false, isConnected: true },
+];
+
+test('the zones of the voters are sorted, and those of the leader keep their order', () => {
+  expect(parsePlacement({ voters: 'b=2, a=1', leader: 'b,a', replaceAfter: '2m' })).toEqual({
+    voters: [
+      { zone: 'a', count: 1 },
+      { zone: 'b', count: 2 },
+    ],
+    leaderZones: ['b', 'a'],
+    replaceAfterMs: 120_000,
+  });
+});
+
+test.each([
+  [{ voters: '' }, 'is not ZONE=NUMBER'],
+  [{ voters: 'a=1,' }, 'is not ZONE=NUMBER'],
+  [{ voters: 'a=-1' }, 'is not ZONE=NUMBER'],
+  [{ voters: 'a b=1' }, 'is not ZONE=NUMBER'],
+  [{ voters: 'a=1,b=0' }, 'leave out a zone'],
+  [{ voters: 'a=16' }, '1 to 15 voters'],
+  [{ voters: 'a=1,a=2' }, 'twice'],
+  [{ leader: 'a,a' }, 'twice'],
+  [{ leader: 'b' }, 'gets no voters'],
+  [{ leader: '' }, 'gets no voters'],
+  [{ replaceAfter: '999ms' }, 'from 1s to 24h'],
+  [{ replaceAfter: 'soon' }, 'from 1s to 24h'],
+])('the placement %j is refused', (text, message) => {
+  expect(() => parsePlacement({ voters: 'a=1', leader: null, replaceAfter: null, ...text })).toThrow(
+    expect.objectContaining({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(message) }),
+  );
+});
+
+test('a voter that is down may stay one, if the others are a majority', () => {
+  expect(checkPlacement(placementOf('a=1,b=1,c=1'), MEMBERS, 'n1')).toEqual(['n1', 'n3', 'n4']);
+});
+
+test.each([
+  ['x=1', 'INVALID_ARGUMENT', 'no member is in zone "x" (a: n1, n2; c: n3; b: n4, n5; no zone: n6)'],
+  ['a=3', 'INVALID_ARGUMENT', 'zone "a" has too few members for 3 voters'],
+  ['b=2', 'UNAVAILABLE', 'zone "b" cannot be filled: the leader is not connected to n5'],
+  ['a=1,c=1', 'UNAVAILABLE', 'the new voters would have no majority: the leader is not connected to n3'],
+])('the voters %s are refused with %s', (voters, code, message) => {
+  expect(() => checkPlacement(placementOf(voters), MEMBERS, 'n1')).toThrow(
+    expect.objectContaining({ code, message: expect.stringContaining(message) }),
+  );
+});
+
+test('a member can be removed only if its zone keeps enough members', () => {
+  const placement = placementOf('a=2,b=1');
+  expect(() => checkRemoval('n2', placement, MEMBERS)).toThrow('too few members for the placement a=2');
+  for (const name of ['n3', 'n4', 'n6', 'invited'])
+    expect(() => checkRemoval(name, placement, MEMBERS)).not.toThrow();
+});

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
+import { Bench, DEFAULT_STEPS_PER_TURN } from './loop-bench.ts';
+
+const TRANSACTIONS = 4;
+const KEYS_EACH = 100;
+const NOW = 1_000;
+
+/** Commits four transactions at once, and returns the most keys that one event-loop turn has applied. */
+function mostKeysPerTurn(keyBytes: number): number {
+  const bench = new Bench(['n1'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
+  let most = 0;
+  const settle = (): void => {
+    for (let isBusy = true; isBusy; ) {
+      const before = bench.machine.keyCount;
+      isBusy = bench.loop.turn(NOW) <= NOW || bench.writes.length > 0;
+      most = Math.max(most, bench.machine.keyCount - before);
+      for (const { seq } of bench.writes.splice(0)) bench.loop.step({ type: 'persisted', through: seq }, NOW);
+    }
+  };
+  settle();
+  for (let id = 1; id <= TRANSACTIONS; id += 1) {
+    const put = { type: 'put', value: Buffer.alloc(0), conditions: [], returnPrevious: false } as const;
+    const puts = Array.from({ length: KEYS_EACH }, (_, at) => ({
+      ...put,
+      key: Buffer.from(`${id}/${at}/`.padEnd(keyBytes, 'x')),
+    }));
+    const operation = encodeOperation({ type: 'txn', when: [], do: puts, otherwise: [] });
+    bench.say({ type: 'write', id, timeoutMs: 5_000, session: 0n, sequence: 0, operation }, NOW);
+  }
+  settle();
+  expect(bench.machine.keyCount).toBe(TRANSACTIONS * KEYS_EACH);
+  return most;
+}
+
+test('transactions with short keys are applied in one turn, and those with long keys in parts', () => {
+  expect(mostKeysPerTurn(16)).toBe(TRANSACTIONS * KEYS_EACH);
+  expect(mostKeysPerTurn(4_000)).toBeLessThan(KEYS_EACH);
+});

@@ -1,0 +1,96 @@
+import { expect, it, vi } from 'vitest';
+import { SequenceMap } from '../../../../../src/kv/tables/sequence-map.ts';
+import { WriteForwarder } from '../../../../../src/server/loop/writes/write-forwarder.ts';
+import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
+import { LeaderView } from '../../../../../src/server/runtime/core/leader-view.ts';
+import type { LoopPorts } from '../../../../../src/server/runtime/core/loop-types.ts';
+import { rejectForwardedWrites } from '../../../../../src/server/loop/peer-messages.ts';
+import { toWriteRequest, type WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
+import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
+import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
+import { put } from '../../../kv/store.ts';
+import { from } from '../sender.ts';
+
+const MIB = 1024 * 1024;
+const MAX_BATCH_BYTES = 64 * 1024;
+const [N1, N2] = [asMemberId('n1'), asMemberId('n2')];
+
+/** Writes that were sent, as `leader: id id`. */
+class ForwardingBench {
+  readonly #sent: string[] = [];
+  readonly forwarding: WriteForwarder;
+
+  constructor(firstBatch = 1) {
+    const toPeer: LoopPorts['sendToPeer'] = (leader, { type }) => void this.#sent.push(`${leader}: ${type}`);
+    this.forwarding = new WriteForwarder(
+      { sendToPeer: toPeer },
+      { maxEntryBytes: MAX_BATCH_BYTES, weights: new Map() },
+      firstBatch,
+    );
+  }
+
+  write(id: number, operation: Uint8Array): WriteRequest {
+    const head = { type: 'write', id, timeoutMs: 1_000, session: 0n, sequence: 0 } as const;
+    const request = toWriteRequest({ ...from(1), credential: '' }, { ...head, operation }, 0);
+    this.forwarding.push(request);
+    return request;
+  }
+
+  send(leader: typeof N1): number {
+    this.#sent.length = 0;
+    this.forwarding.send(leader);
+    return this.#sent.length;
+  }
+}
+
+it('a follower limits its unanswered forwarded writes, but forwards renewals regardless of the limit', () => {
+  const bench = new ForwardingBench();
+  const large = encodeOperation(put('k', 'v'.repeat(MIB)));
+  for (let id = 1; id <= 6; id += 1) bench.write(id, large);
+  expect([bench.send(N1), bench.send(N1)]).toEqual([4, 0]);
+  const renewal = bench.write(7, encodeOperation({ type: 'leaseRenew', ids: [7n] }));
+  expect([renewal.mayApply, bench.send(N1), renewal.mayApply]).toEqual([false, 1, true]);
+  expect(bench.forwarding.completeBatch(N1, 1)).toHaveLength(1);
+  expect([bench.send(N1), bench.send(N1)]).toEqual([1, 0]);
+});
+
+it('unanswered writes to the last leader do not delay writes to the next one', () => {
+  const bench = new ForwardingBench();
+  const large = encodeOperation(put('k', 'v'.repeat(MIB)));
+  for (let id = 1; id <= 5; id += 1) bench.write(id, large);
+  expect([bench.send(N1), bench.send(N1), bench.send(N2)]).toEqual([4, 0, 1]);
+  expect(bench.forwarding.abandonBatches(N1)).toHaveLength(4);
+  expect(bench.forwarding.inFlightCount).toBe(1);
+});
+
+it('forwarding a write does not iterate over all unanswered writes', () => {
+  const bench = new ForwardingBench();
+  const looks = vi.spyOn(SequenceMap.prototype, 'entries');
+  for (let id = 1; id <= 10; id += 1) {
+    bench.write(id, encodeOperation(put('k', 'v')));
+    expect(bench.send(N1)).toBe(1);
+  }
+  const count = looks.mock.calls.length;
+  looks.mockRestore();
+  expect(count).toBe(0);
+});
+
+it('after the Raft core restarts, answers to writes that the previous core forwarded are ignored', () => {
+  const [before, now] = [new LeaderView(N1, 41), new LeaderView(N1, 42)];
+  const bench = new ForwardingBench(now.firstBatch);
+  const request = bench.write(1, encodeOperation(put('k', 'v')));
+  bench.send(N2);
+  expect(bench.forwarding.completeBatch(N2, before.firstBatch)).toBeNull();
+  expect(bench.forwarding.completeBatch(N2, now.firstBatch)).toEqual([request]);
+});
+
+it('a node whose Raft core is not running refuses forwarded writes at once with NO_QUORUM', () => {
+  const heard: PeerMessage[] = [];
+  const operation = encodeOperation(put('k', 'v'));
+  const request = { session: 0n, sequence: 0, principal: 'user:ci' as const, credential: '', operation };
+  rejectForwardedWrites([{ type: 'forward', batch: 7, requests: [request, request] }], (message) => {
+    heard.push(message);
+  });
+  const rejection = { accepted: false, code: 'NO_QUORUM', outcome: 'not-applied' };
+  expect(heard).toMatchObject([{ type: 'forwarded', batch: 7, results: [rejection, rejection] }]);
+});

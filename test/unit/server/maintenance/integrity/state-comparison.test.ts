@@ -1,0 +1,164 @@
+import { expect, test } from 'vitest';
+import { STATE_DIGEST_FORMAT } from '../../../../../src/kv/index.ts';
+import type { MemberId } from '../../../../../src/raft/contract/types.ts';
+import { StateComparison } from '../../../../../src/server/maintenance/integrity/state-comparison.ts';
+import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
+import { nodeId } from '../../../storage/log-calls.ts';
+
+const N1 = nodeId('n1');
+const N2 = nodeId('n2');
+const N3 = nodeId('n3');
+const N4 = nodeId('n4');
+const N5 = nodeId('n5');
+const RIGHT = 'a'.repeat(32);
+const WRONG = 'b'.repeat(32);
+const OTHER = 'c'.repeat(32);
+
+/** n1, and its conclusions from the reports of the others. */
+class Bench {
+  readonly wrong: { readonly index: number; readonly right: readonly MemberId[] }[] = [];
+  readonly said: string[] = [];
+  readonly sent: PeerMessage[] = [];
+  readonly comparison: StateComparison;
+
+  constructor(voters: readonly MemberId[]) {
+    this.comparison = new StateComparison({
+      self: N1,
+      voters: () => voters,
+      send: (_peer, message) => void this.sent.push(message),
+      onDiverged: (index, right) => void this.wrong.push({ index, right }),
+      warn: (message) => void this.said.push(message),
+    });
+    for (const voter of voters) if (voter !== N1) this.comparison.peerUp(voter);
+  }
+
+  own(index: number, digest: string, term = 1): void {
+    this.comparison.publishDigest({ index, term }, digest);
+  }
+
+  hears(
+    peer: MemberId,
+    index: number,
+    digest: string,
+    { term = 1, format = STATE_DIGEST_FORMAT } = {},
+  ): void {
+    this.comparison.receive(peer, { type: 'stateDigest', format, at: { index, term }, digest });
+  }
+}
+
+test('a node whose state differs from a majority of all voters is wrong, and learns which nodes are right', () => {
+  const bench = new Bench([N1, N2, N3]);
+  bench.own(7, WRONG);
+  bench.hears(N2, 7, RIGHT);
+  expect(bench.wrong).toEqual([]);
+  bench.hears(N3, 7, RIGHT);
+  expect(bench.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
+});
+
+test('a replica is judged by the majority of the voters, and adds nothing to it', () => {
+  const bench = new Bench([N2, N3, N4]);
+  bench.own(7, WRONG);
+  bench.hears(N2, 7, WRONG);
+  bench.hears(N3, 7, RIGHT);
+  expect([bench.wrong, bench.comparison.agreedIndex]).toEqual([[], 0]);
+  bench.hears(N4, 7, RIGHT);
+  expect(bench.wrong).toEqual([{ index: 7, right: [N3, N4] }]);
+});
+
+test('among five voters, a node is found wrong only when three others agree, not when two do', () => {
+  const bench = new Bench([N1, N2, N3, N4, N5]);
+  bench.own(7, WRONG);
+  bench.hears(N2, 7, RIGHT);
+  bench.hears(N3, 7, RIGHT);
+  expect(bench.wrong).toEqual([]);
+  bench.hears(N4, 7, RIGHT);
+  expect(bench.wrong).toEqual([{ index: 7, right: [N2, N3, N4] }]);
+});
+
+test('only states at the same index are compared', () => {
+  const bench = new Bench([N1, N2, N3]);
+  bench.own(7, WRONG);
+  for (const peer of [N2, N3]) bench.hears(peer, 8, RIGHT);
+  bench.own(9, OTHER);
+  expect(bench.wrong).toEqual([]);
+  expect(bench.comparison.undecided).toBeNull();
+});
+
+test('digests of another format are ignored', () => {
+  const bench = new Bench([N1, N2, N3]);
+  bench.own(7, RIGHT);
+  for (const peer of [N2, N3]) bench.hears(peer, 7, WRONG, { format: STATE_DIGEST_FORMAT + 1 });
+  expect(bench.wrong).toEqual([]);
+});
+
+test('equal states after entries of different terms are considered different', () => {
+  const bench = new Bench([N1, N2, N3]);
+  bench.own(7, RIGHT, 1);
+  for (const peer of [N2, N3]) bench.hears(peer, 7, RIGHT, { term: 2 });
+  expect(bench.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
+});
+
+test('digests are discarded when the link to their sender breaks or when this node replaces its state', () => {
+  const bench = new Bench([N1, N2, N3]);
+  bench.own(7, WRONG);
+  bench.hears(N2, 7, RIGHT);
+  bench.comparison.peerDown(N2);
+  bench.hears(N3, 7, RIGHT);
+  expect(bench.wrong).toEqual([]);
+  bench.comparison.resetOwnDigests();
+  bench.hears(N2, 7, RIGHT);
+  expect(bench.wrong).toEqual([]);
+});
+
+test('with three different states, no node is considered wrong, and a warning is logged once until a majority agrees', () => {
+  const bench = new Bench([N1, N2, N3]);
+  bench.own(7, RIGHT);
+  bench.hears(N2, 7, WRONG);
+  expect(bench.said).toEqual([]);
+  bench.hears(N3, 7, OTHER);
+  const sentence = 'the nodes have different states at index 7 (n1, n2, n3), and none has a majority';
+  expect(bench.said).toEqual([sentence]);
+  expect(bench.comparison.undecided).toBe(sentence);
+  expect(bench.wrong).toEqual([]);
+  bench.own(8, RIGHT);
+  bench.hears(N2, 8, RIGHT);
+  expect(bench.comparison).toMatchObject({ undecided: null, agreedIndex: 8 });
+});
+
+test('a state is in doubt from the first difference until a majority agrees or the differing node has disconnected', () => {
+  const bench = new Bench([N1, N2, N3]);
+  const inDoubt = (): boolean => bench.comparison.isUnconfirmed;
+  bench.own(7, RIGHT);
+  expect(inDoubt()).toBe(false);
+  bench.hears(N2, 7, WRONG);
+  expect(inDoubt()).toBe(true);
+  bench.own(8, RIGHT);
+  bench.hears(N3, 8, RIGHT);
+  expect(inDoubt()).toBe(false);
+  bench.own(9, RIGHT);
+  bench.hears(N2, 9, WRONG);
+  expect(inDoubt()).toBe(true);
+  bench.comparison.peerDown(N2);
+  expect(inDoubt()).toBe(false);
+});
+
+test('the comparison does not wait indefinitely for a connected node that reports nothing', () => {
+  const bench = new Bench([N1, N2, N3]);
+  for (let index = 1; index <= 5; index += 1) {
+    bench.own(index, RIGHT);
+    bench.hears(N2, index, WRONG);
+  }
+  expect(bench.comparison.undecided).toBeNull();
+  bench.own(6, RIGHT);
+  expect(bench.comparison.undecided).toContain('different states at index 1 (n1, n2)');
+});
+
+test('another node with a wrong state is reported once', () => {
+  const bench = new Bench([N1, N2, N3]);
+  for (const index of [7, 8]) {
+    bench.own(index, RIGHT);
+    bench.hears(N2, index, RIGHT);
+    bench.hears(N3, index, WRONG);
+  }
+  expect(bench.said).toEqual(['the state of n3 differs from that of the majority at index 7']);
+});

@@ -1,0 +1,159 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { expect, test } from 'vitest';
+import type { Message } from '../../../../../src/raft/contract/message.ts';
+import type { MemoryDisk } from '../../../storage/memory-disk.ts';
+import { nodeFarBehind, tellUntil } from './far-behind.ts';
+import { memberNamed } from './lone-node.ts';
+import { instantDisk } from './snapshot-nodes.ts';
+import { isCoreReady } from '../../../../../src/server/node/describe-node.ts';
+
+test('a node that was far behind continues from the snapshot, and its clients are disconnected', async () => {
+  const behind = await nodeFarBehind();
+  const { node, leader } = behind;
+  const before = node.core;
+  behind.tell();
+  await node.run(1);
+  expect(before.isBehind).toBe(true);
+  await tellUntil(behind, () => node.life.core !== null && node.life.core !== before);
+  expect(node.core.machine.digest()).toBe(leader.machine.digest());
+  expect(node.core.raft.status()).toMatchObject({ base: { index: 20, term: 1 }, applied: 20 });
+  expect([node.interruptions, node.failures, node.core.isBehind]).toEqual([1, [], false]);
+});
+
+test('a node has released its old state when it builds the fetched one', async () => {
+  // A closure that waits for V8's optimising compiler keeps its variables alive, which takes long on a busy machine.
+  setFlagsFromString('--no-turbofan');
+  setFlagsFromString('--no-maglev');
+  setFlagsFromString('--expose-gc');
+  const collect: () => void = runInNewContext('gc');
+  const disk = instantDisk();
+  const behind = await nodeFarBehind(disk);
+  const { node } = behind;
+  const old = new WeakRef(node.core.machine);
+  const kept: boolean[] = [];
+  const replace = disk.fileEngine.replace.bind(disk.fileEngine);
+  disk.fileEngine.replace = (name, content) => {
+    if (!name.endsWith('.manifest')) return replace(name, content);
+    collect();
+    kept.push(old.deref() !== undefined);
+    return replace(name, content);
+  };
+  await tellUntil(behind, () => kept.length > 0);
+  expect(kept).toEqual([false]);
+});
+
+test('a fetched snapshot with a wrong digest leaves the node with its own snapshot, and is retried after a pause', async () => {
+  const behind = await nodeFarBehind();
+  const { node, leader } = behind;
+  await tellUntil(behind, () => node.life.core?.machine.appliedIndex === 20);
+  const [own, digest] = [node.directory.snapshots.manifests, leader.machine.digest()];
+  leader.write(20);
+  await node.until(() => leader.made.length === 2);
+  Object.assign(leader.store.manifests[0] ?? {}, { digest: 'f'.repeat(32) });
+  await tellUntil(behind, () => node.said.some((line) => line.endsWith('next attempt in 5 s')));
+  const failedAt = node.clock.now();
+  await tellUntil(behind, () => node.clock.now() > failedAt + 1_000);
+  expect(node.directory.snapshots.manifests).toEqual(own);
+  expect(node.core.machine.digest()).toBe(digest);
+  expect([node.interruptions, node.failures, node.losses]).toEqual([2, [], []]);
+});
+
+test('a node that has installed a snapshot is not ready before it knows the current commit index of the leader', async () => {
+  const behind = await nodeFarBehind();
+  const { node } = behind;
+  const before = node.core;
+  await tellUntil(behind, () => node.life.core !== null && node.life.core !== before);
+  behind.tell();
+  await node.run(1);
+  expect(node.core.raft.status()).toMatchObject({ leader: memberNamed('n2'), applied: 20, committed: 20 });
+  expect(isCoreReady(node.core)).toBe(false);
+  const [from, to] = [memberNamed('n2'), memberNamed('n1')];
+  const message = { type: 'append', from, to, term: 1, prev: { index: 20, term: 1 }, entries: [] } as const;
+  const said = { ...message, commit: 20, readSeq: 0, sentAt: node.clock.now(), clusterTimeMs: 0 };
+  node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message: said }] });
+  expect(isCoreReady(node.core)).toBe(true);
+});
+
+test('if the disk has damaged a snapshot, it is fetched again, and the node keeps its old state until then', async () => {
+  const behind = await nodeFarBehind(damagingDisk());
+  const { node, leader } = behind;
+  await tellUntil(behind, () => node.life.core?.machine.digest() === leader.machine.digest());
+  expect(node.failures).toEqual([]);
+  expect(node.said.filter((line) => line.endsWith('is damaged'))).toHaveLength(1);
+  expect(node.interruptions).toBe(2);
+});
+
+test('a node whose log conflicts with a fetched snapshot uses the snapshot only once it has discarded that log', async () => {
+  const behind = await nodeFarBehind(damagingDisk());
+  const { node } = behind;
+  const [from, to] = [memberNamed('n2'), memberNamed('n1')];
+  const say = (message: Message): void =>
+    node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message }] });
+  const head = { from, to, readSeq: 0, sentAt: 0 };
+  const entries = Array.from(
+    { length: 25 },
+    (_, i) => ({ kind: 'noop', index: i + 1, term: 2, termId: 0 }) as const,
+  );
+  say({
+    type: 'append',
+    ...head,
+    term: 2,
+    prev: { index: 0, term: 0 },
+    entries,
+    commit: 0,
+    clusterTimeMs: 0,
+  });
+  const before = node.core;
+  const tell = (): void => {
+    behind.tell();
+    say({ type: 'installSnapshot', ...head, term: 3, base: { index: 20, term: 1 } });
+  };
+  await tellUntil({ ...behind, tell }, () => node.life.core !== null && node.life.core !== before);
+  expect(node.core.raft.status()).toMatchObject({ last: { index: 25, term: 2 }, committed: 0, applied: 0 });
+  await tellUntil({ ...behind, tell }, () => node.life.core?.machine.appliedIndex === 20);
+  expect(node.core.raft.status()).toMatchObject({
+    base: { index: 20, term: 1 },
+    last: { index: 20, term: 1 },
+  });
+});
+
+/** A disk that damages the first snapshot. */
+function damagingDisk(): MemoryDisk {
+  const disk = instantDisk();
+  const { fileEngine } = disk;
+  const replace = fileEngine.replace.bind(fileEngine);
+  let damages = 1;
+  fileEngine.replace = async (name, content) => {
+    await replace(name, content);
+    if (!name.endsWith('.manifest') || damages === 0) return;
+    damages -= 1;
+    disk.overwriteNow(name.replace('.manifest', ''), 9, Uint8Array.of(0xff));
+  };
+  return disk;
+}
+
+test('a node that continues from a snapshot deletes the one before it', async () => {
+  const disk = instantDisk();
+  const behind = await nodeFarBehind(disk);
+  const { node, leader } = behind;
+  await tellUntil(behind, () => node.life.core?.machine.appliedIndex === 20);
+  leader.write(20);
+  await tellUntil(behind, () => node.life.core?.machine.appliedIndex === 40);
+  await node.run(1);
+  const files = [...disk.files.keys()].filter((name) => name.startsWith('snapshots/'));
+  expect(files.map((name) => name.slice(0, 13))).toEqual(['snapshots/40-', 'snapshots/40-']);
+});
+
+test('a node that finds its log damaged while installing a snapshot reports data loss and does not crash', async () => {
+  const disk = instantDisk();
+  const behind = await nodeFarBehind(disk);
+  const { node } = behind;
+  const replace = disk.fileEngine.replace.bind(disk.fileEngine);
+  disk.fileEngine.replace = (name, content) => {
+    if (name.endsWith('.manifest')) for (const { value } of disk.records.values()) value.fill(0xff);
+    return replace(name, content);
+  };
+  await tellUntil(behind, () => node.losses.length > 0);
+  expect([node.failures, node.losses]).toEqual([[], [expect.objectContaining({ code: 'CORRUPT' })]]);
+});

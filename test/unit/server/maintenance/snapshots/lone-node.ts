@@ -1,0 +1,192 @@
+/** One node without ports, with a disk in memory and a manual clock. */
+import { machineHost } from '../../../../../src/server/node/machine-host.ts';
+import { memberId } from '../../../../../src/wire/names/member-id.ts';
+import type { MemberId } from '../../../../../src/raft/contract/types.ts';
+import { CoreLifecycle } from '../../../../../src/server/node/core-lifecycle.ts';
+import { type HostClock, type NodeHost } from '../../../../../src/server/runtime/host/node-host.ts';
+import type { NodeCore } from '../../../../../src/server/node/node-core.ts';
+import { resolveSettings } from '../../../../../src/server/config/resolve.ts';
+import {
+  type DataDirectory,
+  openDataDirectory,
+  type DirectoryHandle,
+} from '../../../../../src/storage/index.ts';
+import type { ServerMessage } from '../../../../../src/wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
+import type { Genesis, PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
+import { put } from '../../../kv/store.ts';
+import { type MemoryDisk, turn } from '../../../storage/memory-disk.ts';
+import { CHUNK_BYTES } from '../../../storage/memory-log.ts';
+import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
+import { ManualClock } from '../../../transport/manual-clock.ts';
+import { instantDisk } from './snapshot-nodes.ts';
+import { NEVER_FULL } from '../../../../support/client-memory.ts';
+import { newScheduler } from '../../../../support/scheduler.ts';
+
+const INCARNATION = '1'.repeat(32);
+
+export function memberNamed(name: string): MemberId {
+  return memberId(name, INCARNATION);
+}
+
+function genesisOf(voters: readonly string[]): Genesis {
+  return {
+    clusterId: CLUSTER_ID,
+    clusterName: 'test',
+    voters: voters.map((id) => ({ id, incarnation: INCARNATION })),
+  };
+}
+
+/** The smallest allowed value. */
+const SNAPSHOT_LOG_BYTES = 64 * 1_024;
+
+export class LoneNode {
+  readonly clock: ManualClock;
+  readonly directory: DataDirectory;
+  readonly life: CoreLifecycle;
+  readonly said: string[] = [];
+  readonly failures: unknown[] = [];
+  readonly losses: Error[] = [];
+  readonly toClient: ServerMessage[] = [];
+  /** Called with the requests to all peers. */
+  hears: (peer: string, message: PeerMessage) => void = () => {};
+  interruptions = 0;
+  freeBytes: number | null = null;
+  #requests = 0;
+
+  private constructor(directory: DataDirectory, genesis: Genesis, clock: ManualClock) {
+    this.clock = clock;
+    this.directory = directory;
+    const { settings } = resolveSettings({
+      flags: {
+        id: 'n1',
+        data: '/data',
+        cluster: 'test',
+        peers: genesis.voters.map(({ id }, place) => `${id}=127.0.0.1:${7_401 + place}`).join(),
+        snapshotLogBytes: String(SNAPSHOT_LOG_BYTES),
+      },
+    });
+    const say = (_data: object, message: string): void => void this.said.push(message);
+    const host: NodeHost = {
+      ...machineHost,
+      clock: hostClock(clock),
+      coreTuning: { checkInvariants: 'cheap' },
+    };
+    const log = { error: say, warn: say, info: say, debug: say };
+    this.life = new CoreLifecycle({
+      settings,
+      genesis,
+      directory,
+      host,
+      log,
+      effects: {
+        membersChanged: () => {},
+        featureLevel: () => INITIAL_FEATURE_LEVEL,
+        dataLost: (why) => void this.losses.push(why),
+        voters: () => genesis.voters.map(({ id }) => memberNamed(id)),
+        sendToPeer: (peer, message) => this.hears(peer, message),
+        responseMemory: NEVER_FULL,
+        scheduler: newScheduler(),
+        sendToClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
+        closeClient: () => {},
+        flush: () => {},
+        stopped: () => {},
+        freeBytes: () => this.freeBytes,
+        linked: new Map(),
+        opened: () => {},
+        interrupted: () => {
+          this.interruptions += 1;
+        },
+        failed: (error) => void this.failures.push(error),
+      },
+    });
+  }
+
+  /** Returns a one-node cluster whose node is already the leader. */
+  static async leading(disk: MemoryDisk = instantDisk()): Promise<LoneNode> {
+    const node = await LoneNode.open(['n1'], disk);
+    await node.until(() => node.life.core?.loop.view.isLeader === true);
+    return node;
+  }
+
+  static async open(voters: readonly string[], disk: MemoryDisk): Promise<LoneNode> {
+    const clock = new ManualClock();
+    const directory = await openDataDirectory({
+      path: '/data',
+      nodeId: 'n1',
+      randomBytes: (count) => new Uint8Array(count).fill(0x11),
+      schedule: clock.schedule.bind(clock),
+      disk: { at: () => placeOn(disk) },
+      snapshotChunkBytes: CHUNK_BYTES,
+    });
+    const genesis = genesisOf(voters);
+    await directory.saveGenesis(genesis);
+    const node = new LoneNode(directory, genesis, clock);
+    node.life.open();
+    await node.until(() => node.life.core !== null);
+    return node;
+  }
+
+  get core(): NodeCore {
+    const { core } = this.life;
+    if (core === null) throw new Error('there is no core right now');
+    return core;
+  }
+
+  /** Rejects if the condition is still false after a simulated minute. */
+  async until(done: () => boolean): Promise<void> {
+    for (let passed = 0; passed < 60_000; passed += 1) {
+      if (done()) return;
+      await this.run(1);
+    }
+    throw new Error(`it did not come about\n${this.said.join('\n')}`);
+  }
+
+  async run(ms: number): Promise<void> {
+    for (let passed = 0; passed < ms; passed += 1) {
+      for (let settling = 0; settling < 4; settling += 1) await turn();
+      this.clock.advance(1);
+    }
+  }
+
+  /** Writes enough log for a snapshot, while the state stays small. */
+  async writeMuch(): Promise<void> {
+    await this.put('v'.repeat(SNAPSHOT_LOG_BYTES));
+  }
+
+  async put(value: string): Promise<void> {
+    const { core } = this;
+    this.#requests += 1;
+    const id = this.#requests;
+    const connection = id;
+    const operation = encodeOperation(put('key', value));
+    core.post({ type: 'clientOpened', connection, principal: 'user:ci' });
+    const hello = { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null } as const;
+    const write = { type: 'write', id, session: 0n, sequence: 0, timeoutMs: 5_000, operation } as const;
+    core.post({ type: 'clientMessages', connection, messages: [hello, write] });
+    await this.until(() => this.toClient.some((each) => each.type === 'writeResponse' && each.id === id));
+  }
+}
+
+function hostClock(clock: ManualClock): HostClock {
+  return {
+    now: () => clock.now(),
+    schedule: (delayMs, task) => clock.schedule(delayMs, task),
+    endOfTurn: (task) => clock.schedule(0, task),
+  };
+}
+
+function placeOn(disk: MemoryDisk): DirectoryHandle {
+  return {
+    ...disk.place,
+    path: '/data',
+    inspectLog: () => Promise.resolve({ kind: disk.records.size === 0 ? 'empty' : 'records' }),
+    create: () => Promise.resolve(),
+    restrictPermissions: () => Promise.resolve([]),
+    openLog: () => Promise.resolve(disk.engine),
+    quarantineData: () => Promise.resolve(disk.records.clear()),
+    removeQuarantinedData: () => Promise.resolve(),
+    close: () => {},
+  };
+}

@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest';
+import { oldGenerationBytes } from '../../../../../src/server/maintenance/space/heap-meter.ts';
+
+const MIB = 1_024 * 1_024;
+
+test.for([
+  ['Node.js 20', 304, '--max-old-space-size=256', 256],
+  ['Node.js 24, whose young generation is larger', 448, '--max-old-space-size=256', 256],
+  ['two flags, of which the last counts', 448, '--max-old-space-size=64 --max_old_space_size=256', 256],
+  ['no flag', 4_144, '', 4_096],
+] as const)("the size of V8's old generation is known with %s", ([, heapMib, flags, oldMib]) => {
+  expect(oldGenerationBytes(heapMib * MIB, flags)).toBe(oldMib * MIB);
+});

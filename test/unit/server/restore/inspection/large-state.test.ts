@@ -1,0 +1,80 @@
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { expect, test } from 'vitest';
+
+import { createStateMachine } from '../../../../../src/kv/index.ts';
+import { loadBackupState } from '../../../../../src/server/restore/backups/new-cluster.ts';
+import { openOfflineDirectory } from '../../../../../src/server/restore/inspection/offline-directory.ts';
+import { salvageState } from '../../../../../src/server/restore/inspection/salvage.ts';
+import { replay } from '../../../../../src/server/restore/inspection/replay.ts';
+import {
+  offlineStateOptions,
+  WITHOUT_VALUES,
+} from '../../../../../src/server/restore/inspection/offline-state.ts';
+import { backupOf } from '../backups/backup-files.ts';
+import { put, Store } from '../../../kv/store.ts';
+import { openFolder, temporaryFolder } from '../../../storage/fixtures.ts';
+import { append, MEMBERS, written } from '../../../storage/log-calls.ts';
+import { genesisWith, putOf } from './survivor.ts';
+
+setFlagsFromString('--expose-gc');
+const collectGarbage: () => void = runInNewContext('gc');
+
+const MIB = 1024 * 1024;
+const VALUES = 24;
+const MAX_BYTES = 16 * MIB;
+const BATCH = 8;
+const OPERATIONS = Array.from({ length: VALUES }, (_, place) => put(`key ${place}`, '.'.repeat(MIB)));
+
+async function directoryWithAll(): Promise<string> {
+  const folder = await temporaryFolder();
+  const directory = await openFolder(folder);
+  await directory.saveGenesis(genesisWith(directory.identity.incarnation));
+  const log = await directory.openLog(MEMBERS);
+  for (let from = 0; from < VALUES; from += BATCH) {
+    const batch = OPERATIONS.slice(from, from + BATCH);
+    await written(log, append(batch.map((operation, place) => putOf(from + place + 1, operation))));
+  }
+  await directory.close();
+  return folder;
+}
+
+function bufferBytes(): number {
+  // Collect the garbage of the first pass before measuring the second one.
+  collectGarbage();
+  collectGarbage();
+  return process.memoryUsage().arrayBuffers;
+}
+
+test('an inspection keeps only the keys of a log and a part of a state in memory', {
+  tags: ['long'],
+}, async () => {
+  const folder = await directoryWithAll();
+  await using place = await openOfflineDirectory(folder);
+  const before = bufferBytes();
+  const engine = await place.openDamagedLog();
+  expect(bufferBytes() - before).toBeLessThan(MAX_BYTES);
+  expect((await engine.keys(Uint8Array.of(), Uint8Array.of(255), VALUES)).length).toBeGreaterThan(1);
+  const { machine } = await replay(place, true);
+  const copy = await salvageState(
+    place,
+    offlineStateOptions(await temporaryFolder()),
+    new AbortController().signal,
+  );
+  for (const { values, keyCount } of [machine, copy.machine]) {
+    expect(keyCount).toBe(VALUES);
+    expect(values.memoryBytes).toBeLessThan(MAX_BYTES);
+  }
+});
+
+test('checking a backup file does not keep all its values in memory', async () => {
+  const store = new Store(createStateMachine());
+  store.run(...OPERATIONS);
+  const backup = path.join(await temporaryFolder(), 'saved');
+  await writeFile(backup, await backupOf(store.machine));
+  const { machine } = await loadBackupState(backup, WITHOUT_VALUES);
+  expect(machine.keyCount).toBe(VALUES);
+  expect(machine.values.memoryBytes).toBeLessThan(MAX_BYTES);
+});

@@ -1,0 +1,41 @@
+import { access, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+
+import { openOfflineDirectory } from '../../../../../src/server/restore/inspection/offline-directory.ts';
+
+vi.mock(import('node:fs/promises'), { spy: true });
+
+test('if a data directory is not writable, the error suggests running as the user of the node or on a copy', async () => {
+  const rejection = Object.assign(new Error('permission denied'), { code: 'EACCES' });
+  vi.mocked(access).mockRejectedValueOnce(rejection);
+  await expect(openOfflineDirectory(tmpdir())).rejects.toMatchObject({
+    code: 'DATA_DIR_UNUSABLE',
+    details: { hint: 'Run this as the user that the node runs as, or on a copy of the directory.' },
+  });
+});
+
+test('if the path is not a data directory, the error asks for the folder that was given to --data', async () => {
+  for (const place of [import.meta.filename, import.meta.dirname]) {
+    await expect(openOfflineDirectory(place)).rejects.toMatchObject({
+      code: 'DATA_DIR_UNUSABLE',
+      message: `${place} is not a data directory of Quorate`,
+      details: { hint: 'Name the folder that a node was started with (--data).' },
+    });
+  }
+});
+
+test('without a usable temporary folder, the error suggests setting TMPDIR', async () => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-rest-'));
+  await mkdir(path.join(folder, 'log'));
+  await writeFile(path.join(folder, 'log', 'LOCK'), '');
+  vi.stubEnv('TMPDIR', '/nowhere');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await expect(openOfflineDirectory(folder)).rejects.toMatchObject({
+    code: 'DATA_DIR_UNUSABLE',
+    message: expect.stringContaining('/nowhere cannot store'),
+    details: { hint: expect.stringContaining('TMPDIR') },
+  });
+  await rm(folder, { recursive: true });
+});

@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+
+import {
+  openOfflineDirectory,
+  checkNodeCanStart,
+} from '../../../../../src/server/restore/inspection/offline-directory.ts';
+import { openFolder } from '../../../storage/fixtures.ts';
+import { survivor } from './survivor.ts';
+
+test('an inspection reports a node that waits to recover lost data, with the reason', async () => {
+  const folder = await survivor();
+  const directory = await openFolder(folder);
+  await directory.replaceWithEmpty('a block is gone');
+  await directory.close();
+  await using place = await openOfflineDirectory(folder);
+  expect(await checkNodeCanStart(place)).toMatchObject({
+    verdict: 'rejected',
+    error: { code: 'RECOVERING', message: expect.stringContaining('a block is gone') },
+  });
+});

@@ -1,0 +1,138 @@
+import { readdir, rm, truncate } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+import { createStateMachine } from '../../../../../src/kv/index.ts';
+import {
+  openOfflineDirectory,
+  openLatestData,
+} from '../../../../../src/server/restore/inspection/offline-directory.ts';
+import { type SalvagedState, salvageState } from '../../../../../src/server/restore/inspection/salvage.ts';
+import { replay } from '../../../../../src/server/restore/inspection/replay.ts';
+import { offlineStateOptions } from '../../../../../src/server/restore/inspection/offline-state.ts';
+import { encodeChunks } from '../../../../../src/server/maintenance/snapshots/chunks.ts';
+import type { DataDirectory } from '../../../../../src/storage/index.ts';
+import { WATERMARK_FILE } from '../../../../../src/storage/log/watermark-slots.ts';
+import { Store } from '../../../kv/store.ts';
+import { openFolder, temporaryFolder } from '../../../storage/fixtures.ts';
+import { append, MEMBERS, written } from '../../../storage/log-calls.ts';
+import { chunkWritten, factsAt, idAt } from '../../../storage/snapshot-calls.ts';
+import { genesisWith, LAST, survivor } from './survivor.ts';
+
+async function lastCopy(folder: string, interrupt = new AbortController().signal): Promise<SalvagedState> {
+  await using place = await openLatestData(folder);
+  return await salvageState(place, offlineStateOptions(tmpdir()), interrupt);
+}
+
+async function change(folder: string, work: (directory: DataDirectory) => Promise<unknown>): Promise<void> {
+  const directory = await openFolder(folder);
+  await work(directory);
+  await directory.close();
+}
+
+/** Stores a snapshot of a state without keys. */
+async function snapshotAt(directory: DataDirectory, index: number, term: number): Promise<void> {
+  await directory.openLog(MEMBERS);
+  const store = new Store(createStateMachine());
+  while (store.machine.appliedIndex < index) store.run();
+  const writer = directory.snapshots.begin(idAt(index));
+  const capture = store.machine.capture();
+  for (const chunk of encodeChunks(capture.pages(), directory.snapshots.chunkBytes))
+    if (chunk !== null) await chunkWritten(writer, chunk);
+  const { revision, digest, clusterTimeMs } = capture;
+  await writer.finish({ ...factsAt({ index, term }), revision, digest, clusterTimeMs });
+  capture.release();
+}
+
+test('recovery from the last copy uses a snapshot that replaced the log, and ignores stale entries after it', async () => {
+  const folder = await survivor();
+  await change(folder, (directory) => snapshotAt(directory, LAST - 10, 2));
+  const { machine, origin } = await lastCopy(folder);
+  expect([machine.appliedIndex, machine.keyCount]).toEqual([LAST - 10, 0]);
+  expect(origin).toMatchObject({ last: { index: LAST - 10, term: 2 }, term: 2 });
+});
+
+test('an inspection does not replay stale log entries that follow a snapshot of a later term', async () => {
+  const folder = await survivor();
+  await change(folder, (directory) => snapshotAt(directory, LAST - 10, 2));
+  await using place = await openOfflineDirectory(folder);
+  const { machine, lastIndex, damage } = await replay(place, true);
+  expect([machine.appliedIndex, machine.keyCount, lastIndex]).toEqual([LAST - 10, 0, LAST - 10]);
+  expect(damage).toEqual([]);
+});
+
+test('a node that formed its cluster alone knows the members that joined later', async () => {
+  const folder = await survivor();
+  const membership = { voters: MEMBERS.voters.slice(0, 2), outgoing: [], learners: [] };
+  await change(folder, async (directory) => {
+    const log = await directory.openLog(MEMBERS);
+    await written(log, append([{ kind: 'membership', index: LAST + 1, term: 1, membership }]));
+  });
+  expect((await lastCopy(folder)).origin.membership).toEqual(membership);
+});
+
+test('a damaged snapshot is skipped and reported if the log is complete without it', async () => {
+  const folder = await survivor();
+  await change(folder, (directory) => snapshotAt(directory, LAST - 10, 1));
+  await truncate(path.join(folder, 'snapshots', idAt(LAST - 10)), 1);
+  const { machine, ignoredDamage } = await lastCopy(folder);
+  expect([machine.appliedIndex, machine.keyCount]).toEqual([LAST, 7]);
+  expect(ignoredDamage).toEqual([expect.stringContaining('chunk 0')]);
+});
+
+test('all entries of a damaged log are still recovered after a node start has set the log aside', async () => {
+  const folder = await survivor();
+  await truncate(path.join(folder, 'log', 'CURRENT'), 3);
+  const before = await lastCopy(folder);
+  await change(folder, ({ identity }) =>
+    Promise.resolve(expect(identity.replaces?.reason).toContain('CURRENT')),
+  );
+  const { machine, ignoredDamage } = await lastCopy(folder);
+  expect([machine.appliedIndex, machine.digest()]).toEqual([LAST, before.machine.digest()]);
+  expect(ignoredDamage).toEqual([expect.stringContaining('log/CURRENT, at byte 0')]);
+});
+
+test('a log without its watermark is accepted with a warning', async () => {
+  const folder = await survivor();
+  const before = await lastCopy(folder);
+  await rm(path.join(folder, WATERMARK_FILE));
+  const { machine, ignoredDamage } = await lastCopy(folder);
+  expect([machine.appliedIndex, machine.digest()]).toEqual([LAST, before.machine.digest()]);
+  expect(ignoredDamage).toEqual([expect.stringContaining('watermark')]);
+  expect(await readdir(folder)).not.toContain(WATERMARK_FILE);
+});
+
+test('a log that has lost entries is refused as the last copy, even after a node start has set it aside', async () => {
+  const folder = await survivor();
+  const names = await readdir(path.join(folder, 'log'));
+  for (const name of names) if (name.endsWith('.log')) await truncate(path.join(folder, 'log', name), 0);
+  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'RECOVERING' });
+  await change(folder, (directory) => directory.replaceWithEmpty('its log is empty'));
+  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'RECOVERING' });
+});
+
+test('a node with a wrong state is not accepted as the last copy', async () => {
+  const wrong = await survivor();
+  await change(wrong, (directory) => directory.markSnapshotsUntrusted('n2 and n3 have another one'));
+  await expect(lastCopy(wrong)).rejects.toMatchObject({
+    code: 'CORRUPT',
+    message: expect.stringContaining('n2 and n3 have another one'),
+  });
+});
+
+test('a node that never had data is distinguished from one that has lost it', async () => {
+  const folder = await temporaryFolder();
+  const rejection = {
+    code: 'DATA_DIR_UNUSABLE',
+    message: expect.stringContaining('has not joined a cluster yet'),
+  };
+  await change(folder, () => Promise.resolve());
+  await expect(lastCopy(folder)).rejects.toMatchObject(rejection);
+  await change(folder, (directory) => directory.saveGenesis(genesisWith(directory.identity.incarnation)));
+  await expect(lastCopy(folder)).rejects.toMatchObject(rejection);
+});
+
+test('an interrupted inspection stops reading', async () => {
+  await expect(lastCopy(await survivor(), AbortSignal.abort())).rejects.toMatchObject({ name: 'AbortError' });
+});

@@ -1,0 +1,54 @@
+import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
+import type { Entry } from '../../../../../src/raft/contract/entry.ts';
+import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
+import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
+import type { Genesis } from '../../../../../src/wire/messages/peer-protocol.ts';
+import { put } from '../../../kv/store.ts';
+import { openFolder, temporaryFolder } from '../../../storage/fixtures.ts';
+import { append, MEMBERS, written } from '../../../storage/log-calls.ts';
+import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
+
+export const LAST = 60;
+const BATCH = 10;
+
+function putAt(index: number): Entry {
+  return putOf(index, put(`key ${index % 7}`, `value ${index}`));
+}
+
+export function putOf(index: number, operation: Operation): Entry {
+  const request = {
+    session: 0n,
+    sequence: 0,
+    principal: 'node' as const,
+    credential: '',
+    operation: encodeOperation(operation),
+  };
+  return { kind: 'command', index, term: 1, data: encodeEnvelope(index, [request]) };
+}
+
+/**
+ * Creates the directory of one of three nodes, which knew of no commit. Its data is partly in a table file and
+ * partly in LevelDB's own log.
+ */
+export async function survivor(): Promise<string> {
+  const folder = await temporaryFolder();
+  for (const first of [1, LAST / 2 + 1]) {
+    const directory = await openFolder(folder);
+    await directory.saveGenesis(genesisWith(directory.identity.incarnation));
+    const log = await directory.openLog(MEMBERS);
+    for (let from = first; from < first + LAST / 2; from += BATCH) {
+      await written(log, append(Array.from({ length: BATCH }, (_, at) => putAt(from + at))));
+    }
+    await directory.close();
+  }
+  return folder;
+}
+
+/** Returns the membership record of n1, n2 and n3. */
+export function genesisWith(incarnation: string): Genesis {
+  const voters = MEMBERS.voters.map((id) => ({
+    id,
+    incarnation: id === 'n1' ? incarnation : 'f'.repeat(32),
+  }));
+  return { clusterId: CLUSTER_ID, clusterName: 'orders', voters };
+}

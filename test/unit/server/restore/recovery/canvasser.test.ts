@@ -1,0 +1,106 @@
+/** What a node concludes from the standings of its peers. Names are single letters, and so are the ids of clusters. */
+import { expect, test } from 'vitest';
+
+import { Canvasser } from '../../../../../src/server/cluster/members/canvasser.ts';
+import {
+  mayReturn,
+  obstacleToRecovery,
+  rivalryOf,
+} from '../../../../../src/server/cluster/members/standings.ts';
+import { newIdentity } from '../../../../../src/storage/directory/identity.ts';
+import type { Standing } from '../../../../../src/wire/messages/peer-protocol.ts';
+import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
+
+const ids = (names: string) => names.split('').map(asMemberId);
+
+function node(name: string, changes: Partial<Standing> = {}): Standing {
+  const membership = { voterLists: [ids('abcde')], learners: [], membershipIndex: 0 };
+  const view = { state: 'running', leader: null, linked: [], keepsLostWrites: false, log: null } as const;
+  return {
+    type: 'standing',
+    member: asMemberId(name),
+    client: name,
+    lineage: ['O'],
+    ...membership,
+    ...view,
+    ...changes,
+  };
+}
+
+const RETIRED = node('e', { state: 'idle' });
+const LED = { leader: asMemberId('a') };
+const MAJORITY = 'a majority of its voters runs (a, b, c)';
+
+test.for([
+  ['a minority', [node('a'), node('b')], [], null],
+  ['a follower', [node('b', LED)], [], 'a leads it'],
+  ['a majority that is electing', [node('a'), node('b'), node('c')], [], MAJORITY],
+  ['a majority that is starting', [], ['a', 'b', 'c'], MAJORITY],
+  ['one node with links to a majority', [node('a', { linked: ids('bc') })], [], MAJORITY],
+  ['a stale link to itself', [node('a', { linked: ids('be') })], [], null],
+  [
+    'a majority of newer voters',
+    [node('a', { voterLists: [ids('abc')], membershipIndex: 5, linked: ids('b') })],
+    [],
+    'a majority of its voters runs (a, b)',
+  ],
+  ['the leader of an unrelated cluster', [node('a', { ...LED, lineage: ['X'] })], [], null],
+  ['a successor', [node('a', { lineage: ['S', 'O'] })], [], 'a runs in its successor S'],
+] as const)('a retired node that hears %s judges the recovery', ([, heard, busy, obstacle]) => {
+  expect(obstacleToRecovery({ own: RETIRED, heard, busy })).toBe(obstacle);
+});
+
+const SERVING = node('a', { ...LED, linked: ids('bc') });
+
+test.for([
+  ['no founder is chosen', true, [SERVING], null],
+  ['it is the founder itself', true, [SERVING], 'e'],
+  ['the leader has no majority', false, [node('a', LED)], null],
+  ['the founder is silent', false, [SERVING], 'd'],
+  ['the founder is still chosen', false, [SERVING, node('d', { state: 'chosen' })], 'd'],
+  ['the founder has withdrawn', true, [SERVING, node('d', { state: 'idle' })], 'd'],
+  ['the founder was removed', true, [{ ...SERVING, voterLists: [ids('abce')] }], 'd'],
+  ['a successor answers', false, [SERVING, node('d', { lineage: ['S', 'O'] })], null],
+] as const)('if %s, "a retired node returns" is %s', ([, expected, heard, founder]) => {
+  expect(mayReturn({ own: RETIRED, heard, busy: [] }, founder === null ? null : asMemberId(founder))).toBe(
+    expected,
+  );
+});
+
+const leading = (lineage: string): Standing => node('a', { ...LED, lineage: lineage.split('') });
+
+test.for([
+  ['AO', 'BO', 'siblings'],
+  ['CAO', 'DBO', 'siblings'],
+  ['CAO', 'O', 'outlived'],
+  ['AO', 'AO', null],
+  ['AO', 'BX', null],
+] as const)('the lineages %s and %s are rivals for both: %s', ([one, other, rivalry]) => {
+  expect([rivalryOf(leading(one), leading(other)), rivalryOf(leading(other), leading(one))]).toEqual([
+    rivalry,
+    rivalry,
+  ]);
+});
+
+test('a node that is only asked raises the alarm too, logs it once, and ends it when the rival is gone', () => {
+  let nowMs = 0;
+  const logged: string[] = [];
+  const canvasser = new Canvasser({
+    clock: { now: () => nowMs, schedule: () => expect.unreachable() },
+    identity: newIdentity('b', (count) => new Uint8Array(count)),
+    own: () => node('b', { lineage: ['B', 'O'] }),
+    exchange: () => expect.unreachable(),
+    others: () => [],
+    formerPeers: () => [],
+    alarm: ({ peer }) => logged.push(peer),
+    returns: () => expect.unreachable(),
+  });
+  canvasser.respond(leading('O'));
+  expect(canvasser.alarms).toEqual([]);
+  canvasser.respond(leading('AO'));
+  canvasser.respond(leading('AO'));
+  expect(canvasser.alarms).toMatchObject([{ peer: 'a', stopped: null }]);
+  expect(logged).toEqual(['a']);
+  nowMs = 10_001;
+  expect(canvasser.alarms).toEqual([]);
+});

@@ -1,0 +1,254 @@
+/** The decisions of `quorate recover`, with scripted reports. The simulator runs the procedure against real nodes. */
+import { expect, test } from 'vitest';
+
+import { type Answer, assess } from '../../../../../src/server/restore/recovery/assessment.ts';
+import { recover, type RecoveryOptions } from '../../../../../src/server/restore/recovery/procedure.ts';
+import { type LogSummary, parseRecoveryRequest } from '../../../../../src/server/restore/recovery/steps.ts';
+
+const CLUSTER = 'c'.repeat(32);
+const NOW_MS = Date.UTC(2026, 6, 1);
+
+/** `voters` has the memberships of the log, such as `abc abc+cde`. `last` is `index@term`. */
+function survivor(id: string, voters: string, last = '9@1', changes: Partial<LogSummary> = {}): Answer {
+  const [index = 0, term = 0] = last.split('@').map(Number);
+  const voterLists = voters.split(' ').map((each) => each.split('+').map((half) => half.split('')));
+  const names = [...new Set(voterLists.flat(2))];
+  const times = { completeUntilMs: null, leaderLostAtMs: null };
+  const log = {
+    last: { index, term },
+    committedIndex: 1,
+    revision: 1,
+    isTrusted: true,
+    voterLists,
+    names,
+    ...times,
+    ...changes,
+  };
+  const state = { kind: 'running', log, leader: null, isSettled: true } as const;
+  return {
+    id,
+    member: id,
+    client: id,
+    peer: id,
+    zone: null,
+    clients: [],
+    lastClients: [],
+    peers: { running: [], obstacle: null },
+    clusterId: CLUSTER,
+    succession: null,
+    state,
+  };
+}
+
+function retired({ state, ...answer }: Answer, founder: string | null = null): Answer {
+  return 'log' in state
+    ? { ...answer, state: { kind: 'retired', log: state.log, founder } }
+    : expect.unreachable();
+}
+
+test.for([
+  ['a', 'ab', true],
+  ['a', 'abc', false],
+  ['ab', 'abcd', true],
+  ['ab', 'abcde', false],
+  ['ab', 'abcd+abcde', false],
+  ['ab', 'abcde+abcd', false],
+  ['ab', 'abcde abcde+abcd abcd', false],
+  ['ax', 'abcd', false],
+] as const)(
+  'with the survivors %s and the voters %s, "nothing is lost" is %s',
+  ([names, voters, isLossless]) => {
+    expect(assess(names.split('').map((id) => survivor(id, voters)))).toMatchObject({ isLossless });
+  },
+);
+
+test('the newest log is that of the highest term, then the longest, then that of the lowest name', () => {
+  const logs = { a: '90@1', d: '8@2', c: '8@2', b: '7@2' };
+  expect(assess(Object.entries(logs).map(([id, last]) => survivor(id, 'abcdefgh', last))).chosen?.id).toBe(
+    'c',
+  );
+});
+
+const judge = (last: string) =>
+  assess([survivor('a', 'abcd', last, { isTrusted: false }), survivor('b', 'abcd')]);
+
+test('a survivor with a wrong state is not chosen, and counts only if its log is no newer than the chosen one', () => {
+  expect(judge('9@1')).toMatchObject({ chosen: { id: 'b' }, isLossless: true });
+  expect(judge('10@1')).toMatchObject({ chosen: { id: 'b' }, isLossless: false });
+});
+
+/** Runs the procedure until it would found. `onRetire` returns the log with which a node retires. */
+async function stepsOf(
+  answers: readonly Answer[],
+  options: Partial<RecoveryOptions> = {},
+  onRetire: (node: Answer) => Answer = (node) => node,
+): Promise<readonly string[]> {
+  const nodes = new Map(answers.map((each) => [each.client, each]));
+  const steps: string[] = [];
+  let nowMs = 0;
+  const defaults = { isDryRun: false, acceptsLoss: false, without: [], bumpRevision: null, timeoutMs: 5_000 };
+  const ended = await recover(
+    { ...defaults, endpoints: [...nodes.keys()], ...options },
+    {
+      ask: (client, request) => {
+        const node = nodes.get(client) ?? expect.unreachable();
+        if (request.step !== 'survey') steps.push(`${request.step} ${client}`);
+        if (request.step === 'found') return Promise.reject(new Error('founded'));
+        if (request.step === 'retire') nodes.set(client, retired(onRetire(node)));
+        if (request.step === 'choose') nodes.set(client, retired(node, request.founder.id));
+        return Promise.resolve(nodes.get(client) ?? null);
+      },
+      sleep: (ms) => Promise.resolve(void (nowMs += ms)),
+      now: () => nowMs,
+      timeOfDayMs: () => NOW_MS,
+      assessed: () => {},
+      progress: () => {},
+    },
+  ).then(
+    ({ kind }) => kind,
+    (error: Error) => error.message,
+  );
+  return [...steps, ended];
+}
+
+const HALF = [survivor('a', 'abcd'), survivor('b', 'abcd')];
+
+const CONFIRMED = { without: ['c', 'd'] };
+
+const grown = (node: Answer): Answer => (node.id === 'b' ? survivor('b', 'abcd', '10@1') : node);
+
+test('the log is chosen after the survivors have retired, because it can grow until then', async () => {
+  expect(await stepsOf(HALF, CONFIRMED, grown)).toEqual([
+    'retire a',
+    'retire b',
+    'choose b',
+    'choose a',
+    'found b',
+    'founded',
+  ]);
+});
+
+test('if a log has more voters after retiring, the command stops and asks for --accept-loss', async () => {
+  const steps = await stepsOf(HALF, CONFIRMED, ({ id }) => survivor(id, 'abcd abcde+abcd', '10@1'));
+  expect(steps).toEqual(['retire a', 'retire b', expect.stringContaining('may be lost')]);
+});
+
+test.for([
+  ['a dry run', HALF, { isDryRun: true }, 'possible'],
+  ['a majority', [...HALF, survivor('c', 'abcd')], { acceptsLoss: true }, 'a majority of its voters runs'],
+  ['a possible loss', HALF.slice(1), {}, 'may be lost'],
+  [
+    'a clock before the revision',
+    [survivor('a', 'ab', '9@1', { revision: 7e15 })],
+    {},
+    "this machine's clock",
+  ],
+  [
+    'a missing half that is not confirmed as off',
+    HALF,
+    { acceptsLoss: true, without: ['c'] },
+    'could be recovered too',
+  ],
+  ['an unknown name', HALF, { without: ['x'] }, 'no node knows'],
+  [
+    'two clusters',
+    [survivor('a', 'ab'), { ...survivor('b', 'ab'), clusterId: 'other' }],
+    {},
+    'different clusters',
+  ],
+  ['a missing founder', HALF.map((each) => retired(each, 'c')), { acceptsLoss: true }, '--without|chose c'],
+] as const)('%s changes nothing', async ([, answers, options, message]) => {
+  expect(await stepsOf(answers, options)).toEqual([expect.stringMatching(message)]);
+});
+
+const CARELESS = { endpoints: ['c'], acceptsLoss: true };
+
+test.for([[[]], [['a', 'b']]] as const)(
+  'the command finds a majority at its last known addresses, with --without %j',
+  async ([without]) => {
+    const lastClients = ['a', 'b'].map((id) => ({ id, address: id }));
+    const answers = [
+      survivor('a', 'abc'),
+      survivor('b', 'abc'),
+      { ...retired(survivor('c', 'abc')), lastClients },
+    ];
+    expect(await stepsOf(answers, { ...CARELESS, without })).toEqual([
+      expect.stringContaining('a majority of its voters runs'),
+    ]);
+  },
+);
+
+test('a majority that returns after the survivors have retired ends the command', async () => {
+  const peers = { running: ['a', 'b'], obstacle: 'a leads it' };
+  expect(await stepsOf([survivor('c', 'abc')], CARELESS, (node) => ({ ...node, peers }))).toEqual([
+    'retire c',
+    expect.stringContaining('a leads it'),
+  ]);
+});
+
+test('the assessment says why each member takes no part', () => {
+  const answers = [{ ...survivor('a', 'abcde'), peers: { running: ['c'], obstacle: null } }];
+  const { absences } = assess(answers, { leftOut: [survivor('b', 'abcde')], asked: ['b', 'c', 'd'] });
+  expect(absences.map(({ why }) => why)).toEqual(['left-out', 'peers-only', 'no-answer', 'not-asked']);
+});
+
+const SUCCESSION = {
+  predecessors: ['old'],
+  lastIndex: 9,
+  revision: 1,
+  terms: [],
+  earlier: [],
+  survivors: ['a', 'b'],
+  formerPeers: [],
+};
+
+test('a node that has joined a successor, but has not fetched its data, founds nothing', async () => {
+  const joined = { ...survivor('b', 'a', '0@0'), succession: SUCCESSION };
+  expect(await stepsOf([joined], { acceptsLoss: true })).toEqual([
+    expect.stringContaining('no node that answers has the data of the successor'),
+  ]);
+});
+
+test('the command names a survivor that is lost while it joins, and does not wait for it with --without', async () => {
+  const { state, ...founder } = survivor('a', 'a', '11@2', { names: ['a', 'b'] });
+  if (state.kind !== 'running') expect.unreachable();
+  const answers = [
+    { ...founder, succession: SUCCESSION, state: { ...state, leader: 'a', isSettled: false } },
+  ];
+  expect(await stepsOf(answers)).toEqual([expect.stringContaining('No answer from b')]);
+  expect(await stepsOf(answers, { without: ['b'] })).toEqual([expect.stringContaining('waits for b')]);
+});
+
+test('a missing founder can be given up, which counts as a loss', async () => {
+  const answers = HALF.map((each) => retired(each, 'c'));
+  expect(await stepsOf(answers, { without: ['c'] })).toEqual([expect.stringContaining('may be lost')]);
+  expect(await stepsOf(answers, { ...CONFIRMED, acceptsLoss: true })).toContain('found a');
+});
+
+test('if a newer log turns up, the earlier founder withdraws before the others forget it', async () => {
+  const answers = [
+    retired(survivor('a', 'abcdef', '10@1')),
+    ...['b', 'c'].map((id) => retired(survivor(id, 'abcdef'), 'c')),
+  ];
+  expect(await stepsOf(answers, { without: ['d', 'e', 'f'] })).toEqual([
+    'choose c',
+    'choose a',
+    'choose b',
+    'found a',
+    'founded',
+  ]);
+});
+
+test.for([
+  ['survey', null],
+  ['survey', '{"timeOfDayMs":1e300}'],
+  ['erase', `{"timeOfDayMs":1,"clusterId":"${CLUSTER}"}`],
+  ['retire', `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","clients":["no address"]}`],
+  [
+    'choose',
+    `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","founder":{"id":"n1","address":"a:1"},"replaces":null}`,
+  ],
+  ['found', `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","invited":[{"id":"","zone":null}]}`],
+] as const)('a node refuses the step %s with %s', ([step, json]) => {
+  expect(() => parseRecoveryRequest(step, json)).toThrow('not a valid step');
+});

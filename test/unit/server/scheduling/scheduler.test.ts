@@ -1,0 +1,126 @@
+import { describe, expect, it } from 'vitest';
+import type { Principal } from '../../../../src/kv/contract/principal.ts';
+import { MemoryBudget } from '../../../../src/server/scheduling/memory-budget.ts';
+import { Lane, type LaneOptions, type LaneTask } from '../../../../src/server/scheduling/lane.ts';
+
+/** A lane of 4 ms, with tasks that never end unless they are told to. */
+class LaneBench {
+  readonly lane: Lane;
+  readonly spentUs: Record<string, number> = {};
+
+  constructor(options: Partial<LaneOptions> = {}) {
+    this.lane = new Lane({ budget: { maxUs: 4_000 }, ...options });
+  }
+
+  task(name: string, costUs: number, result: ReturnType<LaneTask['run']> = 'more'): LaneTask {
+    const principal: Principal = `user:${name.slice(0, 1)}`;
+    const run = (): typeof result => {
+      this.spentUs[name] = (this.spentUs[name] ?? 0) + costUs;
+      this.lane.charge(principal, costUs);
+      return result;
+    };
+    return { principal, run };
+  }
+
+  turns(count: number): void {
+    for (let turn = 0; turn < count; turn += 1) {
+      this.lane.resetBudget();
+      this.lane.runTasks();
+    }
+  }
+
+  ratio(one: string, other: string): number {
+    return (this.spentUs[one] ?? 0) / (this.spentUs[other] ?? 0);
+  }
+}
+
+describe('a lane', () => {
+  it('gives principals time by their weights, whatever the number and the size of their tasks', () => {
+    const bench = new LaneBench({ weights: new Map([['user:c', 3]]) });
+    for (let count = 0; count < 100; count += 1) bench.lane.add(bench.task('a', 200));
+    bench.lane.add(bench.task('b', 20_000));
+    bench.lane.add(bench.task('c', 200));
+    bench.turns(1_000);
+    expect(bench.ratio('a', 'b')).toBeCloseTo(1, 1);
+    expect(bench.ratio('c', 'a')).toBeCloseTo(3, 1);
+  });
+
+  it('keeps the debt of a principal that has one costly task at a time', () => {
+    const bench = new LaneBench();
+    bench.lane.add(bench.task('a', 200));
+    for (let turn = 0; turn < 1_000; turn += 1) {
+      if (!bench.lane.hasTasksOf('user:b')) bench.lane.add(bench.task('b', 20_000, 'done'));
+      bench.turns(1);
+    }
+    expect(bench.ratio('a', 'b')).toBeCloseTo(1, 1);
+  });
+
+  it('stops a principal at its part of the turn, and lets another one use the rest at once', () => {
+    const bench = new LaneBench({ budget: { maxUs: 4_000, maxPrincipalUs: 1_000 } });
+    bench.lane.add(bench.task('a', 500));
+    bench.turns(1);
+    expect(bench.spentUs).toEqual({ a: 1_000 });
+    expect([bench.lane.mayRun('user:a'), bench.lane.mayRun('user:b')]).toEqual([false, true]);
+  });
+
+  it('runs urgent tasks first, but gives them only half of the time of their principal', () => {
+    const bench = new LaneBench();
+    for (let count = 0; count < 100; count += 1) bench.lane.add(bench.task('a old', 200));
+    for (let count = 0; count < 2_000; count += 1) bench.lane.add(bench.task('a new', 200, 'done'), 'urgent');
+    bench.turns(100);
+    expect(Object.keys(bench.spentUs)).toEqual(['a new', 'a old']);
+    expect(bench.ratio('a new', 'a old')).toBeCloseTo(1, 1);
+  });
+
+  it('gives the tasks of a principal equal time, however small their pieces are', () => {
+    const bench = new LaneBench();
+    for (let count = 0; count < 20; count += 1) bench.lane.add(bench.task(`a large ${count}`, 500));
+    bench.lane.add(bench.task('a small', 48), 'urgent');
+    bench.turns(1);
+    expect(bench.spentUs['a small']).toBe(480);
+    bench.turns(1_000);
+    expect(bench.ratio('a small', 'a large 0')).toBeCloseTo(0.96, 1);
+  });
+
+  it('asks for no turn while all waiting principals are blocked, and continues when it is woken', () => {
+    let isBlocked = true;
+    const bench = new LaneBench({ isBlocked: () => isBlocked });
+    bench.lane.add(bench.task('a', 200, 'done'));
+    bench.turns(1);
+    expect([bench.lane.hasWork, bench.spentUs]).toEqual([false, {}]);
+    isBlocked = false;
+    bench.lane.wake();
+    bench.turns(1);
+    expect([bench.lane.isEmpty, bench.spentUs]).toEqual([true, { a: 200 }]);
+  });
+
+  it('runs a task that cannot continue once in each turn, and ends a turn whose tasks report no cost', () => {
+    const bench = new LaneBench();
+    bench.lane.add(bench.task('a', 1, 'nextTurn'));
+    bench.lane.add(bench.task('b', 0));
+    bench.turns(3);
+    expect([bench.spentUs['a'], bench.lane.hasWork]).toEqual([3, true]);
+  });
+});
+
+describe('a memory budget', () => {
+  it.each([
+    [1, ['user:a'], [500]],
+    [3, ['user:a'], [750]],
+    [1, ['user:a', 'user:b'], [333, 333]],
+    [1, ['user:a', 'user:double'], [250, 500]],
+  ] as const)(
+    'with %d times the free memory gives %j the bytes %j of 1,000',
+    (timesFree, principals, bytes) => {
+      const budget = new MemoryBudget(timesFree, new Map([['user:double', 2]]));
+      const accounts = principals.map((principal) => ({ principal, account: budget.open(principal) }));
+      for (let round = 0; round < 1_000; round += 1) {
+        for (const { principal, account } of accounts) {
+          if (budget.exceededLimit(principal, account.weight, 1_000) === null)
+            budget.reserve(account, account.weight);
+        }
+      }
+      expect(accounts.map(({ account }) => account.bytes)).toEqual(bytes);
+    },
+  );
+});
