@@ -1,4 +1,4 @@
-/** Writes a run to docs/benchmarks.md, with its charts and raw figures in the folder beside it. */
+/** Writes a run to docs/reference/benchmarks.md, with its charts and raw figures in the folder beside it. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
@@ -57,7 +57,7 @@ function page(run, images) {
   return `# Benchmarks
 
 Measured and written by \`npm run bench -- --publish\`; its README (\`scripts/bench/README.md\`) describes the method.
-\`docs/performance.md\` explains the results and the weak points.
+\`docs/internals/performance.md\` explains the results and the weak points.
 
 Three nodes and the load generator share one machine and talk over loopback, so read ratios, not absolute numbers. All systems run
 with their default settings. Gets are linearizable, and values have 256 bytes. A new cluster is first left idle. Its first five seconds
@@ -70,6 +70,6 @@ ${report(run)}
 
 ${images.join('\n\n')}
 
-Raw figures: \`docs/benchmarks/results.json\`.
+Raw figures: \`docs/reference/benchmarks/results.json\`.
 `;
 }

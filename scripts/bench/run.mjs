@@ -53,10 +53,10 @@ const HELP = `npm run bench -- [options]
   --seconds S          of each window: 1.5
   --warm-up S          before each window: 1.5
   --scale X            size of the workloads that count keys: 1
-  --json FILE          keeps the figures after each repeat; with --publish: docs/benchmarks/results.json
+  --json FILE          keeps the figures after each repeat; with --publish: docs/reference/benchmarks/results.json
   --from FILE          takes kept figures instead of measuring
   --rest FILE          takes kept figures for the workloads that are not measured
-  --publish            writes docs/benchmarks.md with charts, unless others used the machine
+  --publish            writes docs/reference/benchmarks.md with charts, unless others used the machine
   --even-busy          publishes even if others used the machine
 
 ${WORKLOADS.map((each) => `  ${DEFAULT_WORKLOADS.includes(each) ? '*' : ' '} ${each.name.padEnd(6)} ${each.about}`).join('\n')}

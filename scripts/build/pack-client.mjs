@@ -17,7 +17,12 @@ import { bundle, licensesOf, ROOT } from './licensed-bundle.mjs';
 const NAME = 'quorate-client';
 /** As paths in `dist/client`, without their extension. */
 const ENTRIES = ['index', 'index.browser', 'msgpack/index'];
-const PAGES = ['docs/sdk.md', 'docs/redis.md', 'docs/runtimes.md', 'docs/errors.md'];
+const PAGES = [
+  'docs/guide/sdk.md',
+  'docs/guide/redis.md',
+  'docs/guide/runtimes.md',
+  'docs/reference/errors.md',
+];
 const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/${name}-store.mjs`);
 const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };
 
@@ -84,7 +89,7 @@ async function writePages() {
   await cp(path.join(ROOT, 'LICENSE'), path.join(folder, 'LICENSE'));
   await write(
     'README.md',
-    await read('docs/client-package.md').then((text) => text.replaceAll('](', '](docs/')),
+    await read('docs/internals/client-package.md').then((text) => text.replaceAll('](', '](docs/')),
   );
   for (const page of PAGES) {
     const text = (await read(page)).replaceAll(

@@ -1,5 +1,5 @@
 /**
- * The causes of all findings, the worst first. docs/doctor.md is generated from this table. The names of the causes
+ * The causes of all findings, the worst first. docs/reference/doctor.md is generated from this table. The names of the causes
  * must stay stable, because scripts read them.
  */
 

@@ -1,4 +1,4 @@
-/** The limits above which a check reports a finding. docs/doctor.md shows this table. */
+/** The limits above which a check reports a finding. docs/reference/doctor.md shows this table. */
 
 interface Threshold {
   readonly what: string;

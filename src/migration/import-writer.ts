@@ -160,6 +160,6 @@ function withLargestRecord(error: unknown, records: readonly KvRecord[]): unknow
   const hint =
     largest.key.length > DEFAULT_LIMITS.maxKeyBytes
       ? 'a key has at most 32 KiB: rename or delete this one in etcd'
-      : 'raise the limit on all nodes (docs/limits.md), or delete the key in etcd';
+      : 'raise the limit on all nodes (docs/reference/limits.md), or delete the key in etcd';
   return new QuorateError(error.code, `${showKey(largest.key)}: ${error.message}`, { details: { hint } });
 }

@@ -1,5 +1,5 @@
 /**
- * The operations that fill a cluster without writes with the data of another store (docs/etcd.md).
+ * The operations that fill a cluster without writes with the data of another store (docs/guide/etcd.md).
  *
  *   importBegin ─► importBatch … ─► importFinish     the cluster serves the data, at the revision of the source
  *                                └► importAbort      the cluster is empty again

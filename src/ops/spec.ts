@@ -5,7 +5,7 @@
  */
 import type { Bytes, Compare, Condition, Fence, KeyRange, KvRecord, Revision } from './records.ts';
 
-/** The types of a request's fields. wire/operations has their bytes, and docs/limits.md their limits. */
+/** The types of a request's fields. wire/operations has their bytes, and docs/reference/limits.md their limits. */
 export interface BasicRequestFieldTypes {
   /** A key. It is not empty, and within the node's limit for keys. */
   key: Bytes;

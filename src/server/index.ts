@@ -1,4 +1,4 @@
-/** `quorate/server`: runs a node inside your own process (docs/embedding.md). */
+/** `quorate/server`: runs a node inside your own process (docs/guide/embedding.md). */
 /// <reference lib="esnext.disposable" preserve="true" />
 export { startNode } from './node/start-node.ts';
 export type { EmbeddedNode, NodeOptions } from './node/start-node.ts';

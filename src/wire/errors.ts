@@ -80,7 +80,7 @@ export const ERROR_CODES = {
 export type ErrorCode = keyof typeof ERROR_CODES;
 
 /**
- * The meaning of each error code, for docs/errors.md. It is separate from `ERROR_CODES`, so that bundlers can leave it
+ * The meaning of each error code, for docs/reference/errors.md. It is separate from `ERROR_CODES`, so that bundlers can leave it
  * out of browser builds.
  */
 export const ERROR_MEANINGS = {

@@ -16,7 +16,7 @@ export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 1 };
 
 /**
  * The feature levels that this release supports. A feature level is a version of the peer protocol and data formats
- * (docs/storage.md#feature-levels). It is named after the release that introduced it: 2 is 0.2, and 1000 is 1.0.
+ * (docs/internals/storage.md#feature-levels). It is named after the release that introduced it: 2 is 0.2, and 1000 is 1.0.
  */
 export const FEATURE_LEVELS: VersionRange = { min: 2, max: 2 };
 

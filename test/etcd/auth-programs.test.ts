@@ -15,7 +15,7 @@ import { SecuredNode } from './support/secured-node.ts';
 
 const [ROOT, APP] = ['--user=root:first', '--user=app:second'];
 
-/** The commands of docs/etcd.md. */
+/** The commands of docs/guide/etcd.md. */
 async function enableAuth(nodes: readonly LocalNode[]): Promise<void> {
   for (const command of [
     'user add root:first',

@@ -39,7 +39,7 @@ test('requests of every method with extreme values get the responses of etcd', {
   expect([...METHODS_BY_GRPC_PATH.keys()].filter((path) => !fuzzer.calls.has(path))).toEqual([]);
 });
 
-test('each rejection that the fuzzer accepts has a row in docs/etcd.md', () => {
-  const page = readFileSync(new URL('../../docs/etcd.md', import.meta.url), 'utf8');
+test('each rejection that the fuzzer accepts has a row in docs/guide/etcd.md', () => {
+  const page = readFileSync(new URL('../../docs/guide/etcd.md', import.meta.url), 'utf8');
   expect(REJECTIONS.map(({ row }) => row).filter((row) => !page.includes(`\n| ${row} |`))).toEqual([]);
 });

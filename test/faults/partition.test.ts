@@ -1,5 +1,5 @@
 /**
- * The table "What a client sees in a partition" of docs/guarantees.md, without its times.
+ * The table "What a client sees in a partition" of docs/reference/guarantees.md, without its times.
  *
  * @module-tag linux
  * @module-tag long

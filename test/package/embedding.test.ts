@@ -14,7 +14,7 @@ function examplesOf(page: string): readonly string[] {
   return [...readText(page).matchAll(/```[jt]s\n([\s\S]*?)```/gu)].map(([, code = '']) => code);
 }
 
-const [IN_VITEST = '', IN_JEST = '', IN_NODE = ''] = examplesOf('docs/testing.md');
+const [IN_VITEST = '', IN_JEST = '', IN_NODE = ''] = examplesOf('docs/guide/testing.md');
 
 let installed: InstalledPackage;
 
@@ -59,9 +59,9 @@ test('the example for the test runner of Node.js passes', async () => {
   expect(await installed.run('node', ['--test-reporter=tap', 'faults.mjs'])).toContain('# pass 1');
 });
 
-test('the examples of docs/embedding.md print what their comments say', async () => {
+test('the examples of docs/guide/embedding.md print what their comments say', async () => {
   const ports = [...(await freePorts(3))];
-  for (const example of examplesOf('docs/embedding.md')) {
+  for (const example of examplesOf('docs/guide/embedding.md')) {
     await installed.write(
       'embedded.mjs',
       example.replaceAll(/:74\d1'/gu, () => `:${ports.pop()}'`),

@@ -146,7 +146,12 @@ test('the installed command prints its version', async () => {
   expect(await installed.run('node_modules/.bin/quorate', ['--version'])).toBe(`${String(version)}\n`);
 });
 
-for (const page of ['README.md', 'docs/getting-started.md', 'docs/sdk.md', 'docs/redis.md']) {
+for (const page of [
+  'README.md',
+  'docs/guide/getting-started.md',
+  'docs/guide/sdk.md',
+  'docs/guide/redis.md',
+]) {
   const title = `the examples of ${page} print what their comments say, in JavaScript and in TypeScript`;
   test(title, { tags: page === 'README.md' ? [] : ['long'] }, async () => {
     await using demo = await startDemo('node_modules/.bin/quorate', installed.folder);

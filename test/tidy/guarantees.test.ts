@@ -3,19 +3,19 @@ import { expect, test } from 'vitest';
 import { missingEvidence, unheldClaims } from './guarantees.ts';
 import { readText } from './repository.ts';
 
-const PAGE = { path: 'docs/guarantees.md', text: readText('docs/guarantees.md') };
+const PAGE = { path: 'docs/reference/guarantees.md', text: readText('docs/reference/guarantees.md') };
 
-test('every claim of docs/guarantees.md has a footnote', () => {
+test('every claim of docs/reference/guarantees.md has a footnote', () => {
   expect(unheldClaims(PAGE)).toEqual([]);
 });
 
-test('every file, title and invariant that docs/guarantees.md names exists', () => {
+test('every file, title and invariant that docs/reference/guarantees.md names exists', () => {
   expect(missingEvidence(PAGE)).toEqual([]);
 });
 
 test('every line about the surroundings of a node names tests that exist', () => {
-  const page = readText('docs/node-behaviour.md');
-  const table = { path: 'docs/node-behaviour.md', text: page.slice(page.indexOf('| what | case |')) };
+  const page = readText('docs/operate/node-behaviour.md');
+  const table = { path: 'docs/operate/node-behaviour.md', text: page.slice(page.indexOf('| what | case |')) };
   expect([...unheldClaims(table), ...missingEvidence(table)]).toEqual([]);
 });
 

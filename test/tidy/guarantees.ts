@@ -1,5 +1,5 @@
 /**
- * Each claim of docs/guarantees.md has a footnote that names what holds it:
+ * Each claim of docs/reference/guarantees.md has a footnote that names what holds it:
  *
  *   [^name]: `test/FILE` "a title, or its beginning", "another". Invariant "the name of an invariant of the simulator".
  */

@@ -49,7 +49,7 @@ test.each([
 });
 
 test.each([
-  '/** See docs/raft.md and raft/state/disk-latency.ts. */',
+  '/** See docs/internals/raft.md and raft/state/disk-latency.ts. */',
   '/** Raft §5.4.2, thesis §6.4 */',
   'const N1 = asMemberId(name);',
   "import { a } from './nowhere.ts';",

@@ -17,7 +17,7 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .addHelpText(
       'after',
       '\nExamples:\n  quorate doctor\n  quorate doctor -o json | jq -r .cause\n' +
-        '  quorate doctor && ./restart-the-next-node.sh\n\nAll causes and thresholds: docs/doctor.md.',
+        '  quorate doctor && ./restart-the-next-node.sh\n\nAll causes and thresholds: docs/reference/doctor.md.',
     )
     .action(async (_flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io, STATUS_TIMEOUT_MS);

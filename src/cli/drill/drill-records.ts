@@ -10,7 +10,7 @@ const clientImpactSchema = v.object({
   slowestMs: v.number(),
 });
 
-/** The results of a drill, as measured by its test clients. For the nodes' own measurements, see docs/metrics.md. */
+/** The results of a drill, as measured by its test clients. For the nodes' own measurements, see docs/reference/metrics.md. */
 const measuredSchema = v.object({
   noticedMs: v.nullable(v.number()),
   electedMs: v.nullable(v.number()),

@@ -17,7 +17,7 @@ export interface Membership {
   readonly invited?: readonly string[];
   /**
    * The cluster's feature level: the version of the formats and messages that its members may use
-   * (docs/storage.md#feature-levels). Absent at the initial level. The level never decreases, and is only set if
+   * (docs/internals/storage.md#feature-levels). Absent at the initial level. The level never decreases, and is only set if
    * `roster` is set. Raft does not use this field.
    */
   readonly level?: number;

@@ -1,4 +1,4 @@
-/** The table of all metrics of a node. docs/metrics.md is generated from it. Metric names must stay stable. */
+/** The table of all metrics of a node. docs/reference/metrics.md is generated from it. Metric names must stay stable. */
 import type { TableOccupancy } from '../../kv/tables/principal-quotas.ts';
 import type { NodeStatus } from './node-status.ts';
 import { type MetricFamily, histogramSamples, type MetricSample } from '../runtime/metrics/exposition.ts';

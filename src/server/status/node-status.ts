@@ -25,7 +25,7 @@ export interface NodeStatus {
   /** The version of Node.js, such as `24.11.0`; null on a simulated machine. */
   readonly nodejs: string | null;
   /**
-   * The cluster's feature level: the oldest Quorate version that can run in the cluster (docs/storage.md). null until
+   * The cluster's feature level: the oldest Quorate version that can run in the cluster (docs/internals/storage.md). null until
    * this node is a member.
    */
   readonly level: string | null;

@@ -1,5 +1,5 @@
 /**
- * Damages stored bytes with the effects that real corruption has on LevelDB (docs/storage.md). A flipped bit in
+ * Damages stored bytes with the effects that real corruption has on LevelDB (docs/internals/storage.md). A flipped bit in
  * LevelDB's write-ahead log removes whole batches from the middle or the end. A flipped bit in a table file makes a
  * read return a wrong value.
  */
@@ -163,7 +163,7 @@ function countBatchesAboveWatermark({ image }: DiskDevice): number {
 /**
  * Whether the log has lost batches that the watermark file counts. The file's newest slot may then be the only trace of
  * the loss. Damage to that slot would hide it, because a node must take an unreadable slot for a torn write
- * (docs/guarantees.md, "What is not guaranteed").
+ * (docs/reference/guarantees.md, "What is not guaranteed").
  */
 function lacksCountedBatches({ image }: DiskDevice): boolean {
   return (batchCountInLog(image) ?? 0) < batchCountInWatermark(image);

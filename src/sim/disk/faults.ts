@@ -26,7 +26,7 @@ export interface DiskFaults {
   readonly writeErrorPercent: number;
   /**
    * If true, the disk is full and writes fail with ENOSPC. After one such failure, LevelDB acknowledges later writes
-   * but loses them at the next start (docs/storage.md).
+   * but loses them at the next start (docs/internals/storage.md).
    */
   readonly full: boolean;
   /** The percentage of writes that are acknowledged but never stored. */

@@ -84,7 +84,7 @@ export function nonessentialWriteError(what: string, cause: Error): QuorateError
 
 /**
  * Wraps a disk error as IO_FAILED. The node must stop after a failed write. If it continued, LevelDB could report later
- * writes as durable and still lose them (docs/storage.md).
+ * writes as durable and still lose them (docs/internals/storage.md).
  */
 export function ioError(what: string, cause: Error): QuorateError {
   if (QuorateError.is(cause)) return cause;

@@ -1,7 +1,7 @@
 /**
  * The hash chain of the log. The log is stored in blocks of entries. Each block records the index, term and hash (the
  * "chain point") at which the previous block ended, and that hash covers all earlier blocks. The chain detects two
- * LevelDB faults that checksums miss: a lost write, and an outdated value for a key (docs/storage.md).
+ * LevelDB faults that checksums miss: a lost write, and an outdated value for a key (docs/internals/storage.md).
  *
  * Only the header of a block is hashed, because it contains the CRC of the rest. Cost of a block on one core, Node 20:
  *

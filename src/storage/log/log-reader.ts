@@ -1,7 +1,7 @@
 /**
  * Reads log entries by index. Entries are stored in blocks: one lookup finds the first block, and the following blocks
  * are read in order. Every block read from disk is verified, because LevelDB does not detect flipped bits
- * (docs/storage.md). Recently read blocks are cached, because a lagging follower needs consecutive ranges.
+ * (docs/internals/storage.md). Recently read blocks are cached, because a lagging follower needs consecutive ranges.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';

@@ -1,6 +1,6 @@
 /**
  * Encodes the state record, which every batch stores after its entries: the term, the vote, and the bounds of the log.
- * LevelDB can lose a batch without an error (docs/storage.md). At the next start, `writes` (the number of batches) and
+ * LevelDB can lose a batch without an error (docs/internals/storage.md). At the next start, `writes` (the number of batches) and
  * `end` reveal such a loss.
  *
  *   offset 0   CRC-32, version   5 bytes

@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes the messages between a client and a node. Each message type has one entry in the tables below,
- * which lists its fields in wire order. See docs/protocol.md.
+ * which lists its fields in wire order. See docs/reference/protocol.md.
  */
 import type {
   AnyQuery,

@@ -1,5 +1,5 @@
 /**
- * An API server with data on etcd moves to Quorate and back, with the steps of docs/etcd.md. The tests run in order.
+ * An API server with data on etcd moves to Quorate and back, with the steps of docs/guide/etcd.md. The tests run in order.
  *
  * @module-tag long
  * @module-tag kubernetes

@@ -39,7 +39,7 @@ for (const { scenario, unableOn } of playable) {
 afterAll(async () => {
   const results = await addResults(new URL('results.json', import.meta.url), kind, reports);
   const waiting = ROWS.filter((row) => row.type === 'waits');
-  await publishMatrix(new URL('../../../docs/fault-matrix.md', import.meta.url), {
+  await publishMatrix(new URL('../../../docs/internals/fault-matrix.md', import.meta.url), {
     playable,
     waiting,
     results,

@@ -1,4 +1,4 @@
-/** The fault matrix (docs/fault-matrix.md): each row is a scenario, or contains the reason why there is none. */
+/** The fault matrix (docs/internals/fault-matrix.md): each row is a scenario, or contains the reason why there is none. */
 import {
   allKilled,
   crashedAtEachSync,

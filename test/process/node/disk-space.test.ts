@@ -31,7 +31,7 @@ const NEARLY_FULL = 40 * MIB;
 /** src/cli/terminal/exit-codes.ts */
 const EXIT_UNHEALTHY = 7;
 const MINUTE_MS = 60_000;
-/** The limit of row 31 in docs/fault-matrix.md. */
+/** The limit of row 31 in docs/internals/fault-matrix.md. */
 const BACK_MS = 10_000;
 
 test('on small disks, the history of a large value is compacted before a write is refused', async () => {

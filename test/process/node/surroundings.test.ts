@@ -1,4 +1,4 @@
-/** Tests nodes whose surroundings are slow, absent or unusual. docs/node-behaviour.md has the table. */
+/** Tests nodes whose surroundings are slow, absent or unusual. docs/operate/node-behaviour.md has the table. */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -58,13 +58,13 @@ const HONEST_CLIENTS = 4;
 const WARM_UP_MS = { full: 15_000, small: 1_000 };
 const BEFORE_MS = 2_000;
 
-/** Limits that no attack may exceed (docs/limits.md). */
+/** Limits that no attack may exceed (docs/reference/limits.md). */
 const MAX_TURN_MS = 100;
 const MIN_SHARE = 1 / 3;
 const MAX_PEAK_MIB = 1_536;
 
 /**
- * Returns one sentence for each limit of docs/limits.md that was exceeded and that holds on a machine of any speed.
+ * Returns one sentence for each limit of docs/reference/limits.md that was exceeded and that holds on a machine of any speed.
  * @param {Outcome} outcome
  */
 export function faultsOf({ ended, peakMiB }) {

@@ -1,5 +1,5 @@
 /**
- * Generates valid requests near the limits of length, size and number (docs/limits.md). Uses few keys, so that requests
+ * Generates valid requests near the limits of length, size and number (docs/reference/limits.md). Uses few keys, so that requests
  * affect each other's data.
  */
 const dist = new URL('../../../dist/wire/', import.meta.url);

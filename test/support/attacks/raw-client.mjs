@@ -1,4 +1,4 @@
-/** Sends client frames without the limits of the SDK, as any program can (docs/protocol.md). */
+/** Sends client frames without the limits of the SDK, as any program can (docs/reference/protocol.md). */
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 

@@ -8,7 +8,7 @@ import path from 'node:path';
 import { run } from '../engine/command.mjs';
 import { CACHE } from './cache-folder.mjs';
 
-/** docs/runtimes.md names these versions. */
+/** docs/guide/runtimes.md names these versions. */
 export const VERSIONS = {
   bun: '1.5.0',
   deno: '2.9.6',

@@ -15,7 +15,7 @@ import type { RecordingClient } from './recording-client.ts';
 import { E_MS } from './scenario.ts';
 import type { Stage } from './stage.ts';
 
-/** A lease ends at most one failover and one second late (docs/guarantees.md). */
+/** A lease ends at most one failover and one second late (docs/reference/guarantees.md). */
 export const FAILOVER_MS: number = 2 * E_MS;
 export const MAX_LATE_MS: number = FAILOVER_MS + 1_000;
 const TTLS_MS = [300, 800, 1_500] as const;

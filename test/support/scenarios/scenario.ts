@@ -4,7 +4,7 @@ import type { Stage } from './stage.ts';
 import type { WorkloadOptions } from './workload.ts';
 
 export interface Scenario {
-  /** Its number in docs/fault-matrix.md. */
+  /** Its number in docs/internals/fault-matrix.md. */
   readonly row: number;
   readonly name: string;
   /** One sentence for the published table. */

@@ -13,12 +13,12 @@ import { unknownCommands } from './typed-commands.ts';
 
 const README = readText('README.md');
 
-test('docs/settings.md has every setting', async () => {
-  await expect(settingsPage()).toMatchFileSnapshot('../../../docs/settings.md');
+test('docs/reference/settings.md has every setting', async () => {
+  await expect(settingsPage()).toMatchFileSnapshot('../../../docs/reference/settings.md');
 });
 
-test('docs/http.md has every route, parameter and status', async () => {
-  await expect(httpPage()).toMatchFileSnapshot('../../../docs/http.md');
+test('docs/reference/http.md has every route, parameter and status', async () => {
+  await expect(httpPage()).toMatchFileSnapshot('../../../docs/reference/http.md');
 });
 
 test('the list of routes has the paths that routes.ts serves, and says which need no login', () => {
@@ -61,7 +61,7 @@ test('the pages, scripts and units use only commands and flags that exist', () =
     ...names.map((path) => ({ path, text: readText(path) })),
     ...['docs', 'cluster', 'examples'].flatMap((folder) => textFiles(folder)),
     // The decisions also name what was not built.
-  ].filter(({ path }) => /\.(?:md|sh|service)$/u.test(path) && path !== 'docs/decisions.md');
+  ].filter(({ path }) => /\.(?:md|sh|service)$/u.test(path) && path !== 'docs/internals/decisions.md');
   expect(files.flatMap((file) => unknownCommands(file, program))).toEqual([]);
 
   const text = '`quorate member drop n1`\n```sh\nquorate get a --revison 1 | head --lines 1\n```\n';

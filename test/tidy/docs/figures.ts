@@ -14,14 +14,20 @@ const FIGURE = String.raw`\d(?:[\d.,-]*\d)?`;
 
 function quotes(): readonly Quote[] {
   const [killedMs, etcdKilledMs] = benchmark('the leader is killed, and the next one stopped');
-  const [cutFromS, cutToS] = find('docs/sites.md', /([\d.]+) to ([\d.]+) s if it is cut off/u);
-  const [busyS] = find('docs/sites.md', /a cut took up to ([\d.]+) s/u);
-  const [sitesDate, tripMs] = find('docs/sites.md', /figures are from ([\d-]+),.* round trip of (\d+) ms/u);
+  const [cutFromS, cutToS] = find('docs/operate/sites.md', /([\d.]+) to ([\d.]+) s if it is cut off/u);
+  const [busyS] = find('docs/operate/sites.md', /a cut took up to ([\d.]+) s/u);
+  const [sitesDate, tripMs] = find(
+    'docs/operate/sites.md',
+    /figures are from ([\d-]+),.* round trip of (\d+) ms/u,
+  );
   const [date, etcd] = [
-    ...find('docs/benchmarks.md', /^([\d-]+), commit /mu),
-    ...find('docs/benchmarks.md', /\*\*etcd\*\*: etcd ([\d.]+)/u),
+    ...find('docs/reference/benchmarks.md', /^([\d-]+), commit /mu),
+    ...find('docs/reference/benchmarks.md', /\*\*etcd\*\*: etcd ([\d.]+)/u),
   ];
-  const [millions, gib] = find('docs/limits.md', /\*\*(\d+) million keys\*\* and \*\*(\d+) GiB of values/u);
+  const [millions, gib] = find(
+    'docs/reference/limits.md',
+    /\*\*(\d+) million keys\*\* and \*\*(\d+) GiB of values/u,
+  );
   const [single, etcdSingle] = benchmark('one put at a time');
   const [many, etcdMany] = benchmark('64 puts in flight');
   const [manyFromGo] = benchmark('64 puts in flight, from etcd’s Go client');
@@ -71,16 +77,17 @@ function find(page: string, pattern: RegExp): readonly string[] {
   return found.slice(1);
 }
 
-/** Returns the medians of Quorate and etcd in a row of the first table of docs/benchmarks.md. */
+/** Returns the medians of Quorate and etcd in a row of the first table of docs/reference/benchmarks.md. */
 function benchmark(workload: string, unit = ''): readonly string[] {
-  const rows = readText('docs/benchmarks.md')
+  const rows = readText('docs/reference/benchmarks.md')
     .split('\n')
     .filter((line) => line.startsWith('|'))
     .map((line) => line.split('|').map((cell) => cell.trim()));
   const row = rows.find(([, name, figure = '']) => name === workload && figure.startsWith(unit));
   return ['quorate', 'etcd'].map((system) => {
     const [median] = row?.[rows[0]?.indexOf(system) ?? -1]?.split(' ') ?? [];
-    if (median === undefined) throw new Error(`docs/benchmarks.md lacks "${workload}" for ${system}`);
+    if (median === undefined)
+      throw new Error(`docs/reference/benchmarks.md lacks "${workload}" for ${system}`);
     return median;
   });
 }

@@ -5,7 +5,7 @@ import { ROUTE_LIST, type RouteDescription } from '../../../src/server/protocols
 import { DEFAULT_TIMEOUT_MS } from '../../../src/wire/defaults.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 
-/** Generates docs/http.md. Its text is here, and its tables come from the code. */
+/** Generates docs/reference/http.md. Its text is here, and its tables come from the code. */
 export function httpPage(): string {
   const sections = Object.entries(GROUPS).flatMap(([name, text]) => [
     `## ${name}\n\n${text}`,

@@ -11,7 +11,7 @@ const HEADINGS: Readonly<Record<SettingRow['group'], string>> = {
   history: 'History',
 };
 
-/** Generates docs/settings.md. Its introduction is here, and its sections come from the code. */
+/** Generates docs/reference/settings.md. Its introduction is here, and its sections come from the code. */
 export function settingsPage(): string {
   const groups = Object.entries(HEADINGS).map(([name, heading]) => ({
     heading,

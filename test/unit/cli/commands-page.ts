@@ -1,4 +1,4 @@
-/** Generates docs/commands.md from the table of commands: each section is the help of a command. */
+/** Generates docs/reference/commands.md from the table of commands: each section is the help of a command. */
 import type { Command, Option } from 'commander';
 import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
 import { buildProgram } from '../../../src/cli/program.ts';

@@ -3,7 +3,7 @@ import { formatDuration } from '../../../src/health/format.ts';
 import { THRESHOLD_TABLE } from '../../../src/health/thresholds.ts';
 import { markdownTable } from '../../support/markdown-table.ts';
 
-/** Generates docs/doctor.md. Its text is here, and its tables come from the code. */
+/** Generates docs/reference/doctor.md. Its text is here, and its tables come from the code. */
 export function doctorPage(): string {
   const causes = Object.entries(CAUSES).map(([name, { level, check = '', meaning }]) => [
     `\`${name}\``,

@@ -557,6 +557,6 @@ test('findings are sorted in the order of the CAUSES table, with the alarms firs
   expect(findings.map(needsAction).lastIndexOf(true)).toBeLessThan(findings.map(needsAction).indexOf(false));
 });
 
-test('docs/doctor.md has every cause and threshold: after a change, run this file with -u', async () => {
-  await expect(doctorPage()).toMatchFileSnapshot('../../../docs/doctor.md');
+test('docs/reference/doctor.md has every cause and threshold: after a change, run this file with -u', async () => {
+  await expect(doctorPage()).toMatchFileSnapshot('../../../docs/reference/doctor.md');
 });

@@ -8,11 +8,11 @@ import { readText } from '../../tidy/repository.ts';
 /** The members of a `Db` that are not methods. */
 const FIELDS = ['fences', 'leases', 'sessions'] as const satisfies readonly (keyof Db)[];
 
-test('docs/sdk.md has one heading for each method of the SDK', () => {
+test('docs/guide/sdk.md has one heading for each method of the SDK', () => {
   const methods = [Db.prototype, Namespace.prototype, Keyspace.prototype].flatMap((each) =>
     Object.getOwnPropertyNames(each),
   );
   const expected = ['connect', ...FIELDS, ...new Set(methods.filter((name) => name !== 'constructor'))];
-  const headings = [...readText('docs/sdk.md').matchAll(/^## (\w+)$/gmu)].map(([, name = '']) => name);
+  const headings = [...readText('docs/guide/sdk.md').matchAll(/^## (\w+)$/gmu)].map(([, name = '']) => name);
   expect(headings.toSorted()).toEqual(expected.toSorted());
 });

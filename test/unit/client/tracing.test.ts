@@ -34,11 +34,11 @@ function span(operation: string, node: string | undefined, error?: string): obje
   return { name: `quorate ${operation}`, ...attributes, ...failure };
 }
 
-test('the example of docs/sdk.md creates a span with operation, node and error for each request', async () => {
+test('the example of docs/guide/sdk.md creates a span with operation, node and error for each request', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-tracing-'));
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
-  const [, example = ''] = /```javascript\n(.+?)```/su.exec(readText('docs/sdk.md')) ?? [];
+  const [, example = ''] = /```javascript\n(.+?)```/su.exec(readText('docs/guide/sdk.md')) ?? [];
   const api = path.join(folder, 'node_modules/@opentelemetry/api');
   await mkdir(api, { recursive: true });
   await writeFile(path.join(api, 'package.json'), '{"type":"module","exports":"./index.js"}');

@@ -1,7 +1,7 @@
 import { ERROR_CODES, ERROR_MEANINGS, isErrorCode } from '../../../src/wire/errors.ts';
 import { markdownTable } from '../../support/markdown-table.ts';
 
-/** Generates docs/errors.md. Its text is here, and its table comes from the code. */
+/** Generates docs/reference/errors.md. Its text is here, and its table comes from the code. */
 export function errorsPage(): string {
   const names = Object.keys(ERROR_CODES).filter(isErrorCode);
   const codes = names.map((code) => {

@@ -34,8 +34,8 @@ describe('the table of error codes', () => {
     ]);
   });
 
-  it('is the source of docs/errors.md: after a change, run this file with -u', async () => {
-    await expect(errorsPage()).toMatchFileSnapshot('../../../docs/errors.md');
+  it('is the source of docs/reference/errors.md: after a change, run this file with -u', async () => {
+    await expect(errorsPage()).toMatchFileSnapshot('../../../docs/reference/errors.md');
   });
 });
 

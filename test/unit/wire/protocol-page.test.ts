@@ -10,7 +10,7 @@ import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts
 import { FRAMES, LIMITS } from './formats.ts';
 import { unpackFrame } from '../../support/any-frame.ts';
 
-const page = readFileSync(new URL('../../../docs/protocol.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/reference/protocol.md', import.meta.url), 'utf8');
 
 /** Returns the rows below a heading, such as | `ping` | `[4, nonce]` |. */
 function tuplesBelow(heading: string): readonly string[] {
@@ -45,7 +45,7 @@ const PLACES: Required<Omit<ErrorDetails, 'operation' | 'reason'>> = {
   current: 10,
 };
 
-describe('docs/protocol.md', () => {
+describe('docs/reference/protocol.md', () => {
   it.each([
     ['Messages to a node', 'client '],
     ['Messages from a node', 'server '],

@@ -1,5 +1,5 @@
 /**
- * Tracks the feature levels (format and protocol versions) that the members support (docs/storage.md#feature-levels). A
+ * Tracks the feature levels (format and protocol versions) that the members support (docs/internals/storage.md#feature-levels). A
  * member's level counts only after the member has been connected for ten seconds. So if a new version fails right after
  * its start, the cluster's level has not been raised yet, and the node can still be downgraded.
  */

@@ -16,7 +16,7 @@ export interface ApplierOptions {
 
 /**
  * The estimated time that a restart needs to replay one entry, each write in it, and each byte that it reads (Node 20,
- * docs/limits.md). These are constants and not measurements, so that all nodes of a cluster make their snapshots at the
+ * docs/reference/limits.md). These are constants and not measurements, so that all nodes of a cluster make their snapshots at the
  * same entries.
  */
 const REPLAY_MS_PER_ENTRY = 0.025;

@@ -39,7 +39,7 @@ const LOG_TO_STATE_RATIO = 2;
  * within three seconds. For a large state the limit is higher (`LOG_TO_STATE_RATIO`).
  */
 const MAX_REPLAY_MS = 1_500;
-/** The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes (docs/limits.md). */
+/** The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes (docs/reference/limits.md). */
 const RESTORE_MS_PER_BYTE = 0.000_025;
 /**
  * When disk space is low, the node makes an extra snapshot so that it can delete older files. It does so only if the

@@ -1,4 +1,4 @@
-/** The description of every HTTP route. `GET /` prints it, and docs/http.md is generated from it. */
+/** The description of every HTTP route. `GET /` prints it, and docs/reference/http.md is generated from it. */
 import { ADMIN_REQUEST_HEADER } from '../../../wire/versions.ts';
 import { PARAM_NAMES, type ParamName } from './params.ts';
 
@@ -114,7 +114,7 @@ export function routeIndex(): string {
       ...(params.length === 0 ? [] : [`${' '.repeat(22)}?${params.join(' ?')}`]),
     ];
   });
-  return `Quorate node. A browser shows the dashboard here. docs/http.md explains the parameters.
+  return `Quorate node. A browser shows the dashboard here. docs/reference/http.md explains the parameters.
 ${lines.join('\n')}
 
 The routes of the last group need this header, which foreign web pages cannot add:

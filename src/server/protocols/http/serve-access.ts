@@ -1,4 +1,4 @@
-/** `/v1/access`: the users, roles, tokens and revocations, and their changes. docs/access.md describes both. */
+/** `/v1/access`: the users, roles, tokens and revocations, and their changes. docs/operate/access.md describes both. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { MAX_ACCESS_BYTES } from '../../../kv/access/access-table.ts';
 import { encodeChanges, isChangeList } from '../../../kv/access/change-codec.ts';

@@ -1,6 +1,6 @@
 /**
  * Supports runs with two software versions in one cluster. Checks that the feature level (the set of formats that the
- * cluster uses; docs/storage.md#feature-levels) rises only when all members support the new level. Also upgrades nodes
+ * cluster uses; docs/internals/storage.md#feature-levels) rises only when all members support the new level. Also upgrades nodes
  * that are too old for the cluster, as an operator would.
  */
 import type { Entry } from '../../../raft/contract/entry.ts';

@@ -1,5 +1,5 @@
 /**
- * Follows docs/operations.md with the commands that it extracts from the page. programs.ts lists what is not real here.
+ * Follows docs/operate/operations.md with the commands that it extracts from the page. programs.ts lists what is not real here.
  * @module-tag long
  * @module-tag linux
  * @module-tag curl
@@ -20,7 +20,7 @@ import { blocksOf, codeBelow } from './page.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';
 import { Site } from './site.ts';
 
-const PAGE = 'docs/operations.md';
+const PAGE = 'docs/operate/operations.md';
 const SERVICE_PAGE = 'cluster/systemd/README.md';
 const TEN_LINES = 'Try it in ten lines';
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;

@@ -7,7 +7,7 @@ import { runs } from '../../../support/runs.ts';
 import { SnapshotLife } from './snapshot-life.ts';
 import { StorageLife } from './storage-life.ts';
 
-/** Writes above the watermark. Only peers can notice that some of them are lost (docs/storage.md). */
+/** Writes above the watermark. Only peers can notice that some of them are lost (docs/internals/storage.md). */
 function unvouched(history: readonly Model[]): number {
   let count = 1;
   let size = 0;

@@ -1,7 +1,7 @@
 import { ETCD_METRICS, OWN_METRICS } from '../../../../src/server/status/metric-definitions.ts';
 import { markdownTable } from '../../../support/markdown-table.ts';
 
-/** Generates docs/metrics.md. Its text is here, and its table comes from the code. */
+/** Generates docs/reference/metrics.md. Its text is here, and its table comes from the code. */
 export function metricsPage(): string {
   return [ABOUT, tableOf(OWN_METRICS), ABOUT_ETCD, tableOf(ETCD_METRICS)].join('\n');
 }

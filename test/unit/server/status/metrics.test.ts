@@ -81,8 +81,8 @@ test.each([
   expect(quotaBytes({ values, freeBytes, reserveBytes: 100, heap })).toBe(quota);
 });
 
-test('docs/metrics.md contains every metric: after a change, run this file with -u', async () => {
-  await expect(metricsPage()).toMatchFileSnapshot('../../../../docs/metrics.md');
+test('docs/reference/metrics.md contains every metric: after a change, run this file with -u', async () => {
+  await expect(metricsPage()).toMatchFileSnapshot('../../../../docs/reference/metrics.md');
 });
 
 test('time is counted for the innermost stage only, and not between turns', () => {
