@@ -76,8 +76,8 @@ for (const name of await readdir(path.join(ROOT, OUT))) {
 }
 await writeFile(path.join(ROOT, OUT, 'package.json'), '{ "type": "commonjs" }\n');
 
-const PAGE = 'src/dashboard';
-const PAGE_OUT = 'dist/dashboard';
+const PAGE = 'src/console';
+const PAGE_OUT = 'dist/console';
 
 const page = await bundle({
   entryPoints: { page: `${PAGE}/main.tsx` },

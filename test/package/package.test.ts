@@ -34,7 +34,7 @@ afterAll(async () => {
 test('the package contains only files that are executed or read', () => {
   expect(installed.files.filter((name) => !SHIPPED.some((pattern) => pattern.test(name)))).toEqual([]);
   const wanted = [
-    'dist/dashboard/page.js',
+    'dist/console/page.js',
     'dist/bin/quorate.js',
     'dist/client/index.js',
     'dist/client/index.browser.js',
@@ -86,7 +86,7 @@ test('each bundle ends with the licenses of the packages in it, and names no sou
   const bundles = [
     'bin/quorate.js',
     'dashboard/page.js',
-    'dashboard/style.css',
+    'console/style.css',
     'client/index.cjs',
     'client/index.browser.cjs',
   ];

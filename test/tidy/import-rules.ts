@@ -33,7 +33,7 @@ interface Room {
  *           |
  *          cli      (and server, client)
  *
- * `health` uses only `wire`, and is used by `cli`, `dashboard` and `sim`. `migration` builds on `etcd`, and is used
+ * `health` uses only `wire`, and is used by `cli`, `console` and `sim`. `migration` builds on `etcd`, and is used
  * by `cli` and `sim`. `testing` builds on `server`, and no other folder uses it.
  */
 export const IMPORT_RULES: Readonly<Record<string, Room>> = {
@@ -57,7 +57,7 @@ export const IMPORT_RULES: Readonly<Record<string, Room>> = {
     },
   },
   health: { uses: ['wire'], knows: [], packages: ['valibot'], node: false },
-  dashboard: {
+  console: {
     uses: ['health', 'client', 'wire'],
     knows: [],
     packages: ['preact', 'diff', 'uplot'],

@@ -19,7 +19,7 @@ import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Authentication, Identity } from '../runtime/host/listening.ts';
-import { DASHBOARD_PATHS } from './http/dashboard-files.ts';
+import { DASHBOARD_PATHS } from './http/console-files.ts';
 import { PROBES } from './http/probes.ts';
 import { HttpTarget } from './http/request-target.ts';
 import { anonymous } from '../access/authentication/authenticator.ts';

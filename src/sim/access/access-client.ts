@@ -23,7 +23,7 @@ import type { ProtocolTranslator } from '../workload/adapters/protocol.ts';
 import { type ClientContext, ClientMachine } from '../workload/recording/simulated-client.ts';
 import { bytes, getQuery, singleKey } from '../workload/requests/keys.ts';
 import type { WorkloadRequest } from '../workload/requests/operations.ts';
-import { type AccessLaws, KEYS, type Login } from './access-laws.ts';
+import { type AccessLaws, KEYS, type Login } from './access-invariants.ts';
 
 export const PUT = { type: 'put', conditions: [], returnPrevious: false } as const;
 

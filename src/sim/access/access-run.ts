@@ -15,7 +15,7 @@ import type { ScenarioPlan } from '../node/scenario.ts';
 import { OperatedRun } from '../workload/operated-run.ts';
 import { bytes, singleKey } from '../workload/requests/keys.ts';
 import { AccessClient, type AccessWorld, PUT } from './access-client.ts';
-import { AccessLaws, KEYS } from './access-laws.ts';
+import { AccessLaws, KEYS } from './access-invariants.ts';
 
 const USERS = ['ann', 'bob', 'eve'] as const;
 /** Without TLS, the rules need an administrator with a password. No password has this hash. */

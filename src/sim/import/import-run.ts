@@ -23,7 +23,7 @@ import { NodeCaller } from '../workload/adapters/node-caller.ts';
 import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
 import { OperatedRun } from '../workload/operated-run.ts';
 import { bytes, getQuery } from '../workload/requests/keys.ts';
-import { ImportLaws, KEYS } from './import-laws.ts';
+import { ImportLaws, KEYS } from './import-invariants.ts';
 
 const LEASES = [-1n, 1n << 20n, (1n << 63n) - 1n];
 /** Far shorter than an import, during which no lease may expire. */

@@ -15,7 +15,7 @@ import { BackupRestorer } from '../swarm/faults/backup-restorer.ts';
 import { NOT_HEAVY } from '../swarm/plan/heavy-load.ts';
 import { OperatedRun } from '../workload/operated-run.ts';
 import { simulatedDriver } from '../workload/recording/simulated-client.ts';
-import { BACKOFF_MS, MAX_ATTEMPTS, QueueLaws } from './queue-laws.ts';
+import { BACKOFF_MS, MAX_ATTEMPTS, QueueLaws } from './queue-invariants.ts';
 import { WorkerMachine } from './worker-machine.ts';
 
 const QUEUE = 'jobs';

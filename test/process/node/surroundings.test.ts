@@ -279,7 +279,7 @@ test('in a program that uses the SDK, a name without a response delays no other 
 test('a running node needs none of its program files', async () => {
   const there = await place();
   const installed = path.join(there.folder, 'package');
-  for (const name of ['package.json', 'dist/bin', 'dist/dashboard'])
+  for (const name of ['package.json', 'dist/bin', 'dist/console'])
     await cp(path.join(ROOT, name), path.join(installed, name), { recursive: true });
   await symlink(path.join(ROOT, 'node_modules'), path.join(installed, 'node_modules'));
   const inPackage = shell(`cd ${installed} && exec "$@"`);

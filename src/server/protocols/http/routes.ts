@@ -20,7 +20,7 @@ import { serveBackup, serveBackupOutcome } from './serve-backup.ts';
 import { serveImport } from './serve-import.ts';
 import { serveLog } from './serve-log.ts';
 import { sendLogbook, serveDrillMeasurements } from './serve-logbook.ts';
-import { isDashboardRequest, serveDashboard } from './dashboard-files.ts';
+import { isDashboardRequest, serveDashboard } from './console-files.ts';
 import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } from './responses.ts';
 import { serveCompact, serveKey } from './kv.ts';
 import { checkParamNames, booleanParam, integerParam, invalidArgumentError } from './params.ts';

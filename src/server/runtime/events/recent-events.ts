@@ -8,7 +8,7 @@ import type { Logger } from '../host/logger.ts';
 import { BUCKETS_MS } from '../metrics/histogram.ts';
 import type { RunningCore } from '../core/running-core.ts';
 import type { NodeSettings } from '../../config/settings.ts';
-import { DashboardOrigins } from './dashboard-origins.ts';
+import { DashboardOrigins } from './console-origins.ts';
 import { NodeEvents, type NodeEvent } from './node-events.ts';
 import { RequestLoad, type LoadSample } from './request-load.ts';
 

@@ -13,7 +13,7 @@ import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { BEGIN_MS } from '../faults/backup-restorer.ts';
 import { type MajorityWorld, ReachableMajority } from './reachable-majority.ts';
-import type { FoundingOrder, RecoveryLaws } from './recovery-laws.ts';
+import type { FoundingOrder, RecoveryLaws } from './recovery-invariants.ts';
 
 const COMMAND_MS = 30_000;
 /** How often the command looks whether the process that has its request is still there. */

@@ -22,7 +22,7 @@ import type { RunPlan } from '../plan/plan.ts';
 import { CarelessOperator } from './careless-operator.ts';
 import { ClusterHistories, type ClusterHistory } from './cluster-histories.ts';
 import { LastCopies } from './last-copies.ts';
-import { NEVER_RETURNS, RecoveryLaws } from './recovery-laws.ts';
+import { NEVER_RETURNS, RecoveryLaws } from './recovery-invariants.ts';
 import { RecoveryWriter } from './recovery-writer.ts';
 import { RECOVERS, WayBack, type WayBackWorld } from './way-back.ts';
 

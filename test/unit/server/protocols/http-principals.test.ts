@@ -294,7 +294,7 @@ test('administrative requests are recorded in the audit trail with target and ou
 });
 
 test('the route table of these tests contains every HTTP path that the node serves', async () => {
-  const files = ['routes.ts', 'kv.ts', 'dashboard-files.ts'];
+  const files = ['routes.ts', 'kv.ts', 'console-files.ts'];
   const sources = files.map((file) =>
     readFile(new URL(`../../../../src/server/protocols/http/${file}`, import.meta.url), 'utf8'),
   );

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { mergeEvents } from '../../../src/dashboard/data/events.ts';
-import { toLoadSeries } from '../../../src/dashboard/data/load-series.ts';
-import { EventHistory } from '../../../src/dashboard/data/event-history.ts';
+import { mergeEvents } from '../../../src/console/data/events.ts';
+import { toLoadSeries } from '../../../src/console/data/load-series.ts';
+import { EventHistory } from '../../../src/console/data/event-history.ts';
 import {
   parseEventsReport,
   type NodeEvent,
   type EventsReport,
-} from '../../../src/dashboard/data/events-report.ts';
-import { toLeaderPeriods } from '../../../src/dashboard/data/leader-periods.ts';
+} from '../../../src/console/data/events-report.ts';
+import { toLeaderPeriods } from '../../../src/console/data/leader-periods.ts';
 
 function event(node: string, at: number, message: string, about: NodeEvent['about'] = {}): NodeEvent {
   return { node, at, level: 'info', message, about };

@@ -19,7 +19,7 @@ export function LoginForm({ logIn }: { readonly logIn: (login: Login) => Promise
       <section>
         <form class="fields" onSubmit={submit}>
           <h1>
-            <img src="dashboard/icon.svg" alt="" width={28} height={28} />
+            <img src="console/icon.svg" alt="" width={28} height={28} />
             Log in to Quorate
           </h1>
           <label>

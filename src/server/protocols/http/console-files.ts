@@ -1,10 +1,10 @@
-/** Serves the dashboard (src/dashboard) from files of this package. */
+/** Serves the dashboard (src/console) from files of this package. */
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { CODE_FOLDER } from '../../runtime/host/package-files.ts';
 import { sendBytes, sendText } from './responses.ts';
 
-const FOLDER = new URL('dashboard/', CODE_FOLDER);
+const FOLDER = new URL('console/', CODE_FOLDER);
 
 const FILES: Readonly<Record<string, { readonly name: string; readonly type: string }>> = {
   '/': { name: 'index.html', type: 'text/html; charset=utf-8' },

@@ -1,5 +1,5 @@
 /** The responses of the nodes of a three-node cluster to `/v1/status`, as the page reads them. */
-import { ClusterTracker } from '../../../src/dashboard/data/cluster-tracker.ts';
+import { ClusterTracker } from '../../../src/console/data/cluster-tracker.ts';
 import type { ParsedStatus } from '../../../src/health/status.ts';
 import { knownStatus } from '../../support/known-status.ts';
 

@@ -76,7 +76,7 @@ function Frame({ session, logOut }: { readonly session: Session; readonly logOut
       <header>
         <div class="top">
           <h1>
-            <img src="dashboard/icon.svg" alt="" width={22} height={22} />
+            <img src="console/icon.svg" alt="" width={22} height={22} />
             Quorate <span>{name}</span>
           </h1>
           <nav class="tabs" aria-label="Pages">

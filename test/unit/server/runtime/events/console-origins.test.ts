@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { DashboardOrigins } from '../../../../../src/server/runtime/events/dashboard-origins.ts';
+import { DashboardOrigins } from '../../../../../src/server/runtime/events/console-origins.ts';
 import {
   checkRequestHeaders,
   checkUpgradeHeaders,

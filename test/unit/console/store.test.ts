@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { linkTo, parseAddress } from '../../../src/dashboard/store/address.ts';
-import { LoginRights } from '../../../src/dashboard/store/rights.ts';
-import { bytesOf, draftOf, showValue } from '../../../src/dashboard/store/values.ts';
+import { linkTo, parseAddress } from '../../../src/console/store/address.ts';
+import { LoginRights } from '../../../src/console/store/rights.ts';
+import { bytesOf, draftOf, showValue } from '../../../src/console/store/values.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

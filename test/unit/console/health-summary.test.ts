@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { ClusterTracker } from '../../../src/dashboard/data/cluster-tracker.ts';
-import { summarizeHealth } from '../../../src/dashboard/data/health-summary.ts';
+import { ClusterTracker } from '../../../src/console/data/cluster-tracker.ts';
+import { summarizeHealth } from '../../../src/console/data/health-summary.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
 import { clusterReportOf } from '../../../src/health/report.ts';
 import type { ParsedStatus, StatusMember } from '../../../src/health/status.ts';

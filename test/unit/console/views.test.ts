@@ -1,14 +1,14 @@
 import { type ComponentChildren, toChildArray } from 'preact';
 import { expect, test } from 'vitest';
-import { LinksTable, NodesTable } from '../../../src/dashboard/views/nodes-view.tsx';
-import { minutesShown, timelineOf } from '../../../src/dashboard/views/timeline-view.tsx';
+import { LinksTable, NodesTable } from '../../../src/console/views/nodes-view.tsx';
+import { minutesShown, timelineOf } from '../../../src/console/views/timeline-view.tsx';
 import {
   formatBytes,
   formatDuration,
   formatList,
   formatMilliseconds,
   roundUpToAxisLimit,
-} from '../../../src/dashboard/data/format.ts';
+} from '../../../src/console/data/format.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
 function textOf(tree: ComponentChildren): string {
