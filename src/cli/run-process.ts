@@ -6,7 +6,7 @@ import { waitForFlush } from './terminal/io.ts';
 import { runProgram } from './run-program.ts';
 import type { AddCommands } from './run-program.ts';
 import { stdoutClosed, markStdoutClosed } from './terminal/stop-signals.ts';
-import { QuorateError } from '../server/cli-exports.ts';
+import { QuorateError } from '../wire/errors.ts';
 
 /**
  * How long to wait at exit for standard output to be read, as in `quorate scan | less`. This is the longest delay that

@@ -1,6 +1,6 @@
 /** Runs a command line with a given set of commands: parsing, help, errors and exit codes. */
 import { Command, CommanderError } from 'commander';
-import { QuorateError } from '../server/cli-exports.ts';
+import { QuorateError } from '../wire/errors.ts';
 import { withClient } from './command/client-flags.ts';
 import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
 import { formatError, hasColor, toQuorateError } from './terminal/format-error.ts';

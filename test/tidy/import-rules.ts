@@ -93,7 +93,7 @@ export const IMPORT_RULES: Readonly<Record<string, Room>> = {
     node: true,
   },
   cli: {
-    uses: ['client', 'server', 'sim', 'health', 'migration'],
+    uses: ['wire', 'kv', 'client', 'server', 'sim', 'health', 'migration'],
     knows: [],
     packages: [
       'commander',

@@ -1,13 +1,11 @@
 /** Reads and changes the access rules of a cluster, through whichever endpoint answers. */
 import * as v from 'valibot';
-import {
-  type AccessChange,
-  AccessState,
-  applyChanges,
-  isChangeList,
-  NO_RULES,
-} from '../../server/access-exports.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { AccessState } from '../../kv/access/access-state.ts';
+import { isChangeList } from '../../kv/access/change-codec.ts';
+import type { AccessChange } from '../../kv/access/changes.ts';
+import { applyChanges } from '../../kv/access/rules-draft.ts';
+import { NO_RULES } from '../../kv/access/rules.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { getFromAnyNode, type RequestContext, requestJson } from '../cluster/json-request.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';

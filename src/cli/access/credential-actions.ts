@@ -4,13 +4,11 @@ import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { hashToken, newToken } from '../../server/access/authentication/tokens.ts';
 import { parseSerial } from '../../server/access/authorization/rules-parser.ts';
-import {
-  type AccessChange,
-  type AccessState,
-  normalizeSerial,
-  tokenIdOf,
-} from '../../server/access-exports.ts';
-import { QuorateError, TLS_FILES } from '../../server/cli-exports.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
+import type { AccessChange } from '../../kv/access/changes.ts';
+import { normalizeSerial, tokenIdOf } from '../../kv/access/credentials.ts';
+import { TLS_FILES } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { derivePasswordKey } from '../../server/access/authentication/passwords.ts';
 import { type Io, readAll } from '../terminal/io.ts';
 import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';

@@ -10,15 +10,13 @@ import {
 } from '../../server/access/authorization/rules-parser.ts';
 import { describeChanges } from '../../server/access/authorization/change-descriptions.ts';
 import { formatRules } from '../../server/access/authorization/rules-printer.ts';
-import {
-  type AccessChange,
-  AccessState,
-  applyChanges,
-  differenceOf,
-  NO_RULES,
-  rightsOfGrant,
-} from '../../server/access-exports.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { AccessState } from '../../kv/access/access-state.ts';
+import type { AccessChange } from '../../kv/access/changes.ts';
+import { differenceOf } from '../../kv/access/difference.ts';
+import { rightsOfGrant } from '../../kv/access/rights.ts';
+import { applyChanges } from '../../kv/access/rules-draft.ts';
+import { NO_RULES } from '../../kv/access/rules.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { decodeTextFile } from '../../server/config/decode-text-file.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import { type Io, readAll } from '../terminal/io.ts';

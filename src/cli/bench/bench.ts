@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from '../../client/index.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { type ConnectionSettings, credentialsOf } from '../cluster/http-request.ts';
 import { withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';

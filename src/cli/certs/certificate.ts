@@ -8,7 +8,7 @@ import type { KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
-import { NODE_CERTIFICATE_UNIT } from '../../server/cli-exports.ts';
+import { NODE_CERTIFICATE_UNIT } from '../../wire/defaults.ts';
 
 export interface CertificateWithKey {
   readonly certificate: X509Certificate;

@@ -1,6 +1,6 @@
 /** Reads and writes the files of `quorate certs`. */
 import { chmod, readFile, rename, writeFile } from 'node:fs/promises';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 
 /** Returns the text of a file; null if the file does not exist. */
 export async function readTextIfExists(file: string): Promise<string | null> {

@@ -5,7 +5,7 @@
 import type { X509Certificate } from 'node:crypto';
 import path from 'node:path';
 import { listOf, name as nameKind } from '../../server/config/setting-kinds.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Output } from '../terminal/output.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { readTextIfExists, writeAtomically } from './file-io.ts';

@@ -3,15 +3,10 @@ import { TWO_CLUSTERS_HINT, describeTwoClusters } from '../../health/cluster-ide
 import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import { type StatusMember, parseStatus } from '../../health/status.ts';
-import {
-  describeFailures,
-  QuorateError,
-  formatEndpoint,
-  parseEndpoints,
-  errorFromTlsFailure,
-  type Lineage,
-  successorAmong,
-} from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
+import { type Lineage, successorAmong } from '../../wire/names/lineage.ts';
+import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import { fetchResponseBody } from './http-request.ts';
 import type { ConnectionSettings } from './http-request.ts';
 

@@ -1,7 +1,7 @@
 /** Keeps commands away from a cluster that a recovery has replaced, by the rule of the SDK (wire/names/lineage.ts). */
 import { SEED_WAIT_MS } from '../../client/engine/rules/timeouts-and-limits.ts';
 import type { ClusterReport } from '../../health/report.ts';
-import { type Lineage, relationTo, successorAmong } from '../../server/cli-exports.ts';
+import { type Lineage, relationTo, successorAmong } from '../../wire/names/lineage.ts';
 import {
   fetchAllStatuses,
   fetchNodeStatus,

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { CAUSES, type Finding } from '../../health/finding-causes.ts';
 import { withFlags } from '../../health/suggested-commands.ts';
-import { escapeControlCharacters, shellQuote } from '../../server/cli-exports.ts';
+import { escapeControlCharacters, shellQuote } from '../../wire/bytes/printable.ts';
 import { colorize } from '../terminal/format-error.ts';
 
 const COLORS = { critical: 'red', warning: 'yellow', note: 'cyan' } as const;

@@ -8,8 +8,10 @@ import { Agent as SecureAgent, request as requestSecurely } from 'node:https';
 import { lookup } from '../../client/dns-lookup.ts';
 import type { ConnectOptions } from '../../client/index.ts';
 import { readTlsFolder } from '../../client/tls-folder.ts';
-import { ERROR_CODES, hasTlsScheme, ADMIN_REQUEST_HEADER, QuorateError } from '../../server/cli-exports.ts';
-import type { ErrorCode, ErrorDetails } from '../../server/cli-exports.ts';
+import { ERROR_CODES, QuorateError } from '../../wire/errors.ts';
+import { hasTlsScheme } from '../../wire/names/endpoints.ts';
+import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
+import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 
 export interface ConnectionSettings {
   readonly endpoints: string;

@@ -2,14 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describePeerMismatch, formatMemberIds } from '../../health/cluster-identity.ts';
+import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import {
   describeFailures,
   DEFAULT_ENDPOINTS,
   formatEndpoint,
   parseEndpoints,
-  QuorateError,
-  STATUS_TIMEOUT_MS,
-} from '../../server/cli-exports.ts';
+} from '../../wire/names/endpoints.ts';
 import { type ConnectionSettings, fetchResponseBody } from './http-request.ts';
 import { type StatusResult, fetchNodeStatus } from './fetch-status.ts';
 

@@ -1,5 +1,6 @@
 /** Asks a node, or whichever endpoint answers first, on an HTTP route that answers with JSON. */
-import { errorFromTlsFailure, QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import { followedEndpoints } from './follow-cluster.ts';
 import { type ConnectionSettings, fetchResponseBody } from './http-request.ts';
 

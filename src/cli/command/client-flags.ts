@@ -2,7 +2,9 @@
 import { fstatSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import type { Command } from 'commander';
-import { DEFAULT_ENDPOINTS, DEFAULT_TIMEOUT_MS, QuorateError } from '../../server/cli-exports.ts';
+import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { DEFAULT_ENDPOINTS } from '../../wire/names/endpoints.ts';
 import { applyEnvVariables, parseDuration, parseFolderPath, envFlag, choiceParser } from './flags.ts';
 import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';

@@ -1,7 +1,7 @@
 /** Configures Commander, the library that parses arguments. Quorate prints errors and sets the exit code itself. */
 import type { Command, CommanderError } from 'commander';
 import type { SettingKind } from '../../server/config/setting-kinds.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
 
 const HELP_WIDTH = 100;

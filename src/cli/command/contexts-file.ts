@@ -1,7 +1,8 @@
 /** Reads the file of named contexts. A context is the addresses of a cluster with the credentials for it. */
 import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { QuorateError, shellQuote } from '../../server/cli-exports.ts';
+import { shellQuote } from '../../wire/bytes/printable.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import type { Io } from '../terminal/io.ts';
 

@@ -5,7 +5,7 @@
  */
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 
 const variables = new WeakMap<Option, string>();
 const choices = new WeakMap<object, readonly string[]>();

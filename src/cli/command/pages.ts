@@ -1,5 +1,5 @@
 import type { ListPage } from '../../client/index.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { withHint } from '../terminal/format-error.ts';
 
 /** Yields the items of all pages of a list of the SDK. */

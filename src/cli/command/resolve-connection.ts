@@ -7,7 +7,7 @@
  *   QUORATE_CONTEXT, or the current    the variables', or else the context's
  */
 import type { Command } from 'commander';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
 import { CONNECTION_FIELDS, findContext, type NamedContext, readContexts } from './contexts-file.ts';
 import { applyEnvVariables } from './flags.ts';

@@ -1,7 +1,8 @@
 /** The actions of `context …`. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { parseEndpoints } from '../../wire/names/endpoints.ts';
 import {
   type Contexts,
   contextsPath,

@@ -13,7 +13,7 @@ import {
   memoryBudgetFor,
 } from '../../server/config/memory-limits.ts';
 import { DRILLS } from '../../server/config/setting-definitions.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { setPlacement } from '../placement/actions.ts';
 import { Output } from '../terminal/output.ts';
 import { machineMemoryBytes } from '../../server/config/machine-memory.ts';

@@ -1,7 +1,8 @@
 /** `quorate demo`: a cluster that runs until this process ends. */
 import { fetchEndpointStatuses } from '../cluster/init-cluster.ts';
 import type { OutputFormat } from '../terminal/output.ts';
-import { DEFAULT_CLIENT_PORT, QuorateError } from '../../server/cli-exports.ts';
+import { DEFAULT_CLIENT_PORT } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import { hasColor, colorize } from '../terminal/format-error.ts';

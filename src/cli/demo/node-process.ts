@@ -6,8 +6,8 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { type Readable, Writable } from 'node:stream';
 import * as v from 'valibot';
-import { ERROR_CODES, QuorateError } from '../../server/cli-exports.ts';
-import type { ErrorCode } from '../../server/cli-exports.ts';
+import { ERROR_CODES, QuorateError } from '../../wire/errors.ts';
+import type { ErrorCode } from '../../wire/errors.ts';
 import type { NodePorts } from './ports.ts';
 
 /** The path of this program. */

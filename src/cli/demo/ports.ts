@@ -1,6 +1,6 @@
 /** Chooses the ports of a demo's nodes, and checks that they are free. */
 import { createServer } from 'node:net';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 
 export interface NodePorts {
   readonly id: string;

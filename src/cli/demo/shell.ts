@@ -7,7 +7,7 @@ import type { ExitCode } from '../terminal/exit-codes.ts';
 import { formatError, hasColor, colorize, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { rewriteHelpCommand, toUsageError } from '../command/commander-setup.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import { SHELL_COMMANDS, buildShellProgram } from './shell-program.ts';
 import type { ShellContext } from './shell-program.ts';

@@ -4,7 +4,7 @@ import { describeTwoClusters } from '../../health/cluster-identity.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
 import { type ClusterReport, statusesOf, currentVoters, votersNoun } from '../../health/report.ts';
 import { threshold } from '../../health/thresholds.ts';
-import { INIT_MIN_UPTIME_MS } from '../../server/cli-exports.ts';
+import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
 import { formatFindings } from '../cluster/format-findings.ts';
 import { formatZones } from '../cluster/format-zones.ts';
 import type { Output } from '../terminal/output.ts';

@@ -1,7 +1,7 @@
 /** `drill` and `report`: make the leader fail on purpose, measure the effect, and list earlier results. */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { flagWithoutEnv, parseDuration, choiceParser } from '../command/flags.ts';
 import { FAULT_MS, FAULTS, type FaultName } from '../../server/runtime/host/faults.ts';
 import type { RunWithClient } from '../command/context.ts';

@@ -4,8 +4,8 @@
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import * as v from 'valibot';
-import { ERROR_CODES, QuorateError } from '../../server/cli-exports.ts';
-import type { ErrorCode } from '../../server/cli-exports.ts';
+import { ERROR_CODES, QuorateError } from '../../wire/errors.ts';
+import type { ErrorCode } from '../../wire/errors.ts';
 import { sendHttpRequest } from '../cluster/http-request.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import type { FaultName } from '../../server/runtime/host/faults.ts';

@@ -1,6 +1,6 @@
 /** Clients that write and read at a constant rate during a drill, and record every response. */
 import type { Db } from '../../client/index.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { ProbeCall } from './client-impact.ts';
 
 /**

@@ -6,7 +6,8 @@
  * It is safe to kill this process at any time: the node ends the fault itself, and the test keys expire with a lease.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { QuorateError, STATUS_TIMEOUT_MS } from '../../server/cli-exports.ts';
+import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { unhealthyReason } from '../../health/diagnose.ts';
 import { fetchClusterReport, fetchNodeStatus } from '../cluster/fetch-status.ts';
 import { type ClusterReport, type NodeReport, currentVoters } from '../../health/report.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { INIT_MIN_UPTIME_MS } from '../../server/cli-exports.ts';
+import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
 import {
   addEndpointsFlag,
   addOutputFlag,

@@ -5,7 +5,7 @@ import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
 import type { ParsedStatus } from '../../health/status.ts';
 import { parseRulesFile } from '../../server/access/authorization/rules-parser.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';

@@ -1,6 +1,8 @@
 /** The action of `export keys`. */
 import type { Db, Entry } from '../../client/index.ts';
-import { parseWaitQueue, QuorateError, shellQuote } from '../../server/cli-exports.ts';
+import { shellQuote } from '../../wire/bytes/printable.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
 import { replaceFile } from '../terminal/files.ts';
 import { formatFirstLine, formatKeyLine, LAST_LINE } from './key-lines.ts';

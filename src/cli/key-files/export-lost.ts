@@ -2,7 +2,9 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { parseWaitQueue, QuorateError, shellQuote } from '../../server/cli-exports.ts';
+import { shellQuote } from '../../wire/bytes/printable.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 import { readLostState } from '../../server/restore/inspection/lost-state.ts';
 import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
 import type { CommandContext } from '../command/context.ts';

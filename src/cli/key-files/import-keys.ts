@@ -1,6 +1,6 @@
 /** The action of `import keys`. It reads its input twice: first to check all of it, then to write. */
 import type { Db } from '../../client/index.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';

@@ -10,7 +10,8 @@
  * by `scan -o json` has neither.
  */
 import { createReadStream } from 'node:fs';
-import { MAX_TTL_MS, QuorateError } from '../../server/cli-exports.ts';
+import { MAX_TTL_MS } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { bytesToJson, toPrintableJson, tryDecodeUtf8 } from '../terminal/bytes-text.ts';
 import { fileError } from '../terminal/files.ts';
 

@@ -10,7 +10,7 @@ import type {
   ScanOptions,
   TouchOptions,
 } from '../../client/index.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { bytesToPrintableText, bytesToJson } from '../terminal/bytes-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 

@@ -2,7 +2,7 @@
 import { Argument, InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import type { LockToken } from '../../client/index.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { flagWithoutEnv, parseDuration, choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
 import type { IncrementFlags, PutFlags, ReadFlags, ScanFlags } from './actions.ts';
 import { fenceFlag } from '../fence/command.ts';

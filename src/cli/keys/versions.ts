@@ -1,6 +1,6 @@
 /** The actions of `history` and `revert`. */
 import type { Db, KeyVersion, RevertOptions } from '../../client/index.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-text.ts';
 import type { OutputRow } from '../terminal/output.ts';

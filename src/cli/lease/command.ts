@@ -1,7 +1,7 @@
 /** Defines `lease …`, for the command line and the shell of `demo`. */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import { HIGHEST_MAX_LEASES, MAX_TTL_MS } from '../../server/cli-exports.ts';
+import { HIGHEST_MAX_LEASES, MAX_TTL_MS } from '../../wire/defaults.ts';
 import { principalFlag, type PrincipalFlag, selectItemOrPrincipal } from '../command/principal-flag.ts';
 import { flagWithoutEnv, integerParser } from '../command/flags.ts';
 import type { RunWithClient } from '../command/context.ts';

@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { createProcessGroup } from './process-group.ts';
 import type { ProcessGroup } from './process-group.ts';
 import { Watchdog } from './watchdog.ts';

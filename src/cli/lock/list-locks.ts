@@ -1,6 +1,6 @@
 /** The actions of `locks` and `unlock`. */
 import type { Db, LockKind, LockSummary } from '../../client/index.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { allPages } from '../command/pages.ts';
 import { bytesToPrintableText } from '../terminal/bytes-text.ts';

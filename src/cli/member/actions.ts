@@ -1,13 +1,9 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
 import { setTimeout as wait } from 'node:timers/promises';
 import * as v from 'valibot';
-import {
-  formatEndpoint,
-  hasTlsScheme,
-  parseEndpoints,
-  QuorateError,
-  STATUS_TIMEOUT_MS,
-} from '../../server/cli-exports.ts';
+import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { formatEndpoint, hasTlsScheme, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { memberSchema, registrationSchema } from '../../health/status.ts';
 import { awaitedMembersOf, currentMembers, currentPlacement } from '../../health/report.ts';

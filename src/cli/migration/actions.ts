@@ -13,7 +13,7 @@ import {
   type Reporter,
   toMigrationError,
 } from '../../migration/index.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { MigrationContext } from './context.ts';

@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { readTlsFolder } from '../../client/tls-folder.ts';
 import type { EtcdAddress } from '../../migration/index.ts';
-import { formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { type ConnectionSettings, isSecure } from '../cluster/http-request.ts';
 
 type Side = 'from' | 'to';

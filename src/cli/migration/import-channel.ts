@@ -1,8 +1,9 @@
 /** Carries the requests of an import to whichever node answers. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeOperation, type ImportOperation, NOT_RUNNING, PATIENCE_MS } from '../../migration/index.ts';
-import type { AccessState } from '../../server/access-exports.ts';
-import { formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
+import type { AccessState } from '../../kv/access/access-state.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { fetchAccess } from '../access/access-client.ts';
 import { followedEndpoints } from '../cluster/follow-cluster.ts';
 import { type ConnectionSettings, keptAlive } from '../cluster/http-request.ts';

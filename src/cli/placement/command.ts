@@ -1,6 +1,6 @@
 /** Defines `placement …`, which says how many voters each zone has, and where the leader should be. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { DEFAULT_REPLACE_AFTER_MS } from '../../server/cli-exports.ts';
+import { DEFAULT_REPLACE_AFTER_MS } from '../../wire/names/zones.ts';
 import { flagWithoutEnv } from '../command/flags.ts';
 import type { PlacementContext, PlacementFlags } from './actions.ts';
 

@@ -5,7 +5,7 @@ import {
   type Placement,
   ZONE_LOSS_TEXTS,
   zoneLosses,
-} from '../../server/cli-exports.ts';
+} from '../../wire/names/zones.ts';
 import type { StatusMember } from '../../health/status.ts';
 import type { Output } from '../terminal/output.ts';
 

@@ -1,5 +1,5 @@
 /** The actions of `queue …`. */
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { allPages } from '../command/pages.ts';
 import { bytesToJson, bytesToPrintableText } from '../terminal/bytes-text.ts';

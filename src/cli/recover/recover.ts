@@ -1,12 +1,9 @@
 /** `runRecover`: runs the procedure of a recovery over HTTP. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import {
-  errorFromTlsFailure,
-  formatEndpoint,
-  parseEndpoints,
-  QuorateError,
-} from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
+import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import type { Assessment } from '../../server/restore/recovery/assessment.ts';
 import { recover, type RecoveryOptions } from '../../server/restore/recovery/procedure.ts';
 import type { RecoveryRequest, SurvivorReport } from '../../server/restore/recovery/steps.ts';

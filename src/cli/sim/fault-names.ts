@@ -1,5 +1,5 @@
 /** Names of faults without spaces, for the command line: `slow-disk`. */
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { FAULT_KINDS } from '../../sim/index.ts';
 import type { FaultKind } from '../../sim/index.ts';
 

@@ -2,7 +2,7 @@
  * `quorate sim`: runs one seed after another, until the seed count or the time limit is reached or the user interrupts.
  */
 import { randomInt } from 'node:crypto';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { drawPlan, runPlan, RunTotals, withFaults } from '../../sim/index.ts';
 import type { RunPlan, PlanOptions } from '../../sim/index.ts';
 import { createOutput } from '../command/client-flags.ts';

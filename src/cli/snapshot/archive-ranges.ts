@@ -11,7 +11,7 @@ import {
 import { LocalArchiveFolder } from '../../server/restore/archive/local-folder.ts';
 import { loadRestorePoint, type RestoreTarget } from '../../server/restore/archive/restore-point.ts';
 import type { BackupSource } from '../../server/restore/backups/new-cluster.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 /** A restored state that is older than its target by more than this gets a warning. */

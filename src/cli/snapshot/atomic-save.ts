@@ -7,7 +7,7 @@ import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { syncFolder } from '../../server/restore/backups/staging-folder.ts';
 import { openBackup } from '../../server/restore/backups/read-backup.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { printNamedValues } from '../terminal/named-values.ts';
 import type { Output } from '../terminal/output.ts';
 import { manifestFields } from './verify-restore.ts';

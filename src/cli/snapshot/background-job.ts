@@ -1,7 +1,7 @@
 /** What the loops of `snapshot save --every` share: pauses, and reports on standard error. */
 import type { Writable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { formatError, toQuorateError, withHint } from '../terminal/format-error.ts';
 import type { OutputFormat } from '../terminal/output.ts';
 

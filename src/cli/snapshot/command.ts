@@ -1,7 +1,7 @@
 /** Defines `snapshot …`: backup and restore of a whole cluster. */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { addEndpointsFlag, addOutputFlag, createOutput, readClientFlags } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
 import {

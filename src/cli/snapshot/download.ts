@@ -1,6 +1,6 @@
 /** Downloads the body of a response from a node, such as that of `GET /v1/snapshot`. */
 import type { IncomingMessage } from 'node:http';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { ClusterFollower } from '../cluster/follow-cluster.ts';
 import { sendHttpRequest, readErrorResponse } from '../cluster/http-request.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';

@@ -11,8 +11,8 @@ import { openLatestData } from '../../server/restore/inspection/offline-director
 import { salvageState } from '../../server/restore/inspection/salvage.ts';
 import type { SalvagedState } from '../../server/restore/inspection/salvage.ts';
 import { offlineStateOptions, withScratchFile } from '../../server/restore/inspection/offline-state.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
-import type { ErrorCode } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import type { ErrorCode } from '../../wire/errors.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { createSnapshotFile, invalidTargetError, saveAtomically, writeAllAndSync } from './atomic-save.ts';

@@ -7,7 +7,7 @@ import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/restore
 import { RestorableCheck } from '../../server/restore/archive/restorable-check.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { ClusterFollower } from '../cluster/follow-cluster.ts';
 import { keptAlive } from '../cluster/http-request.ts';
 import type { Output } from '../terminal/output.ts';

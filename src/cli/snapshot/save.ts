@@ -1,6 +1,6 @@
 /** `snapshot save`: downloads a snapshot from one of the nodes. */
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
-import { type ErrorCode, QuorateError } from '../../server/cli-exports.ts';
+import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { requestJson } from '../cluster/json-request.ts';
 import { withHint } from '../terminal/format-error.ts';

@@ -14,7 +14,8 @@ import type {
 import { openBackup } from '../../server/restore/backups/read-backup.ts';
 import { WITHOUT_VALUES } from '../../server/restore/inspection/offline-state.ts';
 import { name, peers } from '../../server/config/setting-kinds.ts';
-import { nodeNameOf, QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { archiveSource, verifyArchive, warnOfNewerWrites } from './archive-ranges.ts';

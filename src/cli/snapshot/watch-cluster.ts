@@ -1,5 +1,5 @@
 /** The loop of a backup job that looks for a successor cluster, and tells the nodes whether its folder is usable. */
-import type { ErrorCode, QuorateError } from '../../server/cli-exports.ts';
+import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
 import type { DownloadOptions } from './download.ts';
 import { findSources, reportOutcome } from './save.ts';

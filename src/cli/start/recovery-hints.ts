@@ -5,8 +5,9 @@ import { CERTS_HINT } from '../../server/access/certificates/tls-files.ts';
 import path from 'node:path';
 import type { Command } from 'commander';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { formatEndpoint, type QuorateError } from '../../server/cli-exports.ts';
-import { shellQuote } from '../../server/cli-exports.ts';
+import type { QuorateError } from '../../wire/errors.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { shellQuote } from '../../wire/bytes/printable.ts';
 import { withHint } from '../terminal/format-error.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { ErrorCode, QuorateError } from '../../server/cli-exports.ts';
+import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 
 /** The exit codes of `quorate`, for scripts. */
 export const EXIT = {

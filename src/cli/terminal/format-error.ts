@@ -1,6 +1,6 @@
 /** Formats errors as readable text or as JSON. */
 import { styleText } from 'node:util';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { toPrintableJson, escapeKeepingNewlines } from './bytes-text.ts';
 import type { OutputStream } from './io.ts';
 

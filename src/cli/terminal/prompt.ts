@@ -1,7 +1,7 @@
 /** Asks the user on the terminal. */
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Io } from './io.ts';
 
 /** Returns the line that the user types. Rejects with ABORTED after Ctrl-C or Ctrl-D. */

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { STATUS_TIMEOUT_MS } from '../../server/cli-exports.ts';
+import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { addClientFlags, readClientFlags } from '../command/client-flags.ts';
 import { flagWithoutEnv } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';

@@ -1,6 +1,6 @@
 /** `transfer`: makes another node the leader, without failing any call. */
 import * as v from 'valibot';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { writeRejectionReason, unhealthyReason } from '../../health/diagnose.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';

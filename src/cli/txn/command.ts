@@ -1,7 +1,7 @@
 /** Defines `txn`, `compact` and `resolveWrite`, for the command line and the shell of `demo`. */
 import { readFile } from 'node:fs/promises';
 import { type Command, InvalidArgumentError } from 'commander';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { integerParser } from '../command/flags.ts';
 import type { CommandContext, RunWithClient } from '../command/context.ts';
 

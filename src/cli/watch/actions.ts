@@ -1,7 +1,7 @@
 /** The action of `watch`. */
 import type { Entry, WatchBatch, WatchEvent } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { bytesToPrintableText, bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import { toEntryJson } from '../keys/actions.ts';

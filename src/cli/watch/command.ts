@@ -1,6 +1,6 @@
 /** Defines `watch`, for the command line and the shell of `demo`. */
 import type { Command } from 'commander';
-import { QuorateError } from '../../server/cli-exports.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { flagWithoutEnv, choiceParser, utf8Parser, integerParser } from '../command/flags.ts';
 import type { WatchFlags } from './actions.ts';
 import type { RunWithClient } from '../command/context.ts';
