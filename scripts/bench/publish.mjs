@@ -12,7 +12,7 @@ import { contendersOf, measuredWorkloads, report, valuesOf } from './report.mjs'
  * @typedef {import('./workloads.mjs').Workload} Workload
  */
 
-const DOCS = new URL('../../docs/', import.meta.url);
+const DOCS = new URL('../../docs/reference/', import.meta.url);
 export const RESULTS_FILE = fileURLToPath(new URL('benchmarks/results.json', DOCS));
 
 const CHARTS = /** @type {const} */ ([

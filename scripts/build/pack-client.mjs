@@ -89,13 +89,13 @@ async function writePages() {
   await cp(path.join(ROOT, 'LICENSE'), path.join(folder, 'LICENSE'));
   await write(
     'README.md',
-    await read('docs/internals/client-package.md').then((text) => text.replaceAll('](', '](docs/')),
+    await read('docs/internals/client-package.md').then((text) => text.replaceAll('](../', '](docs/')),
   );
   for (const page of PAGES) {
     const text = (await read(page)).replaceAll(
       /\[([^\][]+)\]\((?!\w+:|#)([^)#\s]+)[^)\s]*\)/gu,
       (link, label, target) =>
-        [...PAGES, ...STORES].includes(path.posix.join('docs', target)) ? link : label,
+        [...PAGES, ...STORES].includes(path.posix.join(path.posix.dirname(page), target)) ? link : label,
     );
     await write(page, withOwnName(text));
   }

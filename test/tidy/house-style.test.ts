@@ -34,9 +34,9 @@ test('no any, no non-null assertion, no default export, no silenced compiler, no
   expect(files.flatMap(looseTypes)).toEqual([]);
 });
 
-/** The command line and the dashboard have a realm of their own. The other files tell the realms apart. */
+/** The command line and the console have a realm of their own. The other files tell the realms apart. */
 const KNOWS_ITS_REALM =
-  /^src\/(?:cli\/|dashboard\/|wire\/(?:thrown|bytes\/is-bytes|frames\/shape)\.ts|client\/msgpack\/own-realm\.ts)/u;
+  /^src\/(?:cli\/|console\/|wire\/(?:thrown|bytes\/is-bytes|frames\/shape)\.ts|client\/msgpack\/own-realm\.ts)/u;
 
 test("code that runs in a user's program recognises values from every realm", () => {
   const files = codeFiles('src').filter((file) => !KNOWS_ITS_REALM.test(file.path));

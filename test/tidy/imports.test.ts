@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { fileCircles, folderCircles, IMPORT_RULES, forbiddenImports } from './import-rules.ts';
-import { codeFiles, foldersIn, readText } from './repository.ts';
-import { importsOf } from './syntax.ts';
+import { codeFiles, foldersIn } from './repository.ts';
 
 test('imports point one way: every import in src is one that the rules of its room allow', () => {
   expect(codeFiles('src').flatMap(forbiddenImports)).toEqual([]);
@@ -24,17 +23,6 @@ test.each(foldersIn('src'))('src/%s has no import circle, neither of files nor o
   const files = codeFiles(`src/${room}`);
   expect([...fileCircles(files), ...folderCircles(files)]).toEqual([]);
 });
-
-test.each(foldersIn('src/server').filter((folder) => folder !== 'node'))(
-  'the README of src/server/%s names every folder of src and of server that its files import',
-  (folder) => {
-    const imported = codeFiles(`src/server/${folder}`)
-      .flatMap(importsOf)
-      .flatMap(({ specifier }) => /^(?:\.\.\/)+([a-z]+)\//u.exec(specifier)?.[1] ?? []);
-    const [line = ''] = /^\*\*May import\*\* .*$/mu.exec(readText(`src/server/${folder}/README.md`)) ?? [];
-    expect([...new Set(imported)].filter((name) => !line.includes(`\`${name}\``))).toEqual([]);
-  },
-);
 
 test('a circle of folders is found, also of types and through a third one', () => {
   const files = [

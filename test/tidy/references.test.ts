@@ -16,7 +16,7 @@ test.each([
   ['[a](raft.md#no-such-heading)', 'raft.md#no-such-heading'],
   ['[a](#no-such-heading)', '#no-such-heading'],
 ])('%s is refused', (text, link) => {
-  expect(brokenLinks({ path: 'docs/a.md', text })).toEqual([`docs/a.md:1: ${link}`]);
+  expect(brokenLinks({ path: 'docs/internals/a.md', text })).toEqual([`docs/internals/a.md:1: ${link}`]);
 });
 
 test.each([
@@ -25,7 +25,7 @@ test.each([
   '# A page\n[a](#a-page)',
   '[a](https://example.org/b.md)',
 ])('%s is allowed', (text) => {
-  expect(brokenLinks({ path: 'docs/a.md', text })).toEqual([]);
+  expect(brokenLinks({ path: 'docs/internals/a.md', text })).toEqual([]);
 });
 
 /** It describes files as they were. */

@@ -61,11 +61,11 @@ curl -X POST 'http://127.0.0.1:7400/v1/kv/visits?increment=1'
 curl http://127.0.0.1:7400/     # lists all routes; a browser gets the dashboard
 \`\`\`
 
-With TLS, a client [logs in](access.md#log-in) with a certificate (\`--cert\`, \`--key\`), an access token (\`--oauth2-bearer\`) or a password (\`-u\`).
-The column "right" names what it needs under [access rules](access.md#write-the-rules).
+With TLS, a client [logs in](../operate/access.md#log-in) with a certificate (\`--cert\`, \`--key\`), an access token (\`--oauth2-bearer\`) or a password (\`-u\`).
+The column "right" names what it needs under [access rules](../operate/access.md#write-the-rules).
 
-Transactions, watches, leases and locks have no route here. Use [the SDK](sdk.md), [its protocol](protocol.md), or the JSON gateway of
-[etcd's API](etcd.md#connect) at \`/v3/\`.
+Transactions, watches, leases and locks have no route here. Use [the SDK](../guide/sdk.md), [its protocol](protocol.md), or the JSON gateway of
+[etcd's API](../guide/etcd.md#connect) at \`/v3/\`.
 
 The tables are generated from \`src/server/protocols/http/route-list.ts\`, and a test compares them. To update them: \`npx vitest run test/tidy/docs -u\`.
 `;
@@ -87,7 +87,7 @@ const GROUPS: Readonly<Record<RouteDescription['group'], string>> = {
   Observe: `These change nothing. [metrics.md](metrics.md) lists the metrics.
 `,
   Administer: `These need the header \`${ADMIN_REQUEST_HEADER}: 1\`, and answer 403 without it. A web page can make a browser send a request with an image or a form, but cannot add
-a header to it. [operations.md](operations.md) says when to use them, and [access.md](access.md#limits-and-http) describes the changes of access.
+a header to it. [operations.md](../operate/operations.md) says when to use them, and [access.md](../operate/access.md#limits-and-http) describes the changes of access.
 `,
 };
 
@@ -124,7 +124,8 @@ const PARAMS: Readonly<Record<RouteDescription['params'][number], string>> = {
   keepTtl: 'the key keeps its time to live',
   increment: '`=N`: the amount, which may be negative',
   revision: '`=N`: the oldest revision that stays readable',
-  minUptimeMs: '`=N`: how long each node must have run; see [the rules](operations.md#found-a-cluster)',
+  minUptimeMs:
+    '`=N`: how long each node must have run; see [the rules](../operate/operations.md#found-a-cluster)',
   step: '`=NAME`: the step of the recovery',
   request: '`=JSON`: the arguments of that step',
   to: '`=ID`: the next leader. Without it, the leader chooses',
@@ -143,7 +144,7 @@ const PARAMS: Readonly<Record<RouteDescription['params'][number], string>> = {
   update: '`=ID`: gives this member the address in `peer`',
   peer: '`=HOST:PORT`: without `update`, lets the first node with this peer address join, whatever its name',
   replica: 'the added node gets no vote',
-  voters: '`=a=2,b=1`: the number of voters in each zone; see [sites.md](sites.md)',
+  voters: '`=a=2,b=1`: the number of voters in each zone; see [sites.md](../operate/sites.md)',
   leader: '`=a,b`: the zones that should lead, the most preferred first',
   replaceAfterMs: '`=N`: a spare takes the vote of a voter that has been silent for this time',
   clear: 'removes the placement',

@@ -55,7 +55,7 @@ function defaultOf({ fallback, metavar }: SettingRow): string {
 const ABOUT = `# Settings
 
 These are all settings of a node. Each is a flag of \`quorate start\`, a variable, and a key of the JSON file that \`--config\` names. A flag
-takes precedence over a variable, and a variable over the file. [\`startNode\`](embedding.md) takes the same keys as options.
+takes precedence over a variable, and a variable over the file. [\`startNode\`](../guide/embedding.md) takes the same keys as options.
 
 - \`quorate config print --config FILE\` shows the values that a node would use, and where each comes from.
 - A node reads its settings when it starts. It refuses an unknown key or an invalid value, with exit code 2.

@@ -8,7 +8,7 @@ import { fakeIo } from './fake-io.ts';
 
 const INTRODUCTION = `# Commands
 
-Every command, as \`quorate COMMAND --help\` describes it. [The command line](cli.md) explains contexts, output, export and completion.
+Every command, as \`quorate COMMAND --help\` describes it. [The command line](../guide/cli.md) explains contexts, output, export and completion.
 This page is generated: after a change, run \`npx vitest run test/unit/cli/commands-page.test.ts -u\`.`;
 
 export function commandsPage(): string {
