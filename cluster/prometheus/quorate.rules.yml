@@ -78,7 +78,7 @@ groups:
           quorate_commit_index - quorate_applied_index > 10000
           or quorate_applied_index < on (job) group_left () max by (job) (quorate_commit_index offset 1m)
           or quorate_has_leader == 0
-          or quorate_phase{phase=~"starting|recovering"} == 1
+          or quorate_phase{phase=~"starting|repairing"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -94,7 +94,7 @@ groups:
           runbook: docs/operate/operations.md#a-state-is-old
 
       - alert: QuorateNodeRepaired
-        expr: sum by (job, instance) (increase(quorate_logged_problems_total{code=~"CORRUPT|RECOVERING"}[1h])) > 0
+        expr: sum by (job, instance) (increase(quorate_logged_problems_total{code=~"CORRUPT|REPAIRING"}[1h])) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} found damaged or missing data, and replaces it"

@@ -1,6 +1,6 @@
 /**
  * Called by `npm run build` after the compiler. Bundles the command line into few files instead of four hundred, so
- * that a node starts a fifth of a second sooner. Also bundles the dashboard, so that a busy node serves three files
+ * that a node starts a fifth of a second sooner. Also bundles the console, so that a busy node serves three files
  * instead of thirty.
  */
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';

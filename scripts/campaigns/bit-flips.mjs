@@ -36,7 +36,7 @@ const { QuorateError } = await built('wire/errors.js');
 const CHUNK_BYTES = 4_096;
 const ENTRY_BYTES = 1_000;
 const ENTRIES = 40;
-const REJECTIONS = ['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED'];
+const REJECTIONS = ['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED'];
 const voters = ['n1', 'n2', 'n3'].filter(isNodeId);
 const membership = { voters, outgoing: [], learners: [] };
 

@@ -1,5 +1,5 @@
 /**
- * Decides from the statuses of its nodes how healthy a cluster is. Every command and the dashboard show this result.
+ * Decides from the statuses of its nodes how healthy a cluster is. Every command and the console show this result.
  */
 import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './finding-causes.ts';
 import { availableVoters, type ClusterFacts, toClusterFacts, replicatingVoters } from './cluster-facts.ts';

@@ -114,7 +114,7 @@ const TABLE = {
     check: 'fails',
     meaning: 'A node runs, but does not follow the leader, or its handshake with the others is rejected.',
   },
-  'node-recovering': {
+  'node-repairing': {
     level: 'warning',
     check: 'fails',
     meaning: 'A node has lost data or has a wrong state, and is fetching it from the others.',

@@ -27,7 +27,7 @@ export function describeLostMajority(facts: ClusterFacts): Pick<Finding, 'what' 
   const statuses = statusesOf(report.nodes);
   const silent = report.nodes.flatMap(({ id, status }) => (status === null ? id : []));
   const usable = statuses.filter(
-    (status) => !lost.includes(status.id) && !isEmpty(status) && status.phase !== 'recovering',
+    (status) => !lost.includes(status.id) && !isEmpty(status) && status.phase !== 'repairing',
   );
   // An empty node that does not await `init` has heard of a member, which its setting `peers` may not name.
   const knowsOfMore = statuses.some(({ phase, awaitsInit }) => phase === 'starting' && !awaitsInit);

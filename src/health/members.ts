@@ -172,19 +172,19 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
     ];
   }
   if (phase === 'retired')
-    return [{ cause: 'node-recovering', nodes: [id], what: state, command: 'quorate recover --dry-run' }];
-  if (phase !== 'recovering' && votersWithoutData(facts).includes(id)) {
+    return [{ cause: 'node-repairing', nodes: [id], what: state, command: 'quorate recover --dry-run' }];
+  if (phase !== 'repairing' && votersWithoutData(facts).includes(id)) {
     const what = `${id} runs without its former data, and can get its vote back only from a leader`;
-    return [{ cause: 'node-recovering', nodes: [id], what, command: null }];
+    return [{ cause: 'node-repairing', nodes: [id], what, command: null }];
   }
-  if (phase === 'recovering' || isRejoiningVoter(facts, id, status)) {
+  if (phase === 'repairing' || isRejoiningVoter(facts, id, status)) {
     const what =
-      phase === 'recovering'
+      phase === 'repairing'
         ? state
         : `${id} is fetching its data from the others: it has no vote yet, so keep the other nodes running`;
     return [
       {
-        cause: 'node-recovering',
+        cause: 'node-repairing',
         nodes: [id],
         what,
         command: facts.leader === null ? null : 'quorate status',

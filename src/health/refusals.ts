@@ -48,7 +48,7 @@ const EFFECTS_OF_REFUSAL: ReadonlySet<FindingCause> = new Set([
   'node-gone',
   'node-cut-off',
   'node-starting',
-  'node-recovering',
+  'node-repairing',
   'node-not-serving',
   'link-missing',
   'link-one-way',

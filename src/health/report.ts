@@ -1,4 +1,4 @@
-/** What an observer (a command or the dashboard) has learned about the nodes of a cluster. */
+/** What an observer (a command or the console) has learned about the nodes of a cluster. */
 import type { ParsedStatus, StatusMember } from './status.ts';
 
 /** The result of the status request to one member. */

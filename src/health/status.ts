@@ -1,5 +1,5 @@
 /**
- * The fields of `/v1/status` that the commands and the dashboard read. src/server/status/node-status.ts describes them.
+ * The fields of `/v1/status` that the commands and the console read. src/server/status/node-status.ts describes them.
  * A newer node may send more fields, which are kept. A field that an older node lacks gets a default that leads to no
  * finding.
  */

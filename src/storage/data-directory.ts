@@ -483,7 +483,7 @@ export class DataDirectory {
   }
 
   /**
-   * Opens the log. Rejects with CORRUPT if acknowledged data is damaged, and with RECOVERING if it is missing. May also
+   * Opens the log. Rejects with CORRUPT if acknowledged data is damaged, and with REPAIRING if it is missing. May also
    * reject with FORMAT_UNSUPPORTED or IO_FAILED. A closed log may be opened again; it then continues from the newest
    * snapshot, as after a restart.
    */

@@ -29,8 +29,8 @@ export interface TestNode {
   readonly id: string;
   /** The URL of this node. With `connect(node.url, { discover: false })`, a client uses no other node. */
   readonly url: string;
-  /** The address of the dashboard and the HTTP API. */
-  readonly dashboardUrl: string;
+  /** The address of the console and the HTTP API. */
+  readonly consoleUrl: string;
   /** False from a kill until the restart. */
   readonly isRunning: boolean;
 }

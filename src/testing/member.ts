@@ -53,7 +53,7 @@ export class Member {
     return {
       id: this.id,
       url: `quorate://${address}`,
-      dashboardUrl: `http://${address}/`,
+      consoleUrl: `http://${address}/`,
       get isRunning() {
         return isRunning();
       },

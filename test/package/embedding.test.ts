@@ -71,7 +71,7 @@ test('the examples of docs/guide/embedding.md print what their comments say', as
   }
 });
 
-test('nodes serve the dashboard, print nothing, change nothing global, and let the process end', async () => {
+test('nodes serve the console, print nothing, change nothing global, and let the process end', async () => {
   const program = `
     const assert = require('node:assert/strict');
     const { get } = require('node:http');
@@ -86,12 +86,12 @@ test('nodes serve the dashboard, print nothing, change nothing global, and let t
     (async () => {
       const before = globals();
       const cluster = await startTestCluster({ nodes: 3 });
-      const node = await startNode({ id: 'a', data: 'dashboard-data', port: 0 });
+      const node = await startNode({ id: 'a', data: 'console-data', port: 0 });
       await cluster.killLeader();
       await cluster.heal();
-      for (const { dashboardUrl } of [node, cluster.nodes[0]]) {
-        assert.match(await load(dashboardUrl), /^200 text.html/);
-        assert.match(await load(dashboardUrl + 'dashboard/page.js'), /^200 text.javascript/);
+      for (const { consoleUrl } of [node, cluster.nodes[0]]) {
+        assert.match(await load(consoleUrl), /^200 text.html/);
+        assert.match(await load(consoleUrl + 'console/page.js'), /^200 text.javascript/);
       }
       assert.deepEqual(globals(), before);
       await Promise.all([cluster.close(), node.stop()]);

@@ -85,7 +85,7 @@ test('each bundle ends with the licenses of the packages in it, and names no sou
   }
   const bundles = [
     'bin/quorate.js',
-    'dashboard/page.js',
+    'console/page.js',
     'console/style.css',
     'client/index.cjs',
     'client/index.browser.cjs',

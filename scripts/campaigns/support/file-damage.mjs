@@ -16,7 +16,7 @@ const built = async (name) => await import(new URL(`../../../dist/${name}`, impo
 
 /** The number of batches that the watermark may miss when a node crashes. The other nodes detect their loss. */
 const WINDOW_WRITES = 2;
-const REJECTIONS = ['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED'];
+const REJECTIONS = ['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED'];
 
 /** @type {readonly Damage[]} */
 const DAMAGES = [

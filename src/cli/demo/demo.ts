@@ -161,7 +161,7 @@ async function printReadyAndWaitForStop(
   const line = {
     event: 'ready',
     endpoints,
-    dashboard: dashboardUrl(cluster),
+    console: consoleUrl(cluster),
     data: folder.path,
     temporary: folder.temporary,
     nodes: nodes.map(({ id, pid, client, peer }) => ({ id, pid, client, peer })),
@@ -171,8 +171,8 @@ async function printReadyAndWaitForStop(
   return EXIT.ok;
 }
 
-/** Returns the dashboard URL of the first node. Any node would do, since each shows the whole cluster. */
-function dashboardUrl({ endpoints }: DemoCluster): string {
+/** Returns the console URL of the first node. Any node would do, since each shows the whole cluster. */
+function consoleUrl({ endpoints }: DemoCluster): string {
   return `http://${endpoints[0]}/`;
 }
 
@@ -190,7 +190,7 @@ function formatBanner(cluster: DemoCluster, folder: DemoFolder, color: boolean):
         `  ${bold(id)}  ${zone === null ? '' : `zone ${zone}  `}${client}  ${dim(`pid ${pid}`)}`,
     ),
     '',
-    `  dashboard  ${dashboardUrl(cluster)} ${dim(`(watch it survive: ${fault})`)}`,
+    `  console    ${consoleUrl(cluster)} ${dim(`(watch it survive: ${fault})`)}`,
     `  data, logs ${folder.path} ${dim(`(${kept})`)}`,
     '',
     `  Try: ${dim(`put greeting hello · get greeting · status · ${fault} · get greeting`)}`,

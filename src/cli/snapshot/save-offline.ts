@@ -81,7 +81,7 @@ function hintForError(code: ErrorCode, data: string): string | null {
   if (code === 'DATA_LOCKED') {
     return 'stop the node that uses this directory; to back up a running cluster, use --endpoints instead';
   }
-  if (code !== 'CORRUPT' && code !== 'RECOVERING') return null;
+  if (code !== 'CORRUPT' && code !== 'REPAIRING') return null;
   return (
     `nothing was saved or changed. Save the directory of another node in the same way, or an older copy ` +
     `of this one; or restore the last snapshot file. quorate inspect log ${data} shows what is damaged`

@@ -110,7 +110,7 @@ async function readSettingsInput(
 const START_HELP = `
 Every setting can also be given as an environment variable or in the configuration file. Flags override variables,
 and variables override the file. Exit codes: 0 stopped, 1 failed (ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE,
-WRONG_CLUSTER, …), 2 invalid settings, 4 another process runs as this node (INCARNATION_FENCED), 7 disk failure or
+WRONG_CLUSTER, …), 2 invalid settings, 4 another process runs as this node (MEMBER_RUNNING), 7 disk failure or
 damaged data (IO_FAILED, CORRUPT).
 
 If the node's address, a host name, its certificates or another file is not there yet, it tries again for a minute

@@ -18,7 +18,7 @@ export function withRecoveryHint(
   settings: NodeSettings,
   commandLine: string,
 ): QuorateError {
-  const isLost = error.code === 'CORRUPT' || error.code === 'RECOVERING';
+  const isLost = error.code === 'CORRUPT' || error.code === 'REPAIRING';
   if (isLost) return withHint(error, dataRecoveryHint(settings, commandLine));
   return error.details.hint === CERTS_HINT ? withHint(error, certsCommandHint(settings)) : error;
 }

@@ -29,8 +29,8 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   IMPORT_REJECTED: EXIT.conflict,
   RESOLVED_NEVER: EXIT.conflict,
   // Another process has replaced this node in the cluster, so restarting it does not help.
-  INCARNATION_FENCED: EXIT.conflict,
-  EPOCH_FENCED: EXIT.conflict,
+  MEMBER_RUNNING: EXIT.conflict,
+  MEMBER_REPLACED: EXIT.conflict,
   INVALID_ARGUMENT: EXIT.usage,
   CONFIG_INVALID: EXIT.usage,
   KEY_TOO_LARGE: EXIT.usage,
@@ -51,7 +51,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   SHUTTING_DOWN: EXIT.unavailable,
   // The node's disk has a problem that an operator must examine.
   CORRUPT: EXIT.unhealthy,
-  RECOVERING: EXIT.unhealthy,
+  REPAIRING: EXIT.unhealthy,
   IO_FAILED: EXIT.unhealthy,
   LOCK_LOST: EXIT.lockLost,
   ABORTED: EXIT.interrupted,

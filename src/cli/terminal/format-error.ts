@@ -52,7 +52,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
     'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is refused once the lock is lost',
   COMPACTED: 'history is kept for an hour or a million revisions unless settings say otherwise',
   DATA_LOCKED: 'another process uses this folder; every node needs its own --data',
-  INCARNATION_FENCED:
+  MEMBER_RUNNING:
     'two processes run with the same --id: stop one of them; its data directory was not changed',
   INTERNAL: 'this is a bug in Quorate; please report it with the lines above',
 };
@@ -61,7 +61,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
 export function withCliUnavailableHint(thrown: unknown): unknown {
   if (!QuorateError.is(thrown) || thrown.code !== 'UNAVAILABLE') return thrown;
   const { cause } = thrown;
-  const runs = QuorateError.is(cause) && (cause.code === 'NO_QUORUM' || cause.code === 'RECOVERING');
+  const runs = QuorateError.is(cause) && (cause.code === 'NO_QUORUM' || cause.code === 'REPAIRING');
   return withHint(
     thrown,
     runs ? 'the node runs, but does not serve; quorate doctor says what to do' : UNAVAILABLE_HINT,

@@ -10,7 +10,7 @@ export function addTransferCommand(parent: Command, io: Io): Command {
     .description(
       'Make another node the leader, for example before maintenance of a machine. Requests are delayed by a few ' +
         'milliseconds but do not fail. The transfer is refused, and nothing changes, if the target is behind, ' +
-        'recovering or unreachable, or if there is no other node. A placement with --leader moves the leadership ' +
+        'repairing or unreachable, or if there is no other node. A placement with --leader moves the leadership ' +
         'back to its zones.',
     )
     .addOption(flagWithoutEnv('--to <NODE>', 'the new leader; by default the best one that can take over'))

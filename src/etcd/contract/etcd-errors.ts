@@ -142,7 +142,7 @@ const ETCD_ERROR_BY_CODE: Partial<Record<ErrorCode, keyof typeof ETCD_ERRORS>> =
   UNAUTHENTICATED: 'invalidToken',
   IMPORTING: 'importing',
   NO_QUORUM: 'noLeader',
-  RECOVERING: 'noLeader',
+  REPAIRING: 'noLeader',
   SHUTTING_DOWN: 'stopped',
   UNAVAILABLE: 'stopped',
   TIMEOUT: 'timeout',

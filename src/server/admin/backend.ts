@@ -54,7 +54,7 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
   status(): NodeStatus;
   /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
   condition(): NodeCondition;
-  readonly events: Pick<RecentEvents, 'since' | 'log' | 'problems' | 'dashboardOrigins'>;
+  readonly events: Pick<RecentEvents, 'since' | 'log' | 'problems' | 'consoleOrigins'>;
   /** The rules that the node last applied (authentication/node-access.ts). */
   readonly access: {
     readonly state: AccessState | null;
@@ -210,7 +210,7 @@ export class HttpBackend
 
   isConsole(origin: string, host: string | undefined): boolean {
     const isMember = (member: string): boolean => this.status().members.some(({ id }) => id === member);
-    return this.#owner.events.dashboardOrigins.isConsole(origin, host, isMember);
+    return this.#owner.events.consoleOrigins.isConsole(origin, host, isMember);
   }
 
   metrics(): string {
@@ -270,8 +270,8 @@ export class HttpBackend
   #requireServingCore(): Pick<RunningCore, 'post'> {
     if (this.#stoppedBy !== null) throw this.#stoppedBy;
     const { phase, waitingFor } = this.#owner.condition();
-    if (phase === 'recovering' || phase === 'forked' || phase === 'retired')
-      throw new QuorateError('RECOVERING', waitingFor);
+    if (phase === 'repairing' || phase === 'forked' || phase === 'retired')
+      throw new QuorateError('REPAIRING', waitingFor);
     if (phase === 'stalled') throw new QuorateError('NO_QUORUM', waitingFor);
     if (phase === 'starting')
       throw new QuorateError('NO_QUORUM', `the node does not serve yet: ${waitingFor}`);

@@ -492,7 +492,7 @@ export class Peers {
     return isOwnHistory && this.members.index > memberSince
       ? {
           type: 'reject',
-          code: 'EPOCH_FENCED',
+          code: 'MEMBER_REPLACED',
           message: 'this data directory is no longer a member of its cluster',
         }
       : { type: 'reject', code: 'NO_QUORUM', message: `${self} does not know ${name}` };
@@ -535,7 +535,7 @@ export class Peers {
     if (warning.kind !== 'settings') this.#setLinkFailure(warning.peer, warning.message);
     // The other cluster may be the successor of this one, which only its response to a join request tells.
     if (warning.code === 'WRONG_CLUSTER') this.#joinScheduler.requestNow();
-    if (warning.code !== 'INCARNATION_FENCED') return this.#recentEvents.linkWarning(warning);
+    if (warning.code !== 'MEMBER_RUNNING') return this.#recentEvents.linkWarning(warning);
     // This node and the peer disagree about which incarnations are members. Fetching the current membership resolves
     // that, so no warning is logged.
     this.#joinScheduler.requestNow();

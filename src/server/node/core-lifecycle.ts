@@ -132,7 +132,7 @@ export class CoreLifecycle {
   }
 
   /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
-  get recoveryReason(): string | null {
+  get repairReason(): string | null {
     return this.#guard.waitingFor;
   }
 
@@ -227,7 +227,7 @@ export class CoreLifecycle {
     this.halt();
     const { dataDir } = this.#settings;
     try {
-      this.#handleDataLoss(new QuorateError('RECOVERING', `${dataDir} is an older copy: ${reason}`));
+      this.#handleDataLoss(new QuorateError('REPAIRING', `${dataDir} is an older copy: ${reason}`));
     } catch (error) {
       this.#effects.failed(error);
     }

@@ -12,21 +12,21 @@ export interface ConditionSources {
   readonly phase: NodeCondition['phase'];
   readonly identity: IdentityRecord | null;
   readonly keptFolders: readonly KeptFolder[];
-  readonly lifecycle: Pick<CoreLifecycle, 'core' | 'recoveryReason' | 'stallReason'> | null;
+  readonly lifecycle: Pick<CoreLifecycle, 'core' | 'repairReason' | 'stallReason'> | null;
   readonly peers: Pick<Peers, 'forks' | 'waitingFor'> | null;
   readonly disk: { readonly waitingFor: string | null };
 }
 
 export function conditionOf(sources: ConditionSources): NodeCondition {
   const { settings, phase, identity, lifecycle, peers, disk } = sources;
-  const { core = null, recoveryReason = null, stallReason = null } = lifecycle ?? {};
+  const { core = null, repairReason = null, stallReason = null } = lifecycle ?? {};
   if (core !== null) return { phase, waitingFor: '' };
   const retirement = identity === null ? null : describeRetirement(identity, sources.keptFolders);
   if (retirement !== null) return { phase: 'retired', waitingFor: retirement };
   const fork = peers?.forks.list.find(({ stopped }) => stopped === settings.id);
   if (fork !== undefined) return { phase: 'forked', waitingFor: fork.message };
-  if (stallReason !== null) return { phase: 'stalled', waitingFor: recoveryReason ?? stallReason };
-  if (recoveryReason !== null) return { phase: 'recovering', waitingFor: recoveryReason };
+  if (stallReason !== null) return { phase: 'stalled', waitingFor: repairReason ?? stallReason };
+  if (repairReason !== null) return { phase: 'repairing', waitingFor: repairReason };
   const waitingFor = disk.waitingFor ?? peers?.waitingFor ?? 'opening the data directory';
-  return { phase: (identity?.replaces ?? null) === null ? phase : 'recovering', waitingFor };
+  return { phase: (identity?.replaces ?? null) === null ? phase : 'repairing', waitingFor };
 }

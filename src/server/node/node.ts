@@ -205,7 +205,7 @@ export class RunningNode {
     const handlers: NodeHandlers = {
       ...this.#protocols.handlers,
       onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
-      isOriginAllowed: (origin) => this.#recentEvents.dashboardOrigins.isAllowed(origin),
+      isOriginAllowed: (origin) => this.#recentEvents.consoleOrigins.isAllowed(origin),
     };
     this.#storedAccess.load(await this.#host.readAccessFile(this.#settings.dataDir));
     if (this.#access.source === 'damaged file') this.#log.warn({ code: 'CORRUPT' }, DAMAGED_RULES);
@@ -254,7 +254,7 @@ export class RunningNode {
     if (core !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
     const { phase, waitingFor } =
       core === null ? this.#condition : { phase: this.#phase, waitingFor: WITHOUT_STATE };
-    const hasNoData = phase === 'recovering' || phase === 'forked' || phase === 'retired';
+    const hasNoData = phase === 'repairing' || phase === 'forked' || phase === 'retired';
     throw this.#reconnects.notServingError(hasNoData ? waitingFor : null, waitingFor, this.#host.clock.now());
   };
 
@@ -311,10 +311,10 @@ export class RunningNode {
     if (this.#closing !== null) return;
     const { replaces } = directory.identity;
     const retirement = describeRetirement(directory.identity, directory.keptFolders);
-    if (retirement !== null) this.#log.warn({ code: 'RECOVERING', event: 'retired' }, retirement);
+    if (retirement !== null) this.#log.warn({ code: 'REPAIRING', event: 'retired' }, retirement);
     else if (replaces !== null)
       this.#log.warn(
-        { code: 'RECOVERING' },
+        { code: 'REPAIRING' },
         `${replaces.reason}; this node asks the others to let it join again`,
       );
     const peers: Peers = new Peers({

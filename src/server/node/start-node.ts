@@ -27,8 +27,8 @@ export interface EmbeddedNode extends AsyncDisposable {
   readonly id: string;
   /** The URL for `connect`, such as `quorate://127.0.0.1:7400`. */
   readonly url: string;
-  /** The address of the dashboard and the HTTP API, such as `http://127.0.0.1:7400/`. */
-  readonly dashboardUrl: string;
+  /** The address of the console and the HTTP API, such as `http://127.0.0.1:7400/`. */
+  readonly consoleUrl: string;
   /** Resolves when the node first has a leader and has caught up. Rejects if the node fails or stops before that. */
   readonly ready: Promise<void>;
   /** Resolves with the error if the node fails, as after a failed write to its disk. It has stopped by then. */
@@ -112,7 +112,7 @@ function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls = null }: Node
   return {
     id: node.id,
     url: `${tls === null ? 'quorate' : 'quorates'}://${address}`,
-    dashboardUrl: `${tls === null ? 'http' : 'https'}://${address}/`,
+    consoleUrl: `${tls === null ? 'http' : 'https'}://${address}/`,
     ready: ready.promise,
     failed: node.failed,
     init: (options) => node.init(options),

@@ -19,7 +19,7 @@ import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Authentication, Identity } from '../runtime/host/listening.ts';
-import { DASHBOARD_PATHS } from './http/console-files.ts';
+import { CONSOLE_PATHS } from './http/console-files.ts';
 import { PROBES } from './http/probes.ts';
 import { HttpTarget } from './http/request-target.ts';
 import { anonymous } from '../access/authentication/authenticator.ts';
@@ -27,7 +27,7 @@ import { DAMAGED_RULES } from '../access/authentication/node-access.ts';
 import { TrustedProxies } from './proxies.ts';
 import { extractToken, parsePasswordToken } from '../access/authentication/tokens.ts';
 
-/** These need no login. Load balancers have no credentials, and the dashboard's page shows nothing by itself. */
+/** These need no login. Load balancers have no credentials, and the console's page shows nothing by itself. */
 export const OPEN_PATHS: ReadonlySet<string> = new Set([
   ...PROBES.keys(),
   '/startupz',
@@ -35,7 +35,7 @@ export const OPEN_PATHS: ReadonlySet<string> = new Set([
   '/version',
   ...ANONYMOUS_GATEWAY_PATHS,
   ...ANONYMOUS_GRPC_PATHS,
-  ...DASHBOARD_PATHS,
+  ...CONSOLE_PATHS,
 ]);
 
 const DATA_PATH = /^\/v1\/(?:kv\/|(?:snapshot|log)(?:\?|$))/u;

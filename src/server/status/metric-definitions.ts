@@ -8,7 +8,7 @@ import type { MetricDefinition, MetricSources } from './metric-types.ts';
 
 const PHASES: readonly NodeStatus['phase'][] = [
   'starting',
-  'recovering',
+  'repairing',
   'forked',
   'retired',
   'stalled',
@@ -22,7 +22,7 @@ const PHASES: readonly NodeStatus['phase'][] = [
  */
 const PRESET_PROBLEM_COUNTS: readonly (readonly [string, number])[] = [
   ['CORRUPT', 0],
-  ['RECOVERING', 0],
+  ['REPAIRING', 0],
 ];
 
 export const OWN_METRICS: readonly MetricDefinition[] = [
@@ -263,7 +263,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_logged_problems_total',
     type: 'counter',
-    help: 'Warnings and errors in the log, by error code. After CORRUPT and RECOVERING the node replaces its data.',
+    help: 'Warnings and errors in the log, by error code. After CORRUPT and REPAIRING the node replaces its data.',
     value: ({ problems }) =>
       [...new Map([...PRESET_PROBLEM_COUNTS, ...problems])].map(([code, value]) => ({
         value,

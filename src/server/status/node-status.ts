@@ -30,12 +30,12 @@ export interface NodeStatus {
    */
   readonly level: string | null;
   /**
-   * `starting`: the node has not joined its cluster yet, or is restarting from a received snapshot. `recovering`: the
+   * `starting`: the node has not joined its cluster yet, or is restarting from a received snapshot. `repairing`: the
    * node is replacing lost data or a corrupted state. `forked`: the node has another history than its cluster, and
    * waits for an operator. `retired`: `quorate recover` has stopped the node, or has replaced its cluster. `stalled`: the
    * node's disk does not finish a write. `stopping`: the node is shutting down gracefully.
    */
-  readonly phase: 'starting' | 'recovering' | 'forked' | 'retired' | 'stalled' | 'serving' | 'stopping';
+  readonly phase: 'starting' | 'repairing' | 'forked' | 'retired' | 'stalled' | 'serving' | 'stopping';
   /** Unless the node serves: what the node waits for, and why. */
   readonly waitingFor: string;
   /** True while the node is empty and has heard of no cluster. It may be new, or it may have lost its data. */

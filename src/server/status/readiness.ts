@@ -45,7 +45,7 @@ export function readyCheckFailure(
 ): string | null {
   switch (check) {
     case 'data_corruption':
-      return status.phase === 'recovering' || status.phase === 'forked' ? status.waitingFor : null;
+      return status.phase === 'repairing' || status.phase === 'forked' ? status.waitingFor : null;
     case 'serializable_read':
       return status.phase === 'serving' ? null : status.waitingFor;
     case 'linearizable_read':

@@ -23,7 +23,7 @@ import type { ProtocolTranslator } from '../workload/adapters/protocol.ts';
 import { type ClientContext, ClientMachine } from '../workload/recording/simulated-client.ts';
 import { bytes, getQuery, singleKey } from '../workload/requests/keys.ts';
 import type { WorkloadRequest } from '../workload/requests/operations.ts';
-import { type AccessLaws, KEYS, type Login } from './access-invariants.ts';
+import { type AccessInvariants, KEYS, type Login } from './access-invariants.ts';
 
 export const PUT = { type: 'put', conditions: [], returnPrevious: false } as const;
 
@@ -34,7 +34,7 @@ const TRANSLATORS = [overHttp, createEtcdTranslator('grpc'), createEtcdTranslato
 
 export interface AccessWorld extends ClientContext {
   readonly nodes: readonly SimulatedNode[];
-  readonly laws: AccessLaws;
+  readonly invariants: AccessInvariants;
   /** False during a fault and shortly after it. Then a deposed leader may refuse a write by outdated rules. */
   readonly isCalm: boolean;
   readonly isOver: boolean;
@@ -95,7 +95,7 @@ export class AccessClient {
     const request: WorkloadRequest = this.#draws.chance(50)
       ? { type: 'write', operation: { ...PUT, key: bytes(key), value: bytes(value) } }
       : { type: 'read', query: getQuery(key), level, minRevision: 0 };
-    return { request, key, value, since: this.#world.laws.lastIndex };
+    return { request, key, value, since: this.#world.invariants.lastIndex };
   }
 
   async #call(visit: Visit, translate: ProtocolTranslator): Promise<void> {
@@ -106,7 +106,7 @@ export class AccessClient {
       .call(visit.node, TIMEOUT_MS, async (arrival) => {
         const caller = this.#admit(visit, arrival.authentication);
         if (caller === null || visit.login === null) return null;
-        this.#world.laws.onSent(sent.value, visit.login);
+        this.#world.invariants.onSent(sent.value, visit.login);
         return await translated.serve({ ...arrival, ...caller });
       })
       .catch((error: unknown) => {
@@ -118,7 +118,7 @@ export class AccessClient {
 
   /** Watches a key, and sends requests without waiting for their responses. */
   async #useWebSocket(visit: Visit): Promise<void> {
-    const { kernel, network, laws } = this.#world;
+    const { kernel, network, invariants } = this.#world;
     const admit = (authentication: Authentication): Caller | null => this.#admit(visit, authentication);
     const socket = network.dial(
       new ClientMachine(this.#user, kernel, { admit }),
@@ -145,7 +145,7 @@ export class AccessClient {
       const head = { id: WATCH_ID + this.sentCount, timeoutMs: TIMEOUT_MS };
       const { request } = sent;
       open.set(head.id, sent);
-      laws.onSent(sent.value, visit.login);
+      invariants.onSent(sent.value, visit.login);
       if (request.type === 'read') send({ ...head, ...request });
       else
         send({
@@ -165,7 +165,7 @@ export class AccessClient {
     watched: string,
     open: ReadonlyMap<number, SentRequest>,
   ): void {
-    if (message.type === 'events') return this.#world.laws.checkEvent(login, watched, message.revision);
+    if (message.type === 'events') return this.#world.invariants.checkEvent(login, watched, message.revision);
     if (message.type !== 'failed' && message.type !== 'readResponse' && message.type !== 'writeResponse')
       return;
     const sent = open.get(message.id);
@@ -174,13 +174,13 @@ export class AccessClient {
 
   /** `answer` is the response, or the code of the error. */
   #check(login: Login, { request, key, since }: SentRequest, answer: ResponseMessage | string): void {
-    const { laws, isCalm } = this.#world;
+    const { invariants, isCalm } = this.#world;
     const isLinearizable = request.type === 'read' ? request.level === 'linearizable' : isCalm;
     if (answer === 'PERMISSION_DENIED' || answer === 'UNAUTHENTICATED') {
-      if (isLinearizable) laws.checkRefusal(login, request.type, key, since);
+      if (isLinearizable) invariants.checkRefusal(login, request.type, key, since);
     } else if (typeof answer !== 'string' && answer.type === 'readResponse') {
       this.#seenRevision = answer.revision;
-      laws.checkRead(login, key, answer.revision, isLinearizable ? since : 0);
+      invariants.checkRead(login, key, answer.revision, isLinearizable ? since : 0);
     }
   }
 }

@@ -47,7 +47,7 @@ const FIRST_STATE: State = {
 };
 const PAGE = { maxPageRecords: KEYS.length, maxPageBytes: 1_024 };
 
-export class AccessLaws {
+export class AccessInvariants {
   /** How often each kind of check was made. */
   readonly counts = new Map<string, number>();
   readonly #now: () => number;
@@ -144,8 +144,8 @@ export class AccessLaws {
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
   }
 
-  #fail(law: string, member: MemberId, detail: string): never {
-    throw new InvariantViolation(law, member, this.#now(), detail);
+  #fail(invariant: string, member: MemberId, detail: string): never {
+    throw new InvariantViolation(invariant, member, this.#now(), detail);
   }
 }
 

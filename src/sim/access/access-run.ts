@@ -15,7 +15,7 @@ import type { ScenarioPlan } from '../node/scenario.ts';
 import { OperatedRun } from '../workload/operated-run.ts';
 import { bytes, singleKey } from '../workload/requests/keys.ts';
 import { AccessClient, type AccessWorld, PUT } from './access-client.ts';
-import { AccessLaws, KEYS } from './access-invariants.ts';
+import { AccessInvariants, KEYS } from './access-invariants.ts';
 
 const USERS = ['ann', 'bob', 'eve'] as const;
 /** Without TLS, the rules need an administrator with a password. No password has this hash. */
@@ -25,7 +25,7 @@ const FAULTS = 4;
 const UNREST_MS = 3_000;
 
 export class AccessRun extends OperatedRun implements AccessWorld {
-  readonly laws: AccessLaws;
+  readonly invariants: AccessInvariants;
   readonly #clients: readonly AccessClient[];
   /** How many tokens each user has had before the present one. */
   readonly #generations = new Map<string, number>();
@@ -33,7 +33,7 @@ export class AccessRun extends OperatedRun implements AccessWorld {
 
   constructor(plan: ScenarioPlan) {
     super(plan, 'access');
-    this.laws = new AccessLaws(
+    this.invariants = new AccessInvariants(
       () => this.kernel.now(),
       this.nodes.map(({ member }) => member),
     );
@@ -51,8 +51,8 @@ export class AccessRun extends OperatedRun implements AccessWorld {
   protected override counts() {
     return {
       operations: this.#clients.reduce((sum, { sentCount }) => sum + sentCount, 0),
-      committed: this.laws.lastIndex,
-      situations: Object.fromEntries(this.laws.counts),
+      committed: this.invariants.lastIndex,
+      situations: Object.fromEntries(this.invariants.counts),
     };
   }
 
@@ -123,6 +123,6 @@ export class AccessRun extends OperatedRun implements AccessWorld {
   protected override check(seen: Observation): void {
     if (seen.type !== 'applied') return;
     const machine = this.nodes.find(({ member }) => member === seen.node)?.running?.core?.machine;
-    if (machine !== undefined) this.laws.onApplied(seen.node, seen.entry, machine);
+    if (machine !== undefined) this.invariants.onApplied(seen.node, seen.entry, machine);
   }
 }

@@ -17,7 +17,7 @@ const READS = 'no client sees a part of an import';
 const SOURCE = 'a finished import has the records, leases and revision of its source';
 const PAGE = { maxPageRecords: KEYS.length, maxPageBytes: 1 << 20 };
 
-export class ImportLaws {
+export class ImportInvariants {
   /** How often each situation was reached. */
   readonly counts = new Map<string, number>();
   readonly #now: () => number;
@@ -78,8 +78,8 @@ export class ImportLaws {
     this.counts.set(situation, (this.counts.get(situation) ?? 0) + 1);
   }
 
-  #fail(law: string, member: MemberId | null, detail: string): never {
-    throw new InvariantViolation(law, member, this.#now(), detail);
+  #fail(invariant: string, member: MemberId | null, detail: string): never {
+    throw new InvariantViolation(invariant, member, this.#now(), detail);
   }
 }
 

@@ -23,7 +23,7 @@ import { NodeCaller } from '../workload/adapters/node-caller.ts';
 import { createEtcdTranslator } from '../workload/adapters/etcd.ts';
 import { OperatedRun } from '../workload/operated-run.ts';
 import { bytes, getQuery } from '../workload/requests/keys.ts';
-import { ImportLaws, KEYS } from './import-invariants.ts';
+import { ImportInvariants, KEYS } from './import-invariants.ts';
 
 const LEASES = [-1n, 1n << 20n, (1n << 63n) - 1n];
 /** Far shorter than an import, during which no lease may expire. */
@@ -33,7 +33,7 @@ const FAULTS = 4;
 const TRANSLATORS = [overHttp, createEtcdTranslator('grpc')];
 
 export class ImportRun extends OperatedRun {
-  readonly #laws = new ImportLaws(() => this.kernel.now());
+  readonly #invariants = new ImportInvariants(() => this.kernel.now());
   readonly #changes = this.random.stream('source');
   #source: ModelState = EMPTY_STATE;
   #faultCount = 0;
@@ -44,7 +44,7 @@ export class ImportRun extends OperatedRun {
   }
 
   protected override counts() {
-    const { lastIndex: committed, counts } = this.#laws;
+    const { lastIndex: committed, counts } = this.#invariants;
     return { operations: this.#sentCount, committed, situations: Object.fromEntries(counts) };
   }
 
@@ -52,7 +52,7 @@ export class ImportRun extends OperatedRun {
     await this.found();
     this.#read().catch(this.kernel.fail);
     await Promise.all([this.#injectFaults(), this.#importUntilFinished()]);
-    this.#laws.checkFinished(this.#source);
+    this.#invariants.checkFinished(this.#source);
     await this.settle();
     await this.until(() => this.nodes.every(({ running }) => running?.core?.machine.leaseCount === 0));
   }
@@ -74,7 +74,7 @@ export class ImportRun extends OperatedRun {
       try {
         if (await this.#import(new ImportWriter(id, (operation) => this.#send(operation), BATCH_BYTES)))
           return;
-        this.#laws.count('interrupted imports');
+        this.#invariants.count('interrupted imports');
         if (this.#changes.chance(50)) await this.#send({ type: 'importAbort' });
       } catch (error) {
         // A late copy of an earlier operation may end this import.
@@ -130,7 +130,7 @@ export class ImportRun extends OperatedRun {
       if (answer?.type === 'writeResponse' && answer.response.type === 'failure')
         throw errorFromFailure(answer.response.failure);
       if (answer !== null && this.#changes.chance(90)) return;
-      this.#laws.count('repeated steps of an import');
+      this.#invariants.count('repeated steps of an import');
       await this.operator.pause(10);
     }
   }
@@ -146,10 +146,10 @@ export class ImportRun extends OperatedRun {
       try {
         const answer = await caller.call(node, 1_000, (arrival) => read.serve(arrival));
         if (answer?.type === 'readResponse' && answer.result.type === 'get')
-          this.#laws.checkRead(node.member, key, answer.revision, answer.result.records[0] ?? null);
+          this.#invariants.checkRead(node.member, key, answer.revision, answer.result.records[0] ?? null);
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
-        if (error.code === 'IMPORTING') this.#laws.count('reads refused during an import');
+        if (error.code === 'IMPORTING') this.#invariants.count('reads refused during an import');
       }
       await caller.sleep(1 + draws.below(60));
     }
@@ -158,6 +158,6 @@ export class ImportRun extends OperatedRun {
   protected override check(seen: Observation): void {
     if (seen.type !== 'applied') return;
     const machine = this.nodes.find(({ member }) => member === seen.node)?.running?.core?.machine;
-    if (machine !== undefined) this.#laws.onApplied(seen.node, seen.entry, machine);
+    if (machine !== undefined) this.#invariants.onApplied(seen.node, seen.entry, machine);
   }
 }

@@ -4,7 +4,7 @@ import { InvariantViolation } from '../invariants/model/invariant.ts';
 export const MAX_ATTEMPTS = 3;
 export const BACKOFF_MS = 150;
 
-/** What the laws need to know of a job that a worker holds. */
+/** What the invariants need to know of a job that a worker holds. */
 export interface Attempt {
   readonly attempt: number;
   readonly lost: AbortSignal;
@@ -27,7 +27,7 @@ interface TrackedJob {
   readonly holders: Set<Attempt>;
 }
 
-export class QueueLaws {
+export class QueueInvariants {
   readonly counts = new Map<string, number>();
   readonly #jobs = new Map<string, TrackedJob>();
   readonly #now: () => number;
@@ -102,8 +102,8 @@ export class QueueLaws {
     return this.#jobs.get(name) ?? this.#violated('a queue has only the jobs that were pushed', name);
   }
 
-  #violated(law: string, detail: string): never {
-    throw new InvariantViolation(law, null, this.#now(), detail);
+  #violated(invariant: string, detail: string): never {
+    throw new InvariantViolation(invariant, null, this.#now(), detail);
   }
 }
 

@@ -15,7 +15,7 @@ import { BackupRestorer } from '../swarm/faults/backup-restorer.ts';
 import { NOT_HEAVY } from '../swarm/plan/heavy-load.ts';
 import { OperatedRun } from '../workload/operated-run.ts';
 import { simulatedDriver } from '../workload/recording/simulated-client.ts';
-import { BACKOFF_MS, MAX_ATTEMPTS, QueueLaws } from './queue-invariants.ts';
+import { BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
 import { WorkerMachine } from './worker-machine.ts';
 
 const QUEUE = 'jobs';
@@ -33,7 +33,7 @@ interface Program {
 }
 
 export class QueueRun extends OperatedRun {
-  readonly #laws = new QueueLaws(() => this.kernel.now());
+  readonly #invariants = new QueueInvariants(() => this.kernel.now());
   readonly #jobDraws = this.random.stream('jobs');
   readonly #workers = new Set<Program>();
   /** The committed log of the first cluster. */
@@ -47,7 +47,7 @@ export class QueueRun extends OperatedRun {
   }
 
   protected override counts() {
-    const { names, counts } = this.#laws;
+    const { names, counts } = this.#invariants;
     return { operations: names.length, committed: this.#log.length, situations: Object.fromEntries(counts) };
   }
 
@@ -79,7 +79,7 @@ export class QueueRun extends OperatedRun {
     this.#hasFaults = false;
   }
 
-  /** The backup has every committed entry, so the laws hold across it. The old workers go on, without a cluster. */
+  /** The backup has every committed entry, so the invariants hold across it. The old workers go on, without a cluster. */
   async #restore(): Promise<void> {
     const { kernel, network, random, nodes } = this;
     await this.settle();
@@ -100,7 +100,7 @@ export class QueueRun extends OperatedRun {
       });
       restorer.restore(this.#log, nodes, nodes);
     });
-    this.#laws.count('restored queues');
+    this.#invariants.count('restored queues');
     this.#workers.clear();
     for (let left = WORKERS; left > 0; left -= 1) this.#startWorker();
     await this.settle();
@@ -114,10 +114,10 @@ export class QueueRun extends OperatedRun {
       number += 1;
       if (isRestored !== this.#isRestored) [queue, isRestored] = [this.#startProgram().db.queue(QUEUE), true];
       const [name, delayMs] = [`job ${number}`, draws.pick([0, 0, 0, 1, 40, 700, 4_000])];
-      this.#laws.onPush(name, delayMs);
+      this.#invariants.onPush(name, delayMs);
       try {
         await queue.push(name, { type: draws.pick(TYPES), delayMs });
-        this.#laws.onAcknowledged(name);
+        this.#invariants.onAcknowledged(name);
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
       }
@@ -167,7 +167,7 @@ export class QueueRun extends OperatedRun {
     const [name, draws] = [job.entry.text(), this.#jobDraws];
     this.note(() => `${worker.machine.host} begins attempt ${job.attempt} at ${name} (${job.type})`);
     try {
-      this.#laws.onStart(name, job);
+      this.#invariants.onStart(name, job);
     } catch (violation) {
       // The worker would take it for an error of the job, and try again.
       this.kernel.fail(violation);
@@ -178,7 +178,7 @@ export class QueueRun extends OperatedRun {
       return await new Promise(() => {});
     }
     const fails = job.type === 'throws' || (job.type === 'flaky' && draws.chance(50));
-    this.#laws.onEnd(name, job, fails ? 'failed' : job.type === 'stores' ? 'stored' : 'handled');
+    this.#invariants.onEnd(name, job, fails ? 'failed' : job.type === 'stores' ? 'stored' : 'handled');
     if (fails) throw new Error(`${name} failed`);
     if (job.type !== 'stores') return;
     const result = { increment: `results/${name}`, fence: job };
@@ -201,10 +201,10 @@ export class QueueRun extends OperatedRun {
       dead.set(entry.text(), attempts);
       await queue.remove(id, patient);
     }
-    for (const name of this.#laws.names) {
+    for (const name of this.#invariants.names) {
       const results = Number((await db.get(`results/${name}`, patient))?.text() ?? 0);
-      this.#laws.checkEnd(name, { results, deadAfter: dead.get(name) });
+      this.#invariants.checkEnd(name, { results, deadAfter: dead.get(name) });
     }
-    this.#laws.checkNothingLeft(await db.count({ prefix: '~queue/' }, patient));
+    this.#invariants.checkNothingLeft(await db.count({ prefix: '~queue/' }, patient));
   }
 }

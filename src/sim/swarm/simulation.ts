@@ -167,7 +167,7 @@ class Simulation {
       plan.spares > 0 ||
       this.#singleHistory.tolerance !== 'intact majority' ||
       !this.#forkTolerant.creation.haveJoined(founders.length) ||
-      this.#damaged.isRecovering(node) ||
+      this.#damaged.isRepairing(node) ||
       this.#injector.isImpaired(node);
     this.#availability = new AvailabilityAudit(
       {
@@ -426,7 +426,7 @@ class Simulation {
     this.note(() => 'all faults have ended');
     this.#isHealed = true;
     this.#versions.upgradeOutdatedNodes();
-    const settlesMs = this.#injector.healAll() + maxMemberChangeMs(this.#plan, this.#damaged.isAnyRecovering);
+    const settlesMs = this.#injector.healAll() + maxMemberChangeMs(this.#plan, this.#damaged.isAnyRepairing);
     const phase = this.#faultPhases;
     this.#settledAtMs = this.kernel.now() + settlesMs;
     const { leaderWithinMs } = livenessOptions(this.#plan.timing.maxElectionTimeoutMs);
@@ -497,7 +497,7 @@ class Simulation {
     await this.kernel.run(this.kernel.now() + 4 * this.#plan.timing.maxElectionTimeoutMs);
     if (!this.#recheckIntactMajority()) return false;
     this.#rolledBack.checkAllDetected(this.#members, this.kernel.now());
-    this.#damaged.checkRecovered(this.#members, this.kernel.now());
+    this.#damaged.checkRepaired(this.#members, this.kernel.now());
     this.#availability.checkAllServed();
     this.#singleHistory.liveness.check(this.kernel.now());
     checkAllLeasesEnded(this.#members, this.kernel.now());

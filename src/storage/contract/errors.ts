@@ -20,7 +20,7 @@ export function corruptError(message: string, cause?: unknown): QuorateError {
 }
 
 export function dataLossError(message: string): QuorateError {
-  return new QuorateError('RECOVERING', `${message}: acknowledged data may be lost here`, {
+  return new QuorateError('REPAIRING', `${message}: acknowledged data may be lost here`, {
     details: { hint: DATA_LOSS_HINT },
   });
 }

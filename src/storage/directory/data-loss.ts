@@ -22,7 +22,7 @@ import type { LostFolder } from './lost-folders.ts';
  * Quorate can read the data.
  */
 export function isDataLoss(error: unknown): error is QuorateError {
-  return QuorateError.is(error) && (error.code === 'RECOVERING' || error.code === 'CORRUPT');
+  return QuorateError.is(error) && (error.code === 'REPAIRING' || error.code === 'CORRUPT');
 }
 
 /**

@@ -157,7 +157,7 @@ function toDurableState({ base, end, terms, memberships }: LogScan, state: State
  *   it is before the last compacted entry   ignore the snapshot, which is too old
  *
  * Returns the snapshot that must replace the log, or null if the log already continues from the newest snapshot. Drops
- * snapshots that are too old or damaged. Rejects with RECOVERING if the log is compacted and no snapshot covers the
+ * snapshots that are too old or damaged. Rejects with REPAIRING if the log is compacted and no snapshot covers the
  * removed entries.
  */
 async function findSnapshotAheadOfLog(

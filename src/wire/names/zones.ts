@@ -1,4 +1,4 @@
-/** Zones, and what follows from the number of voters in each. Pure functions for nodes, commands and the dashboard. */
+/** Zones, and what follows from the number of voters in each. Pure functions for nodes, commands and the console. */
 import type { Membership, Placement, ZoneCount } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 

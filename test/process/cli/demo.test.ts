@@ -13,7 +13,7 @@ import { quorate, Running } from './cli-process.ts';
 interface Ready {
   readonly event: 'ready';
   readonly endpoints: readonly string[];
-  readonly dashboard: string;
+  readonly console: string;
   readonly data: string;
   readonly nodes: readonly {
     readonly id: string;
@@ -64,7 +64,7 @@ describe('demo --no-shell', () => {
       ]),
     );
     expect(ready.endpoints).toEqual(ready.nodes.map(({ client }) => client));
-    expect((await fetch(ready.dashboard)).status).toBe(200);
+    expect((await fetch(ready.console)).status).toBe(200);
     await demo.logs(/Starting 5 nodes/);
     const db = await connect(`quorate://${ready.endpoints.join(',')}`);
     await db.put('a', '1');

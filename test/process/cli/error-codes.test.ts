@@ -70,8 +70,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ACCESS_CHANGE_REJECTED: 'test/process/node/access.test.ts',
   HISTORY_FORKED: 'test/unit/client/engine-histories.test.ts',
   WRONG_NODE: 'test/process/cli/start.test.ts',
-  INCARNATION_FENCED: 'test/unit/server/cluster/join-scheduler.test.ts',
-  EPOCH_FENCED: 'test/unit/server/cluster/cluster-members.test.ts',
+  MEMBER_RUNNING: 'test/unit/server/cluster/join-scheduler.test.ts',
+  MEMBER_REPLACED: 'test/unit/server/cluster/cluster-members.test.ts',
   CONFIG_INVALID: 'test/process/cli/start.test.ts',
   RESOURCE_UNAVAILABLE: 'test/process/node/surroundings.test.ts',
   ADDRESS_IN_USE: 'test/process/cli/start.test.ts',
@@ -137,7 +137,7 @@ test('a node that ends because of a damaged or failing disk reports that', async
   const damages = {
     FORMAT_UNSUPPORTED: async (folder: string) =>
       await rewrite(path.join(folder, IDENTITY_FILE), (record) => writeChecksumHeader(record, 99)),
-    RECOVERING: async (folder: string) =>
+    REPAIRING: async (folder: string) =>
       await rewrite(path.join(folder, WATERMARK_FILE), (slots) => slots.fill(0)),
     CORRUPT: async (folder: string) => await rm(path.join(folder, 'log', 'CURRENT')),
   };

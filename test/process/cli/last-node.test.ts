@@ -138,7 +138,7 @@ test('a directory that is in use, damaged or invalid is refused with a specific 
   const logs = (await readdir(path.join(node.dataDir, 'log'))).filter((name) => name.endsWith('.log'));
   await Promise.all(logs.map((name) => rm(path.join(node.dataDir, 'log', name))));
   expect(await saveStopped(file, node)).toMatchObject(
-    rejected(7, 'RECOVERING', `quorate inspect log ${node.dataDir}`),
+    rejected(7, 'REPAIRING', `quorate inspect log ${node.dataDir}`),
   );
   expect(await readdir(folder)).toEqual(before);
 });

@@ -95,7 +95,7 @@ test('revocations hold on both ports while a node starts, waits for space or has
     await expectRules(args);
     await waitFor(
       'the empty directory',
-      async () => (await node.status()).phase === 'recovering' || undefined,
+      async () => (await node.status()).phase === 'repairing' || undefined,
     );
     await cluster.kill9(node);
   }

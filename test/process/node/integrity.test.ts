@@ -73,7 +73,7 @@ test('a node with a wrong state in memory is not ready, logs the reason, and soo
     return found.length > 0;
   });
   expect(found[0]).toMatchObject({
-    phase: 'recovering',
+    phase: 'repairing',
     waitingFor: expect.stringMatching(/^its state at index \d+ differs from that of n\d and n\d; /),
   });
   await until('the right state', () => {

@@ -85,7 +85,7 @@ test('while another node is down, a node that lost data waits to be admitted, al
     await waitFor(`${damaged.id} waits in its ${life} life`, () => waits(damaged));
     const response = await fetch(`http://${damaged.client}/v1/kv/before?level=local`);
     expect(response.ok).toBe(false);
-    expect(await response.json()).toMatchObject({ code: 'RECOVERING' });
+    expect(await response.json()).toMatchObject({ code: 'REPAIRING' });
     if (life === 'first') await damaged.kill9();
   }
 
@@ -147,7 +147,7 @@ test.each(COPIES)(
 
 async function waits(damaged: LocalNode): Promise<true | undefined> {
   const status = await damaged.status().catch(() => null);
-  return status?.phase === 'recovering' && status.waitingFor.includes('to let it join again')
+  return status?.phase === 'repairing' && status.waitingFor.includes('to let it join again')
     ? true
     : undefined;
 }

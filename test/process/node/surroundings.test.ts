@@ -291,7 +291,7 @@ test('a running node needs none of its program files', async () => {
   expect((await fetch(`http://${there.client}/v3/kv/put`, { method: 'POST', body })).status).toBe(200);
   using etcd = new EtcdConnection(there.client);
   expect((await etcd.call(RANGE, { key: Buffer.from('a') })).kvs).toHaveLength(1);
-  for (const page of ['/dashboard/page.js', '/metrics', '/v1/status', '/v1/snapshot']) {
+  for (const page of ['/console/page.js', '/metrics', '/v1/status', '/v1/snapshot']) {
     const response = await fetch(`http://${there.client}${page}`, {
       headers: { [ADMIN_REQUEST_HEADER]: '1' },
     });

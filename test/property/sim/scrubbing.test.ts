@@ -56,7 +56,7 @@ describe.each([1, 2])('seed %i', (seed) => {
       node.crash('kill');
       node.start();
       await until(cluster, REPLACED_WITHIN_MS, () => node.running?.status().phase === 'serving');
-      expect(cluster.story).not.toContain('RECOVERING');
+      expect(cluster.story).not.toContain('REPAIRING');
     },
   );
 

@@ -91,7 +91,7 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
       await until(cluster, FOUND_WITHIN_MS, () => !serves(wrong));
       const foundMs = cluster.nowMs;
       expect(wrong.running?.status()).toMatchObject({
-        phase: 'recovering',
+        phase: 'repairing',
         waitingFor: expect.stringMatching(/its state at index \d+ differs from that of n\d and n\d; /),
       });
       await until(cluster, REPAIRED_WITHIN_MS, () => serves(wrong) && areEqual(cluster));

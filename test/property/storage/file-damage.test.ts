@@ -30,7 +30,7 @@ describe('damage to any file of a data directory', () => {
       const seen = new Set<string>();
       for await (const { copy } of damagedCopies(folder, damages)) seen.add(await outcome(copy));
       expect(
-        [...seen].filter((code) => !['same', 'CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED'].includes(code)),
+        [...seen].filter((code) => !['same', 'CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED'].includes(code)),
       ).toEqual([]);
       expect([...seen].some((code) => code !== 'same')).toBe(true);
     });

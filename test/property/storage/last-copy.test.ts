@@ -36,7 +36,7 @@ for (const [name, damages] of Object.entries(DAMAGES)) {
       expect(await fingerprint(copy)).toEqual(before);
       ends.set(end, [...(ends.get(end) ?? []), file]);
     }
-    const wrong = [...ends.keys()].filter((end) => end !== whole && !/^(?:CORRUPT|RECOVERING)$/.test(end));
+    const wrong = [...ends.keys()].filter((end) => end !== whole && !/^(?:CORRUPT|REPAIRING)$/.test(end));
     expect(wrong).toEqual([]);
   });
 }

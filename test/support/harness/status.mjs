@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @typedef {object} Status
  * @property {string} id
  * @property {string | null} level the feature level of the cluster
- * @property {'starting' | 'recovering' | 'forked' | 'retired' | 'stalled' | 'serving' | 'stopping'} phase
+ * @property {'starting' | 'repairing' | 'forked' | 'retired' | 'stalled' | 'serving' | 'stopping'} phase
  * @property {string} waitingFor
  * @property {boolean} awaitsInit
  * @property {'follower' | 'preCandidate' | 'candidate' | 'leader'} role

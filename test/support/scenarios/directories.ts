@@ -54,7 +54,7 @@ export const spoiltLog: Scenario = {
   name: 'a bit flips in the log of a follower',
   promise: 'it detects the damage, takes no part until it has recovered, and needs no operator',
   needs,
-  play: (stage) => damageAndRestart(stage, { damage: flipInLog, says: 'RECOVERING' }),
+  play: (stage) => damageAndRestart(stage, { damage: flipInLog, says: 'REPAIRING' }),
 };
 
 export const spoiltSnapshot: Scenario = {

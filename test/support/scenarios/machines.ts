@@ -217,13 +217,13 @@ export const powerCutAfterLies: Scenario = {
     await Promise.all(nodes.map((node) => cluster.powerCut(node)));
     stage.proveFaults(nodes.length);
     await Promise.all(nodes.map((node) => cluster.restart(node, { ready: false })));
-    const recovering = await waitFor(
+    const repairing = await waitFor(
       'all nodes serve, or most of them miss what they acknowledged',
       async () => {
         const phases = (await Promise.all(nodes.map((node) => cluster.status(node)))).map(
           ({ phase }) => phase,
         );
-        const missing = phases.filter((phase) => phase === 'recovering').length;
+        const missing = phases.filter((phase) => phase === 'repairing').length;
         return missing > nodes.length / 2 || phases.every((phase) => phase === 'serving')
           ? missing
           : undefined;
@@ -231,6 +231,6 @@ export const powerCutAfterLies: Scenario = {
       30_000,
     );
     // If a majority has lost its data, the nodes cannot recover and would wait forever.
-    if (recovering > 0) stage.complain(`${recovering} nodes miss what they acknowledged`);
+    if (repairing > 0) stage.complain(`${repairing} nodes miss what they acknowledged`);
   },
 };

@@ -100,7 +100,7 @@ const TABLE = {
   },
   go: { offers: "etcd's Go client", programs: GO, onlyFull: true },
   chromium: {
-    offers: 'the dashboard in a browser',
+    offers: 'the console in a browser',
     programs: [{ program: 'chromium', packages: ['chromium'] }],
   },
   // test/support/engine finds or starts the engine, and says what is missing.

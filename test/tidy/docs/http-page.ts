@@ -58,7 +58,7 @@ curl -X PUT --data-binary hello http://127.0.0.1:7400/v1/kv/greeting
 curl http://127.0.0.1:7400/v1/kv/greeting
 curl 'http://127.0.0.1:7400/v1/kv/?prefix=greet&limit=10'
 curl -X POST 'http://127.0.0.1:7400/v1/kv/visits?increment=1'
-curl http://127.0.0.1:7400/     # lists all routes; a browser gets the dashboard
+curl http://127.0.0.1:7400/     # lists all routes; a browser gets the console
 \`\`\`
 
 With TLS, a client [logs in](../operate/access.md#log-in) with a certificate (\`--cert\`, \`--key\`), an access token (\`--oauth2-bearer\`) or a password (\`-u\`).

@@ -185,11 +185,11 @@ describe('the status of a cluster', () => {
   test('keeps addresses and reasons complete on a narrow terminal, and omits less important columns', async () => {
     const waitingFor = 'its memory is behind the log: asking n1, n3 for what it had promised to whom';
     const client = '127.0.0.1:7400';
-    expect(await table(50, report({}, { phase: 'recovering', waitingFor }))).toEqual([
-      'NODE  STATE       TERM  DISK FREE  CLIENT',
-      `n1    leader      1     78 GiB     ${client}`,
-      'n2    recovering  1     78 GiB     127.0.0.1:7410',
-      'n3    follower    1     78 GiB     127.0.0.1:7420',
+    expect(await table(50, report({}, { phase: 'repairing', waitingFor }))).toEqual([
+      'NODE  STATE      TERM  DISK FREE  CLIENT',
+      `n1    leader     1     78 GiB     ${client}`,
+      'n2    repairing  1     78 GiB     127.0.0.1:7410',
+      'n3    follower   1     78 GiB     127.0.0.1:7420',
       `n2: ${waitingFor}`,
     ]);
     expect((await table(200, report()))[0]).toContain('COMMIT  APPLIED  REVISION  KEYS  VALUES');

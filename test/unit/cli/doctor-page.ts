@@ -44,7 +44,7 @@ The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which ne
 \`quorate doctor && ./restart-the-next-node.sh\` only continues with a healthy cluster. \`-o json\` prints one object per line, with
 \`level\`, \`cause\`, \`nodes\`, \`what\` and \`command\`, which may be null. The names of causes are stable, their descriptions are not.
 
-\`quorate status\`, \`quorate top\` and the dashboard show the same findings, as they are at that moment; \`doctor\` leaves out those that
+\`quorate status\`, \`quorate top\` and the console show the same findings, as they are at that moment; \`doctor\` leaves out those that
 pass within a second. \`quorate status --check\` asks a narrower question: is the cluster whole, so that the next node may be taken
 down? It exits with 7 for the causes that the table marks.
 

@@ -104,7 +104,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'empty nodes beside a member',
       { ...all(EMPTY), n3: { ...withoutLinksTo('n1', 'n2'), leader: null } },
-      ['no-quorum n1 n2', 'node-recovering n1', 'node-recovering n2'],
+      ['no-quorum n1 n2', 'node-repairing n1', 'node-repairing n2'],
       {},
     ],
     ['nobody leads', all({ role: 'follower', leader: null }), ['no-leader'], { n2: { role: 'candidate' } }],
@@ -124,8 +124,8 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'a node that recovers',
-      { n2: { phase: 'recovering', waitingFor: 'its state differs from that of n1, n3' } },
-      ['quorum-at-risk n2', 'node-recovering n2'],
+      { n2: { phase: 'repairing', waitingFor: 'its state differs from that of n1, n3' } },
+      ['quorum-at-risk n2', 'node-repairing n2'],
       {},
     ],
     [
@@ -194,7 +194,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'a node that has not got its vote back',
       { n2: { hasVote: false } },
-      ['quorum-at-risk n2', 'node-recovering n2'],
+      ['quorum-at-risk n2', 'node-repairing n2'],
       {},
     ],
     [

@@ -218,8 +218,8 @@ test.each<[string, ClusterReport, RegExp | null]>([
   ['of which a node is behind', cluster(3, { n2: { appliedIndex: 7_999 } }), /not caught up: n2/],
   [
     'of which a node recovers',
-    cluster(3, { n3: { phase: 'recovering', waitingFor: 'its log' } }),
-    /n3 is recovering/,
+    cluster(3, { n3: { phase: 'repairing', waitingFor: 'its log' } }),
+    /n3 is repairing/,
   ],
   ['that does not agree', cluster(3, { n3: { leader: 'n2' } }), /n3 follows n2/],
   [

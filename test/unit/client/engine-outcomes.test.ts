@@ -40,7 +40,7 @@ test('a read whose connection breaks is sent to another node in the same turn', 
   expect(bench.result(read)).toBe('ok');
 });
 
-test.each(['NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED', 'UNAVAILABLE', 'RECOVERING'] as const)(
+test.each(['NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED', 'UNAVAILABLE', 'REPAIRING'] as const)(
   'a write that is refused with %s is repeated only if it was not applied',
   (code) => {
     const bench = EngineBench.threeNodes();

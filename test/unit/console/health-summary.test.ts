@@ -61,11 +61,11 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
     clusterOf(
       reportOf('n1'),
       reportOf('n2'),
-      reportOf('n3', { phase: 'recovering', waitingFor: 'what it has lost' }),
+      reportOf('n3', { phase: 'repairing', waitingFor: 'what it has lost' }),
     ),
     'warn',
     'Serves, but tolerates no further failure',
-    [AT_RISK, 'n3 is recovering: what it has lost'],
+    [AT_RISK, 'n3 is repairing: what it has lost'],
   ],
   [
     'a node hears no leader',

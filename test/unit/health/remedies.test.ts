@@ -32,7 +32,7 @@ function rejecting(code: string, message: string, ...peers: readonly string[]): 
 
 describe('the majority is called lost', () => {
   const replacing = { ...withoutLinksTo('n3'), ...LEADERLESS, hasVote: false, isVoter: false };
-  const damaged = { ...LEADERLESS, phase: 'recovering', waitingFor: 'fetching the state from n1' };
+  const damaged = { ...LEADERLESS, phase: 'repairing', waitingFor: 'fetching the state from n1' };
 
   test.each<[string, Case, string]>([
     ['if two disks are empty', { n1: SURVIVOR, n2: EMPTY, n3: EMPTY }, 'quorate recover --dry-run'],
@@ -48,7 +48,7 @@ describe('the majority is called lost', () => {
     ],
     [
       'if all logs are damaged',
-      Object.fromEntries(IDS.map((id) => [id, { ...EMPTY, phase: 'recovering' }])),
+      Object.fromEntries(IDS.map((id) => [id, { ...EMPTY, phase: 'repairing' }])),
       'quorate snapshot restore --help',
     ],
   ])('%s', (_, changes, command) => {

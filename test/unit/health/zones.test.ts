@@ -128,7 +128,7 @@ describe('findings', () => {
   });
 
   test('a zone is not cut off because the only node elsewhere has lost its data', () => {
-    const report = sitesOf('Abb', { cut: ['n1'], leader: null, only: { n1: { phase: 'recovering' } } });
+    const report = sitesOf('Abb', { cut: ['n1'], leader: null, only: { n1: { phase: 'repairing' } } });
     expect(diagnose(report).zones.map(({ state }) => state)).toEqual(['up', 'up']);
   });
 

@@ -65,7 +65,7 @@ describe('a flipped bit', () => {
         seen.set(code, (seen.get(code) ?? 0) + 1);
       }
     }
-    expect([...seen.keys()].toSorted()).toEqual(['CORRUPT', 'RECOVERING']);
+    expect([...seen.keys()].toSorted()).toEqual(['CORRUPT', 'REPAIRING']);
   });
 
   it('in one of the two slots of the watermark file leaves the other slot and the whole log usable', async () => {
@@ -84,11 +84,11 @@ describe('a flipped bit', () => {
     }
   });
 
-  it('in both slots of the watermark file makes opening the log fail with RECOVERING', async () => {
+  it('in both slots of the watermark file makes opening the log fail with REPAIRING', async () => {
     const disk = await smallLog();
     for (const slot of [0, 1])
       flip(disk.files.get(WATERMARK_FILE) ?? new Uint8Array(0), slot * SLOT_BYTES * 8 + 300);
-    expect(await outcome(disk, null)).toBe('RECOVERING');
+    expect(await outcome(disk, null)).toBe('REPAIRING');
   });
 
   it('in the identity file makes decoding the file fail', () => {

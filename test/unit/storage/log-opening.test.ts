@@ -154,7 +154,7 @@ describe('a compacted log', () => {
     expect((await openOn(disk, { snapshots })).baseIndex).toBe(20);
     expect(snapshots.manifests.map(({ id }) => id)).toEqual([idAt(20)]);
     disk.files.delete(`snapshots/${idAt(20)}.manifest`);
-    expect(await rejection(openOn(disk))).toBe('RECOVERING');
+    expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
   it('opens with snapshots that had not been found before the directory was locked', async () => {

@@ -76,7 +76,7 @@ describe('opening a log', () => {
       for (const first of [1, 11, 21]) {
         const disk = await threeBlocks({ closed });
         disk.delete(blockKey(first));
-        expect(await rejection(openOn(disk))).toBe('RECOVERING');
+        expect(await rejection(openOn(disk))).toBe('REPAIRING');
       }
     }
   });
@@ -85,7 +85,7 @@ describe('opening a log', () => {
     const disk = await threeBlocks({ closed: true });
     disk.delete(blockKey(21));
     disk.delete(stateKey(30));
-    expect(await rejection(openOn(disk))).toBe('RECOVERING');
+    expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
   it('refuses a log that has lost its last write, even if that write held only a term and vote', async () => {
@@ -96,13 +96,13 @@ describe('opening a log', () => {
     await written(log, append([], { hardState: { term: 9, votedFor: null } }));
     await log.close();
     disk.put(stateKey(10), before);
-    expect(await rejection(openOn(disk))).toBe('RECOVERING');
+    expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
   it('refuses a log whose state record (term and vote) is missing or damaged', async () => {
     const missing = await threeBlocks({ closed: true });
     missing.delete(stateKey(30));
-    expect(await rejection(openOn(missing))).toBe('RECOVERING');
+    expect(await rejection(openOn(missing))).toBe('REPAIRING');
     const broken = await threeBlocks({ closed: true });
     damage(broken, stateKey(30));
     expect(await rejection(openOn(broken))).toBe('CORRUPT');
@@ -112,16 +112,16 @@ describe('opening a log', () => {
     const disk = await threeBlocks({ closed: true });
     for (const end of [10, 20, 30]) disk.delete(stateKey(end));
     disk.files.set(WATERMARK_FILE, initialWatermarkFile(chainStart(INCARNATION)));
-    expect(await rejection(openOn(disk))).toBe('RECOVERING');
+    expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
   it('refuses a missing or empty watermark file', async () => {
     const missing = await threeBlocks({ closed: true });
     missing.files.delete(WATERMARK_FILE);
-    expect(await rejection(openOn(missing))).toBe('RECOVERING');
+    expect(await rejection(openOn(missing))).toBe('REPAIRING');
     const blank = await threeBlocks({ closed: true });
     blank.files.set(WATERMARK_FILE, new Uint8Array(2 * SLOT_BYTES));
-    expect(await rejection(openOn(blank))).toBe('RECOVERING');
+    expect(await rejection(openOn(blank))).toBe('REPAIRING');
   });
 
   it('refuses a valid block that has the right indexes but comes from a different log', async () => {
@@ -161,7 +161,7 @@ describe('opening a log', () => {
   it('refuses a log whose last block has no state record, because a vote may have been lost with it', async () => {
     const disk = await threeBlocks({ closed: false });
     disk.delete(stateKey(30));
-    expect(await rejection(openOn(disk))).toBe('RECOVERING');
+    expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
   it('refuses a log in which an older state record is stored under the key of the newest one', async () => {

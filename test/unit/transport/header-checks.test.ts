@@ -35,7 +35,7 @@ test.each([
   [{ origin: 'null' }, 403],
   [{ 'sec-websocket-origin': 'https://evil.example.org' }, 403],
   // Requests without an origin: an image or a script of another page, a followed link, and the resources of the
-  // dashboard.
+  // console.
   [{ 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'image' }, 403],
   [{ 'sec-fetch-site': 'same-site', 'sec-fetch-dest': 'script' }, 403],
   [{ 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' }, null],

@@ -13,7 +13,7 @@ import { isWrite } from '../rules/request-payload.ts';
  */
 const RANKS: Partial<Record<ErrorCode, number>> = {
   NO_QUORUM: 4,
-  RECOVERING: 3,
+  REPAIRING: 3,
   OVERLOADED: 3,
   SHUTTING_DOWN: 2,
   UNAVAILABLE: 1,

@@ -164,8 +164,8 @@ export class ForkDetector {
       return report;
     const response = ordinary();
     // A node that is still catching up may know of the sender's removal, but cannot see a fork beyond its own log.
-    const isFenced = response.type === 'reject' && response.code === 'EPOCH_FENCED';
-    return isFenced && report.outline.committed < outline.committed ? UNDECIDED : response;
+    const isReplaced = response.type === 'reject' && response.code === 'MEMBER_REPLACED';
+    return isReplaced && report.outline.committed < outline.committed ? UNDECIDED : response;
   }
 
   /** Whether this node has the same history as `other`, and has committed at least as much. Raises no alarm. */

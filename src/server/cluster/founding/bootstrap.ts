@@ -350,7 +350,7 @@ function checkGenesisMatchesSelf(
   if (names(self) && sender !== undefined && names(sender)) return null;
   const unlisted = names(self) ? 'its sender' : self.nodeId;
   return {
-    code: 'INCARNATION_FENCED',
+    code: 'MEMBER_RUNNING',
     message: `cluster ${genesis.clusterId} was founded with another data directory of ${unlisted}`,
   };
 }

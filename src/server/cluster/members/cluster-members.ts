@@ -6,7 +6,7 @@
  *   the asking node                   the response
  *   is new, or has lost its data      the leader adds it as a learner, or says why it cannot yet. The response is
  *                                     `admitted` once that change is committed
- *   was replaced while it was away    `reject` with EPOCH_FENCED, based only on a committed membership
+ *   was replaced while it was away    `reject` with MEMBER_REPLACED, based only on a committed membership
  */
 import type { DecisionLogger, EffectiveMembership } from '../../../raft/contract/io.ts';
 import type { MemberRecord, Membership, MembershipAt } from '../../../raft/contract/membership.ts';
@@ -384,11 +384,11 @@ export class ClusterMembers {
     if (present.includes(id)) return { type: 'admitted', genesis, ...committed };
     if (core !== null && present.some((each) => core.loop.view.linkIdOf(each) !== null))
       return reject(
-        'INCARNATION_FENCED',
+        'MEMBER_RUNNING',
         `${name} is already running as the member, using another data directory`,
       );
     if (memberSince !== null && committed.index > memberSince)
-      return reject('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);
+      return reject('MEMBER_REPLACED', `this data directory is no longer a member of cluster "${own}"`);
     if (memberSince === null) for (const former of present) this.#withoutData.add(former);
     // Only the leader can add nodes, so a follower refers members and invited nodes to the leader. Any other node may
     // lack the leader's address, so the follower itself replies with instructions for adding that node.

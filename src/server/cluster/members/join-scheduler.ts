@@ -198,8 +198,8 @@ export class JoinScheduler {
     // Any node can answer WRONG_CLUSTER, because the cluster name is compared first. Only members give the other codes.
     if (code === 'NOT_FOUNDED') this.#empty.set(peer, reason);
     else if (code !== 'WRONG_CLUSTER') this.#effects.onMemberFound(peer);
-    if (code === 'EPOCH_FENCED') return this.#effects.replaced(reason);
-    if (code === 'INCARNATION_FENCED') return this.#onDuplicateReported(reason);
+    if (code === 'MEMBER_REPLACED') return this.#effects.replaced(reason);
+    if (code === 'MEMBER_RUNNING') return this.#onDuplicateReported(reason);
     // This version of Quorate does not support the cluster's feature level (format and protocol version), so stop.
     if (code === 'PROTOCOL_MISMATCH') return this.#effects.failed(new QuorateError(code, reason));
     if (code === 'NO_QUORUM' || code === 'NOT_FOUNDED') this.#rejections.delete(peer);
@@ -219,6 +219,6 @@ export class JoinScheduler {
     const isStill = this.#duplicate !== null && now - this.#duplicate.until < DUPLICATE_RESET_MS;
     this.#duplicate = { since: isStill ? (this.#duplicate?.since ?? now) : now, until: now };
     if (now - this.#duplicate.since >= Math.max(DUPLICATE_CONFIRM_MS, 2 * this.#options.everyMs))
-      this.#effects.failed(new QuorateError('INCARNATION_FENCED', reason));
+      this.#effects.failed(new QuorateError('MEMBER_RUNNING', reason));
   }
 }

@@ -17,12 +17,12 @@ export class ReconnectDelays {
   #last: Millis = 0;
 
   /**
-   * Returns the error for a new client. `recovering` is its message if the node has lost its data, and null if the node
+   * Returns the error for a new client. `repairing` is its message if the node has lost its data, and null if the node
    * is merely starting.
    */
-  notServingError(recovering: string | null, waitingFor: string, now: Millis): QuorateError {
+  notServingError(repairing: string | null, waitingFor: string, now: Millis): QuorateError {
     const details = { retryAfterMs: this.#nextDelayMs(now) };
-    if (recovering !== null) return new QuorateError('RECOVERING', recovering, { details });
+    if (repairing !== null) return new QuorateError('REPAIRING', repairing, { details });
     return new QuorateError('NO_QUORUM', `this node does not serve yet: ${waitingFor}`, { details });
   }
 

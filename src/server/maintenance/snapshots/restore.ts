@@ -57,7 +57,7 @@ export async function restoreState(
     };
   }
   throw new QuorateError(
-    'RECOVERING',
+    'REPAIRING',
     `all snapshots are damaged, and the log begins after index ${logBase}`,
     {
       details: {

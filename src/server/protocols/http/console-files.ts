@@ -1,4 +1,4 @@
-/** Serves the dashboard (src/console) from files of this package. */
+/** Serves the console (src/console) from files of this package. */
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { CODE_FOLDER } from '../../runtime/host/package-files.ts';
@@ -8,21 +8,21 @@ const FOLDER = new URL('console/', CODE_FOLDER);
 
 const FILES: Readonly<Record<string, { readonly name: string; readonly type: string }>> = {
   '/': { name: 'index.html', type: 'text/html; charset=utf-8' },
-  '/dashboard/page.js': { name: 'page.js', type: 'text/javascript; charset=utf-8' },
-  '/dashboard/style.css': { name: 'style.css', type: 'text/css; charset=utf-8' },
-  '/dashboard/icon.svg': { name: 'icon.svg', type: 'image/svg+xml' },
+  '/console/page.js': { name: 'page.js', type: 'text/javascript; charset=utf-8' },
+  '/console/style.css': { name: 'style.css', type: 'text/css; charset=utf-8' },
+  '/console/icon.svg': { name: 'icon.svg', type: 'image/svg+xml' },
 };
 
-/** The paths of the dashboard's static files. They contain no cluster data, so they need no authentication. */
-export const DASHBOARD_PATHS = Object.keys(FILES);
+/** The paths of the console's static files. They contain no cluster data, so they need no authentication. */
+export const CONSOLE_PATHS = Object.keys(FILES);
 
 /**
  * The content of each file by its path; null if the file is not built. The files are read when this module loads,
  * because the package may be replaced or removed while the node runs.
  */
-const CONTENTS = new Map(Object.entries(FILES).map(([path, { name }]) => [path, readDashboardFile(name)]));
+const CONTENTS = new Map(Object.entries(FILES).map(([path, { name }]) => [path, readConsoleFile(name)]));
 
-function readDashboardFile(name: string): Buffer | null {
+function readConsoleFile(name: string): Buffer | null {
   try {
     return readFileSync(new URL(name, FOLDER));
   } catch {
@@ -31,7 +31,7 @@ function readDashboardFile(name: string): Buffer | null {
 }
 
 /**
- * The Content-Security-Policy of the dashboard. Scripts and styles must come from this node, and strings cannot be
+ * The Content-Security-Policy of the console. Scripts and styles must come from this node, and strings cannot be
  * injected as code. The page may connect to any address, because members can be anywhere and can change.
  */
 const CONTENT_SECURITY_POLICY = [
@@ -47,14 +47,14 @@ const CONTENT_SECURITY_POLICY = [
 ].join('; ');
 
 /**
- * Returns true if the request is for a file of the dashboard. For `/` this requires `Accept: text/html`, which browsers
+ * Returns true if the request is for a file of the console. For `/` this requires `Accept: text/html`, which browsers
  * send; curl gets the list of paths instead.
  */
-export function isDashboardRequest({ headers }: IncomingMessage, path: string): boolean {
+export function isConsoleRequest({ headers }: IncomingMessage, path: string): boolean {
   return path === '/' ? headers.accept?.includes('text/html') === true : FILES[path] !== undefined;
 }
 
-export function serveDashboard(response: ServerResponse, path: string): void {
+export function serveConsole(response: ServerResponse, path: string): void {
   const file = FILES[path];
   const bytes = CONTENTS.get(path);
   if (!file || !bytes) return sendText(response, 404, `${path} is not built here: npm run build\n`);

@@ -108,7 +108,7 @@ export const HTTP_STATUS: Partial<Record<ErrorCode, number>> = {
   NO_QUORUM: 503,
   TOO_STALE: 503,
   UNAVAILABLE: 503,
-  RECOVERING: 503,
+  REPAIRING: 503,
   SHUTTING_DOWN: 503,
   TIMEOUT: 504,
 };

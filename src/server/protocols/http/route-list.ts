@@ -114,7 +114,7 @@ export function routeIndex(): string {
       ...(params.length === 0 ? [] : [`${' '.repeat(22)}?${params.join(' ?')}`]),
     ];
   });
-  return `Quorate node. A browser shows the dashboard here. docs/reference/http.md explains the parameters.
+  return `Quorate node. A browser shows the console here. docs/reference/http.md explains the parameters.
 ${lines.join('\n')}
 
 The routes of the last group need this header, which foreign web pages cannot add:

@@ -20,7 +20,7 @@ import { serveBackup, serveBackupOutcome } from './serve-backup.ts';
 import { serveImport } from './serve-import.ts';
 import { serveLog } from './serve-log.ts';
 import { sendLogbook, serveDrillMeasurements } from './serve-logbook.ts';
-import { isDashboardRequest, serveDashboard } from './console-files.ts';
+import { isConsoleRequest, serveConsole } from './console-files.ts';
 import { sendError, sendJson, sendPreflightResponse, sendNotAllowed, sendText } from './responses.ts';
 import { serveCompact, serveKey } from './kv.ts';
 import { checkParamNames, booleanParam, integerParam, invalidArgumentError } from './params.ts';
@@ -64,7 +64,7 @@ async function dispatch(request: IncomingMessage, response: ServerResponse, node
       return await serveAdminRoute(route, response, url, node);
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') return sendNotAllowed(response, 'GET, HEAD');
-    if (isDashboardRequest(request, url.path)) return serveDashboard(response, url.path);
+    if (isConsoleRequest(request, url.path)) return serveConsole(response, url.path);
     if (OBSERVE_PATHS.has(url.path)) node.require({ right: 'observe' }, url.path);
     if (url.path === '/v1/rights') return await sendRights(response, node);
     const probe = PROBES.get(url.path);

@@ -74,13 +74,13 @@ export async function readIdentity({ files, path: folder }: OfflineDirectory): P
 }
 
 /**
- * Returns a RECOVERING error if the node has lost its data and has not rejoined its cluster yet; otherwise null. The
+ * Returns a REPAIRING error if the node has lost its data and has not rejoined its cluster yet; otherwise null. The
  * log of such a node is empty.
  */
 export function dataLossError({ nodeId, replaces }: IdentityRecord): QuorateError | null {
   if (replaces === null) return null;
   return new QuorateError(
-    'RECOVERING',
+    'REPAIRING',
     `${nodeId} has no data: it is waiting to join its cluster again, because ${replaces.reason}`,
   );
 }

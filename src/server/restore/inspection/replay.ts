@@ -29,7 +29,7 @@ export interface ReplayResult {
 
 /**
  * Loads the newest snapshot and applies the log up to the known commit index, or to its end if `includeUncommitted` is
- * true. Rejects with RECOVERING if there is no usable snapshot and the log does not begin at the first entry.
+ * true. Rejects with REPAIRING if there is no usable snapshot and the log does not begin at the first entry.
  * Snapshots and entries after the index `through` are ignored.
  */
 export async function replay(

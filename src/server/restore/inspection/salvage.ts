@@ -54,7 +54,7 @@ export interface SalvagedState {
 }
 
 /**
- * Rebuilds the state from the snapshot and the whole log. Rejects with CORRUPT, RECOVERING or FORMAT_UNSUPPORTED if
+ * Rebuilds the state from the snapshot and the whole log. Rejects with CORRUPT, REPAIRING or FORMAT_UNSUPPORTED if
  * some of the node's data cannot be read, and with DATA_DIR_UNUSABLE if the node never had data.
  */
 export async function salvageState(
@@ -66,7 +66,7 @@ export async function salvageState(
   try {
     return await rebuildState(directory, identity, options, interrupt);
   } catch (error) {
-    const isLost = QuorateError.is(error) && (error.code === 'CORRUPT' || error.code === 'RECOVERING');
+    const isLost = QuorateError.is(error) && (error.code === 'CORRUPT' || error.code === 'REPAIRING');
     throw (isLost ? dataLossError(identity) : null) ?? error;
   }
 }

@@ -271,7 +271,7 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
   'UNAVAILABLE',
   'SHUTTING_DOWN',
   'CORRUPT',
-  'RECOVERING',
+  'REPAIRING',
 ]);
 
 /** Returns the survivor that must found the successor. Throws RECOVERY_REJECTED if no recovery may take place. */

@@ -1,13 +1,13 @@
 /**
- * Decides which cross-origin web pages may use this node. Only the dashboards that other members serve are
- * allowed, so that an open dashboard keeps working when the node that served it fails. Such a page is recognized by its
+ * Decides which cross-origin web pages may use this node. Only the consoles that other members serve are
+ * allowed, so that an open console keeps working when the node that served it fails. Such a page is recognized by its
  * `Origin` header, which must be the client address of a member.
  */
 const LOOPBACK = /^(?:127\.\d+\.\d+\.\d+|\[::1\]|localhost)$/u;
 
-export class DashboardOrigins {
+export class ConsoleOrigins {
   readonly #scheme: string;
-  /** The origins of each member's dashboard, as browsers send them in `Origin`. Removed members keep their entries. */
+  /** The origins of each member's console, as browsers send them in `Origin`. Removed members keep their entries. */
   readonly #origins = new Map<string, readonly string[]>();
 
   /** `isSecure` is true if the cluster uses TLS. Pages that were loaded over plain HTTP are then refused. */
@@ -15,7 +15,7 @@ export class DashboardOrigins {
     this.#scheme = isSecure ? 'https' : 'http';
   }
 
-  /** Allows the dashboard of a member. `client` is the client address that the member reports, as `host:port`. */
+  /** Allows the console of a member. `client` is the client address that the member reports, as `host:port`. */
   addMember(member: string, client: string): void {
     this.#origins.set(member, originsOf(`${this.#scheme}://${client}`));
   }
@@ -38,7 +38,7 @@ function originsOf(address: string): readonly string[] {
   if (!URL.canParse(address)) return [];
   const url = new URL(address);
   const { origin } = url;
-  // For a loopback address, also allow `localhost`, because a user may open the dashboard under that name.
+  // For a loopback address, also allow `localhost`, because a user may open the console under that name.
   if (!LOOPBACK.test(url.hostname)) return [origin];
   url.hostname = 'localhost';
   return [origin, url.origin];

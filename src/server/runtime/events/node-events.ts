@@ -1,9 +1,9 @@
-/** Keeps the recent lines of the node's logger, so that a dashboard that is opened later can show them. */
+/** Keeps the recent lines of the node's logger, so that a console that is opened later can show them. */
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { Logger } from '../host/logger.ts';
 
 /**
- * The number of log lines that are kept for the dashboard; together they need at most 50 KB. They usually cover an hour
+ * The number of log lines that are kept for the console; together they need at most 50 KB. They usually cover an hour
  * or more: a failover logs about ten lines, and a persistent problem logs two warnings a minute.
  */
 const MAX_EVENTS = 256;

@@ -1,4 +1,4 @@
-/** Logs what happens to a node, and stores it for the dashboard. */
+/** Logs what happens to a node, and stores it for the console. */
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { LinkWarning } from '../../../transport/index.ts';
 import type { HostClock } from '../host/node-host.ts';
@@ -8,7 +8,7 @@ import type { Logger } from '../host/logger.ts';
 import { BUCKETS_MS } from '../metrics/histogram.ts';
 import type { RunningCore } from '../core/running-core.ts';
 import type { NodeSettings } from '../../config/settings.ts';
-import { DashboardOrigins } from './console-origins.ts';
+import { ConsoleOrigins } from './console-origins.ts';
 import { NodeEvents, type NodeEvent } from './node-events.ts';
 import { RequestLoad, type LoadSample } from './request-load.ts';
 
@@ -30,14 +30,14 @@ export class RecentEvents {
   readonly log: Logger;
   readonly links = new LinkWarningLog();
   readonly leaders = new LeaderChangeLog();
-  readonly dashboardOrigins: DashboardOrigins;
+  readonly consoleOrigins: ConsoleOrigins;
   readonly #events = new NodeEvents();
   readonly #load = new RequestLoad();
   readonly #clock: HostClock;
   readonly #startedAt: Millis;
 
   constructor(log: Logger, clock: HostClock, { tls }: Pick<NodeSettings, 'tls'>) {
-    this.dashboardOrigins = new DashboardOrigins((tls ?? null) !== null);
+    this.consoleOrigins = new ConsoleOrigins((tls ?? null) !== null);
     this.#clock = clock;
     this.#startedAt = clock.now();
     this.log = this.#events.wrapLogger(log, () => this.#uptimeMs);
@@ -53,7 +53,7 @@ export class RecentEvents {
   }
 
   linkUp(peer: string, client: string): void {
-    this.dashboardOrigins.addMember(peer, client);
+    this.consoleOrigins.addMember(peer, client);
     this.log.info({ event: 'link-up', peer }, 'link up');
   }
 

@@ -6,7 +6,7 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 /** The sampling interval. Sampling needs no timer, because the node's event loop runs at least once per heartbeat. */
 const SAMPLE_MS = 1_000;
 /**
- * The number of samples that are kept: the five minutes that the dashboard shows, plus a margin. Seconds without
+ * The number of samples that are kept: the five minutes that the console shows, plus a margin. Seconds without
  * requests are not stored.
  */
 const MAX_SAMPLES = 310;

@@ -13,7 +13,7 @@ import { InvariantViolation } from '../../invariants/model/invariant.ts';
  */
 const REJECTIONS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);
 /** The error codes with which a node reports lost data if it knows no other node to get the data from. */
-const LOSSES: ReadonlySet<string> = new Set(['CORRUPT', 'RECOVERING']);
+const LOSSES: ReadonlySet<string> = new Set(['CORRUPT', 'REPAIRING']);
 
 export interface VoterView {
   /** The voters of the last committed membership; empty until the cluster is founded. */
@@ -47,8 +47,8 @@ export class DamagedNodes {
   }
 
   /** True while at least one damaged node has not recovered. */
-  get isAnyRecovering(): boolean {
-    return this.#nodes.some((node) => this.isRecovering(node));
+  get isAnyRepairing(): boolean {
+    return this.#nodes.some((node) => this.isRepairing(node));
   }
 
   /**
@@ -93,7 +93,7 @@ export class DamagedNodes {
   }
 
   /** Whether the node was damaged and is not yet a voter or replica again. */
-  isRecovering(node: SimulatedNode): boolean {
+  isRepairing(node: SimulatedNode): boolean {
     const isBack = !this.#lost.has(node.member) && this.#cluster.settledMembers.includes(node.member);
     if (isBack) this.#damaged.delete(node);
     return this.#damaged.has(node);
@@ -110,7 +110,7 @@ export class DamagedNodes {
    * recovered by now if a majority was never damaged at the same time.
    * @throws InvariantViolation
    */
-  checkRecovered(members: readonly SimulatedNode[], nowMs: number): void {
+  checkRepaired(members: readonly SimulatedNode[], nowMs: number): void {
     for (const { member, running } of members) {
       const isSettled = this.#cluster.settledMembers.includes(member);
       if (running !== null && running.core !== null && isSettled) continue;

@@ -13,7 +13,7 @@ import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { BEGIN_MS } from '../faults/backup-restorer.ts';
 import { type MajorityWorld, ReachableMajority } from './reachable-majority.ts';
-import type { FoundingOrder, RecoveryLaws } from './recovery-invariants.ts';
+import type { FoundingOrder, RecoveryInvariants } from './recovery-invariants.ts';
 
 const COMMAND_MS = 30_000;
 /** How often the command looks whether the process that has its request is still there. */
@@ -31,7 +31,7 @@ const EXPECTED_CODES: ReadonlySet<string> = new Set([
 
 export interface CommandWorld extends MajorityWorld {
   readonly kernel: Kernel;
-  readonly laws: RecoveryLaws;
+  readonly invariants: RecoveryInvariants;
   members(this: void): readonly SimulatedNode[];
   note(this: void, line: () => string): void;
 }
@@ -85,7 +85,7 @@ export class RecoverCommand {
     const endpoints = this.#line.endpoints.map(({ settings }) => formatEndpoint(settings.clientListen));
     const options = { endpoints, acceptsLoss, without };
     note(`begins with ${JSON.stringify(options)}`);
-    for (const name of without) this.#world.laws.givenUp.add(name);
+    for (const name of without) this.#world.invariants.givenUp.add(name);
     try {
       await recover({ ...options, isDryRun: false, bumpRevision: null, timeoutMs: COMMAND_MS }, ports);
       note('has finished');
@@ -121,7 +121,7 @@ export class RecoverCommand {
   }
 
   #deliver(node: SimulatedNode, request: RecoveryRequest): Promise<SurvivorReport | QuorateError> {
-    const { kernel, laws } = this.#world;
+    const { kernel, invariants } = this.#world;
     const { listening, running } = node;
     const { step, ...fields } = request;
     const order = request.step === 'found' ? this.#orderFor(node, request) : null;
@@ -129,15 +129,15 @@ export class RecoverCommand {
       if (listening === null || running === null) return;
       const { self } = listening;
       const handle = async (): Promise<SurvivorReport | QuorateError> => {
-        if (order !== null) laws.orders.add(order);
+        if (order !== null) invariants.orders.add(order);
         try {
           const report = await running.survivor.handle(parseRecoveryRequest(step, JSON.stringify(fields)));
           if (self.isAlive && report.state.kind === 'retired')
-            laws.onRetired(report.member, report.clusterId);
+            invariants.onRetired(report.member, report.clusterId);
           return report;
         } catch (error) {
           if (!QuorateError.is(error)) throw error;
-          if (order !== null && error.code !== 'IO_FAILED') laws.orders.delete(order);
+          if (order !== null && error.code !== 'IO_FAILED') invariants.orders.delete(order);
           return error;
         } finally {
           self.openCalls -= 1;

@@ -22,7 +22,7 @@ import type { RunPlan } from '../plan/plan.ts';
 import { CarelessOperator } from './careless-operator.ts';
 import { ClusterHistories, type ClusterHistory } from './cluster-histories.ts';
 import { LastCopies } from './last-copies.ts';
-import { NEVER_RETURNS, RecoveryLaws } from './recovery-invariants.ts';
+import { NEVER_RETURNS, RecoveryInvariants } from './recovery-invariants.ts';
 import { RecoveryWriter } from './recovery-writer.ts';
 import { RECOVERS, WayBack, type WayBackWorld } from './way-back.ts';
 
@@ -38,7 +38,7 @@ export const RECOVERY_EVENTS = [
 
 const FOLLOW_WITHIN_MS = 20_000;
 
-export interface RecoveriesWorld extends Omit<WayBackWorld, 'laws' | 'histories' | 'operator'> {
+export interface RecoveriesWorld extends Omit<WayBackWorld, 'invariants' | 'histories' | 'operator'> {
   readonly plan: RunPlan;
   readonly random: RandomSource;
   readonly recording: HistorySink;
@@ -55,7 +55,7 @@ export class Recoveries {
   readonly operator: CarelessOperator;
   readonly copies: LastCopies;
   readonly #world: RecoveriesWorld;
-  readonly #laws: RecoveryLaws;
+  readonly #invariants: RecoveryInvariants;
   readonly #wayBack: WayBack;
   readonly #writers: readonly RecoveryWriter[];
   #probe: RestoredClusterClient | null = null;
@@ -63,13 +63,13 @@ export class Recoveries {
   constructor(world: RecoveriesWorld) {
     const now = (): number => world.kernel.now();
     const histories = new ClusterHistories(world.plan, world.firstHistory);
-    const laws = new RecoveryLaws(world.plan, histories, now);
+    const invariants = new RecoveryInvariants(world.plan, histories, now);
     this.#world = world;
     this.histories = histories;
-    this.#laws = laws;
+    this.#invariants = invariants;
     this.copies = new LastCopies(world.nodes, histories, now);
-    this.operator = new CarelessOperator({ ...world, laws }, world.random);
-    this.#wayBack = new WayBack({ ...world, laws, histories, operator: this.operator });
+    this.operator = new CarelessOperator({ ...world, invariants }, world.random);
+    this.#wayBack = new WayBack({ ...world, invariants, histories, operator: this.operator });
     this.#writers = Object.values(OPERATOR_HOSTS).map((host) => this.#createWriter(host));
   }
 
@@ -103,7 +103,7 @@ export class Recoveries {
     }
     const machine = node.running?.core?.machine;
     if (history.revisions === null && machine !== undefined) this.#onFirstState(history, machine);
-    if (world.isJudged()) this.#laws.observe(seen, node, history);
+    if (world.isJudged()) this.#invariants.observe(seen, node, history);
   }
 
   /** Call it regularly. Between the faults, the operator adds the nodes that have returned. @throws InvariantViolation */
@@ -129,16 +129,16 @@ export class Recoveries {
     if (leader !== null && this.#hasOneLineage(leader)) await this.#awaitWriters();
     for (const client of [...this.#writers, this.#probe]) client?.stop();
     world.count('runs of quorate recover', this.operator.commandCount);
-    world.count('recoveries without a loss', this.#laws.losslessCount);
+    world.count('recoveries without a loss', this.#invariants.losslessCount);
     if (world.isJudged()) world.count('rival successors', this.histories.current.length - 1);
     if (!hasRetired) return;
     await kernel.run(kernel.now() + CALL_MS + RESOLVE_MS);
     if (!world.isJudged()) return;
-    this.#laws.checkRegisters();
+    this.#invariants.checkRegisters();
     if (leader === null && this.copies.hasDestroyedData) return;
     if (leader === null)
-      this.#laws.fail(RECOVERS, 'no node has usable data, although no fault has destroyed any');
-    this.#laws.checkFinalState(leader);
+      this.#invariants.fail(RECOVERS, 'no node has usable data, although no fault has destroyed any');
+    this.#invariants.checkFinalState(leader);
     world.count('recoveries checked to the end');
     world.count('writes that only lost/ has', this.copies.checkServedOrReported(leader));
   }
@@ -160,7 +160,7 @@ export class Recoveries {
     world.count('successors founded');
     world.forkTolerant.creation.onClusterRestored(successor.id);
     world.onSuccessor();
-    if (world.isJudged()) this.#laws.onFounded(successor, founder);
+    if (world.isJudged()) this.#invariants.onFounded(successor, founder);
   }
 
   #onFirstState(history: ClusterHistory, machine: StateMachine): void {
@@ -170,13 +170,13 @@ export class Recoveries {
     if (succession === null) return;
     forkTolerant.views.onSuccessor(machine.revision, succession.revision);
     if (!isJudged()) return;
-    this.#laws.onFirstState(history, machine);
+    this.#invariants.onFirstState(history, machine);
     this.#probe?.stop();
     this.#probe = new RestoredClusterClient({
       driver: this.#connect(`probe-${cluster.slice(0, 8)}`, { cluster }),
       // The other clients follow the successor, and give these keys new deadlines.
       inheritance: { cluster, ...inheritedStateOf(machine), expiringKeys: [] },
-      invariant: this.#laws.restores,
+      invariant: this.#invariants.restores,
       recording: { kernel, fail: (error) => void (isJudged() && kernel.fail(error)) },
       aheadMs: (fromMs, toMs) => maxClockGainMs(plan, fromMs, toMs),
     });
@@ -194,12 +194,12 @@ export class Recoveries {
       draws,
       onAcknowledged: (write) => {
         this.copies.onAcknowledged(write.key);
-        if (isJudged()) this.#laws.onAcknowledged(write);
+        if (isJudged()) this.#invariants.onAcknowledged(write);
       },
-      onRegisterCall: (clusterId, call) => this.#laws.onRegisterCall(clusterId, call),
+      onRegisterCall: (clusterId, call) => this.#invariants.onRegisterCall(clusterId, call),
       onConflict: (message) => {
         if (isJudged() && this.histories.current.length === 1)
-          this.#laws.fail(NEVER_RETURNS, `${name} reports: ${message}`);
+          this.#invariants.fail(NEVER_RETURNS, `${name} reports: ${message}`);
       },
     });
   }

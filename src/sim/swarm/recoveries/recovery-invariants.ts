@@ -1,4 +1,4 @@
-/** The laws of a recovery. They are checked against the nodes' logs and states, and against what clients were told. */
+/** The invariants of a recovery. They are checked against the nodes' logs and states, and against what clients were told. */
 import type { StateMachine } from '../../../kv/index.ts';
 import type { DurableState, Entry, LogIndex, MemberId, Term } from '../../../raft/index.ts';
 import type { FailoverRecord, RecoveryRecord } from '../../../server/runtime/events/failover-recorder.ts';
@@ -42,8 +42,8 @@ interface Founding extends FoundingOrder {
   isLossless: boolean;
 }
 
-export class RecoveryLaws {
-  /** The laws that a successor shares with a restored cluster: tokens and leases. */
+export class RecoveryInvariants {
+  /** The invariants that a successor shares with a restored cluster: tokens and leases. */
   readonly restores: RestoreInvariants;
   /** The orders that no node has refused. */
   readonly orders = new Set<FoundingOrder>();
@@ -196,8 +196,8 @@ export class RecoveryLaws {
       if (machine === undefined || !hasKey(machine, key)) this.fail(WRITES_KEPT, `${key} is missing`);
   }
 
-  fail(law: string, detail: string): never {
-    throw new InvariantViolation(law, null, this.#now(), detail);
+  fail(invariant: string, detail: string): never {
+    throw new InvariantViolation(invariant, null, this.#now(), detail);
   }
 }
 

@@ -70,8 +70,8 @@ export class WayBack {
   }
 
   /** Runs the simulation until `findProblem` returns null. @throws InvariantViolation */
-  async until(law: string, withinMs: number, findProblem: () => string | null): Promise<void> {
-    const { kernel, laws, nodes, isJudged } = this.#world;
+  async until(invariant: string, withinMs: number, findProblem: () => string | null): Promise<void> {
+    const { kernel, invariants, nodes, isJudged } = this.#world;
     for (const sinceMs = kernel.now(); isJudged(); await kernel.run(kernel.now() + POLL_MS)) {
       const problem = findProblem();
       if (problem === null) return;
@@ -80,7 +80,7 @@ export class WayBack {
         const { clusterId, phase = 'down', waitingFor = '' } = running?.status() ?? {};
         return `\n  ${id} of ${clusterId} is ${phase} ${waitingFor}`;
       });
-      laws.fail(law, `after ${withinMs} ms, ${problem}${phases.join('')}`);
+      invariants.fail(invariant, `after ${withinMs} ms, ${problem}${phases.join('')}`);
     }
   }
 

@@ -107,7 +107,7 @@ describe('every single flipped bit of a directory', () => {
       const isOver = firstIndexOf(key) < 0 && position < image.records.size - 1;
       const bits = range((key.length + value.length) * 8).slice(isOver ? key.length * 8 : 0);
       const seen = await outcomes(image, bits, (copy, bit) => copy.flipRecordBit(position, bit));
-      expect([...seen].filter((each) => each !== 'CORRUPT' && each !== 'RECOVERING')).toEqual([]);
+      expect([...seen].filter((each) => each !== 'CORRUPT' && each !== 'REPAIRING')).toEqual([]);
     }
   });
 
@@ -169,10 +169,10 @@ describe('every single flipped bit of a snapshot', () => {
     }
   });
 
-  it('in both manifests makes opening fail with RECOVERING, because the start of the log is missing', async () => {
+  it('in both manifests makes opening fail with REPAIRING, because the start of the log is missing', async () => {
     const { image, ids } = await directoryWithSnapshots();
     for (const id of ids) image.flipFileBit(`snapshots/${id}.manifest`, 99);
-    expect(await outcome(image, null)).toBe('RECOVERING');
+    expect(await outcome(image, null)).toBe('REPAIRING');
   });
 
   it('in its data makes only the affected chunk unreadable', async () => {

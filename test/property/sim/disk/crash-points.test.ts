@@ -95,9 +95,9 @@ describe('a crash before, during and after every durable step', () => {
               at += 1;
               return at === crashAt ? how : null;
             });
-            const { lawful, genesis } = life;
+            const { allowedStates, genesis } = life;
             const found = await life.open();
-            expect(lawful).toContainEqual(found);
+            expect(allowedStates).toContainEqual(found);
             if (genesis !== null) expect(life.identity?.genesis).toEqual(genesis);
             life.goOnFrom(found ?? EMPTY);
             expect(await life.write({ cut: 2, sizes: [5, 9], newTerm: true })).toBe(true);

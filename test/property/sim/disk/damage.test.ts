@@ -79,8 +79,8 @@ describe('damage to a closed directory', () => {
         fc.pre(life.disk.damage(damage));
         expect(life.disk.injectedFaultCounts.of(damage.kind)).toBe(1);
         const { found, rejection } = await reopen(life);
-        if (rejection === null) expect(life.lawful).toContainEqual(found);
-        else expect(['CORRUPT', 'RECOVERING', 'FORMAT_UNSUPPORTED']).toContain(rejection);
+        if (rejection === null) expect(life.allowedStates).toContainEqual(found);
+        else expect(['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED']).toContain(rejection);
         const outcome = `${damage.kind}: ${rejection ?? 'harmless'}`;
         rejections.set(outcome, (rejections.get(outcome) ?? 0) + 1);
       }),
@@ -105,7 +105,7 @@ describe('damage to a closed directory', () => {
         const { found, rejection } = await reopen(life);
         if (rejection === null)
           expect(life.history.slice(-1 - unvouched(life.history))).toContainEqual(found);
-        else expect(['CORRUPT', 'RECOVERING']).toContain(rejection);
+        else expect(['CORRUPT', 'REPAIRING']).toContain(rejection);
       }),
       { numRuns: runs(200) },
     );
@@ -123,7 +123,7 @@ describe('damage to a closed directory', () => {
         life.crash('power cut');
         fc.pre(life.disk.damage({ kind: 'lost end', beyond: 1 }));
         const { rejection } = await reopen(life);
-        expect(rejection).toBe('RECOVERING');
+        expect(rejection).toBe('REPAIRING');
       }),
       { numRuns: runs(200) },
     );
@@ -162,7 +162,7 @@ describe('damage to a closed directory', () => {
         for (const step of after) await life.write(step);
         await life.close();
         life.disk.restore(backup, 'log');
-        expect((await reopen(life)).rejection).toBe('RECOVERING');
+        expect((await reopen(life)).rejection).toBe('REPAIRING');
       }),
       { numRuns: runs(40) },
     );
@@ -174,7 +174,7 @@ describe('damage to a closed directory', () => {
         const life = await livedThrough(seed, steps);
         life.crash('exit');
         fc.pre(life.disk.damage({ kind: 'lost batches', behind }));
-        expect((await reopen(life)).rejection).toBe('RECOVERING');
+        expect((await reopen(life)).rejection).toBe('REPAIRING');
       }),
       { numRuns: runs(100) },
     );
@@ -216,7 +216,7 @@ describe('damage to a directory with snapshots', () => {
       }),
       { numRuns: runs(150) },
     );
-    expect([...rejections].toSorted()).toEqual(['CORRUPT', 'RECOVERING', 'none']);
+    expect([...rejections].toSorted()).toEqual(['CORRUPT', 'REPAIRING', 'none']);
   });
 });
 
@@ -258,8 +258,8 @@ describe('a disk on which one operation fails', () => {
           life.crash('power cut');
           happened += life.disk.injectedFaultCounts.of(kind);
           const { found, rejection } = await reopen(life);
-          if (rejection === null) expect(life.lawful).toContainEqual(found);
-          else expect(['CORRUPT', 'RECOVERING']).toContain(rejection);
+          if (rejection === null) expect(life.allowedStates).toContainEqual(found);
+          else expect(['CORRUPT', 'REPAIRING']).toContain(rejection);
         }),
         { numRuns: runs(60) },
       );

@@ -84,7 +84,7 @@ async function countSteps(script: Script): Promise<number> {
 async function expectAllThere(life: SnapshotLife, found: Model | null): Promise<void> {
   if (found === null) throw new Error('nobody crashed it');
   const base = found.base.index;
-  expect(life.lawful.map((each) => behind(each, base))).toContainEqual(found);
+  expect(life.allowedStates.map((each) => behind(each, base))).toContainEqual(found);
   expect(life.directory.snapshots.manifests).toEqual(expect.arrayContaining([...life.keptBeside(found)]));
   expect(await life.readAll()).toBe(true);
 }

@@ -143,7 +143,7 @@ export class StorageLife {
   }
 
   /** All contents that the next process may find if no data was lost. */
-  get lawful(): readonly Model[] {
+  get allowedStates(): readonly Model[] {
     return [this.acknowledged, ...this.attempted];
   }
 

@@ -133,8 +133,8 @@ test('a client can connect with any certificate of the CA, also over TLS 1.2', a
   expect(await asked('/v1/kv/a', ours.keys('app', 'client'))).toBe('200 served, and stays');
 });
 
-test('without credentials, only health checks and the dashboard files are served, and WebSockets are refused', async () => {
-  for (const open of ['/livez', '/readyz?maxLagMs=5', '/startupz', '/leader', '/', '/dashboard/page.js']) {
+test('without credentials, only health checks and the console files are served, and WebSockets are refused', async () => {
+  for (const open of ['/livez', '/readyz?maxLagMs=5', '/startupz', '/leader', '/', '/console/page.js']) {
     expect(await asked(open, {})).toBe('200 served');
   }
   for (const closed of [

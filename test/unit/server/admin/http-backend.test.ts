@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import { NodeAccess } from '../../../../src/server/access/authentication/node-access.ts';
-import { DashboardOrigins } from '../../../../src/server/runtime/events/console-origins.ts';
+import { ConsoleOrigins } from '../../../../src/server/runtime/events/console-origins.ts';
 import { HttpBackend } from '../../../../src/server/admin/backend.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/core/loop-types.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
@@ -60,7 +60,7 @@ function requests(
         since: () => ({ uptimeMs: 0, events: [], load: [], bucketsMs: [] }),
         log: { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} },
         problems: new Map(),
-        dashboardOrigins: new DashboardOrigins(false),
+        consoleOrigins: new ConsoleOrigins(false),
       },
     },
     DEFAULT_LIMITS,

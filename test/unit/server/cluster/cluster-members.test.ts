@@ -211,7 +211,7 @@ function responseOf(question: Partial<JoinRequest>): PeerMessage {
 
 test.each([
   ['is a member passes', { nodeId: 'n4', incarnation: incarnationOf('n4') }, { type: 'admitted', index: 40 }],
-  ['was removed fails with EPOCH_FENCED', {}, { code: 'EPOCH_FENCED' }],
+  ['was removed fails with MEMBER_REPLACED', {}, { code: 'MEMBER_REPLACED' }],
   [
     'joined after the newest known membership change fails with UNAVAILABLE',
     { memberSince: 45 },

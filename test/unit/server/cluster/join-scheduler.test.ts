@@ -111,13 +111,13 @@ test('a node stops asking to be admitted when its new cluster has been formed', 
 });
 
 test('with slow heartbeats, a node that is refused as already running retries for longer before it fails', () => {
-  const response: PeerMessage = { type: 'reject', code: 'INCARNATION_FENCED', message: 'n1 runs already' };
+  const response: PeerMessage = { type: 'reject', code: 'MEMBER_RUNNING', message: 'n1 runs already' };
   // With a heartbeat interval of a second, a dead link is detected after 10 to 30 s (link-tuning.ts).
   const n1 = new Asking(response, { buildRequest: () => QUESTION, everyMs: 5 * 4_000 });
   n1.clock.advance(30_000);
   expect(n1.failures).toEqual([]);
   n1.clock.advance(30_000);
-  expect(n1.failures).toContain('INCARNATION_FENCED');
+  expect(n1.failures).toContain('MEMBER_RUNNING');
 });
 
 test('a node whose version is too old for the cluster fails at once with PROTOCOL_MISMATCH', () => {

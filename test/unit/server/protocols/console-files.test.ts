@@ -65,7 +65,7 @@ async function statusOf(path: string): Promise<number> {
   return (await fetch(`${base}${path}`)).status;
 }
 
-test('a browser gets the dashboard with a strict content security policy, and curl gets the list of routes', async () => {
+test('a browser gets the console with a strict content security policy, and curl gets the list of routes', async () => {
   const page = await fetch(base, { headers: { accept: 'text/html,*/*;q=0.8' } });
   expect(page.headers.get('content-type')).toBe('text/html; charset=utf-8');
   const policy = page.headers.get('content-security-policy') ?? '';
@@ -78,10 +78,10 @@ test('a browser gets the dashboard with a strict content security policy, and cu
   expect(await (await fetch(base)).text()).toContain('GET    /v1/status');
 });
 
-test('only files of the dashboard are served, whatever path is requested', async () => {
-  expect(await statusOf('/dashboard/style.css')).toBe(200);
-  expect(await statusOf('/dashboard/main.ts')).toBe(404);
-  expect(await statusOf('/dashboard/%2e%2e/server/node.ts')).toBe(404);
+test('only files of the console are served, whatever path is requested', async () => {
+  expect(await statusOf('/console/style.css')).toBe(200);
+  expect(await statusOf('/console/main.ts')).toBe(404);
+  expect(await statusOf('/console/%2e%2e/server/node.ts')).toBe(404);
 });
 
 test('/v1/events returns the events since a given time, with a CORS header for the requesting page', async () => {

@@ -1,7 +1,7 @@
 /**
  * Checks access over HTTP: every path and method of a node, for every kind of client. Add new paths here.
  *
- *                                        health, dashboard   reads   changes
+ *                                        health, console   reads   changes
  *   no TLS   a program                   yes                 yes     yes
  *            a page of a member          GET                 GET     no
  *            any other page              no                  no      no       embedded resources: reads, if the browser does not mark them
@@ -41,9 +41,9 @@ const KEYS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
 /** The allowed methods by path. */
 const OPEN: Readonly<Record<string, readonly string[]>> = {
   '/': READ,
-  '/dashboard/page.js': READ,
-  '/dashboard/style.css': READ,
-  '/dashboard/icon.svg': READ,
+  '/console/page.js': READ,
+  '/console/style.css': READ,
+  '/console/icon.svg': READ,
   '/livez': READ,
   '/readyz': READ,
   '/readyz/linearizable_read': READ,

@@ -15,6 +15,6 @@ test('an inspection reports a node that waits to recover lost data, with the rea
   await using place = await openOfflineDirectory(folder);
   expect(await checkNodeCanStart(place)).toMatchObject({
     verdict: 'rejected',
-    error: { code: 'RECOVERING', message: expect.stringContaining('a block is gone') },
+    error: { code: 'REPAIRING', message: expect.stringContaining('a block is gone') },
   });
 });

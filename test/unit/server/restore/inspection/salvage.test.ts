@@ -107,9 +107,9 @@ test('a log that has lost entries is refused as the last copy, even after a node
   const folder = await survivor();
   const names = await readdir(path.join(folder, 'log'));
   for (const name of names) if (name.endsWith('.log')) await truncate(path.join(folder, 'log', name), 0);
-  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'RECOVERING' });
+  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'REPAIRING' });
   await change(folder, (directory) => directory.replaceWithEmpty('its log is empty'));
-  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'RECOVERING' });
+  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'REPAIRING' });
 });
 
 test('a node with a wrong state is not accepted as the last copy', async () => {

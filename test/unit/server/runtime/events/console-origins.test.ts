@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { DashboardOrigins } from '../../../../../src/server/runtime/events/console-origins.ts';
+import { ConsoleOrigins } from '../../../../../src/server/runtime/events/console-origins.ts';
 import {
   checkRequestHeaders,
   checkUpgradeHeaders,
 } from '../../../../../src/transport/listener/header-checks.ts';
 
-const pages = new DashboardOrigins(false);
+const pages = new ConsoleOrigins(false);
 pages.addMember('n1', '10.0.0.1:7400');
 pages.addMember('n2', 'Node-2.example.org:80');
 pages.addMember('n3', '127.0.0.1:7420');
@@ -28,7 +28,7 @@ test.each([
 });
 
 test('a page that was loaded without TLS cannot read from nodes with TLS', () => {
-  const secure = new DashboardOrigins(true);
+  const secure = new ConsoleOrigins(true);
   secure.addMember('n1', '10.0.0.1:7400');
   expect(['https', 'http'].map((scheme) => secure.isAllowed(`${scheme}://10.0.0.1:7400`))).toEqual([
     true,
@@ -72,5 +72,5 @@ test.each([
 });
 
 test('a page without TLS is not the console of a node with TLS, even under its name', () => {
-  expect(new DashboardOrigins(true).isConsole('http://n1:7400', 'n1:7400', () => true)).toBe(false);
+  expect(new ConsoleOrigins(true).isConsole('http://n1:7400', 'n1:7400', () => true)).toBe(false);
 });
