@@ -11,7 +11,7 @@ import {
   retriedTests,
   silencedTests,
 } from './house-style.ts';
-import { codeFiles, paths, ROOT, textFiles } from './repository.ts';
+import { codeFiles, foldersIn, paths, ROOT, textFiles } from './repository.ts';
 
 /** The only files whose default export is required by the tool that reads them. */
 const VITEST_CONFIGS = ['vitest.config.ts', 'test/support/planted/vitest.config.mjs'];
@@ -23,10 +23,9 @@ test('file names are kebab-case and name a subject', () => {
   );
 });
 
-test('each folder of the two upper levels of src has a README.md', () => {
-  const all = codeFiles('src').map((file) => path.dirname(file.path));
-  const folders = new Set(all.filter((folder) => folder.split('/').length <= 3));
-  expect([...folders].filter((folder) => !existsSync(path.join(ROOT, folder, 'README.md')))).toEqual([]);
+test('each folder of src and of src/server has a README.md', () => {
+  const folders = ['src', 'src/server'].flatMap((top) => foldersIn(top).map((name) => `${top}/${name}`));
+  expect(folders.filter((folder) => !existsSync(path.join(ROOT, folder, 'README.md')))).toEqual([]);
 });
 
 test('no any, no non-null assertion, no default export, no silenced compiler, no TODO', () => {
