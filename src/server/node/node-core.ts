@@ -332,6 +332,7 @@ export class NodeCore implements RunningCore {
       sendToPeer: (peer, message) => this.#sendToPeer(peer, message),
       sendToClient: (connection, message) => {
         if (this.#trace !== undefined) traceResponse(this.#trace, connection, message);
+        this.#tap?.responded(connection, message);
         this.#effects.sendToClient(connection, message);
       },
       responseMemory: this.#effects.responseMemory,

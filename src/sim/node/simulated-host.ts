@@ -28,6 +28,7 @@ import type {
   Caller,
   NodeHandlers,
 } from '../../server/runtime/host/listening.ts';
+import type { LoopContract } from '../invariants/service/loop-contract.ts';
 
 /** Limits and settings that replace the production defaults in a simulated node. */
 export interface NodeTuning {
@@ -248,6 +249,7 @@ export function incarnationAt(position: number): string {
 export function createLoopObserver(
   member: () => MemberId,
   observe: HostEnvironment['observe'],
+  contract: LoopContract,
   source: {
     /** null while the node serves nothing, for example because its disk is stalled. */
     digest(): string | null;
@@ -255,7 +257,13 @@ export function createLoopObserver(
   },
 ): LoopObserver {
   return {
-    restored: (last) => observe({ type: 'restored', node: member(), last, digest: source.digest() ?? '' }),
+    restored: (last) => {
+      contract.restarted();
+      observe({ type: 'restored', node: member(), last, digest: source.digest() ?? '' });
+    },
+    requested: (connection, message) => contract.requested(connection, message),
+    responded: (connection, response) => contract.responded(connection, response),
+    disconnected: (connection) => contract.disconnected(connection),
     drained: ({ messages, persist }: RaftOutput) => {
       const node = member();
       for (const message of messages) observe({ type: 'sent', node, message });
@@ -273,6 +281,7 @@ export function createLoopObserver(
       if (applied !== undefined) observe({ type: 'answered', node: member(), applied, ageMs });
     },
     turned: () => {
+      contract.turned();
       const status = source.status();
       if (status !== null) observe({ type: 'turned', node: member(), status });
     },

@@ -17,12 +17,13 @@ import { SimulatedDisk } from '../disk/index.ts';
 import type { DiskWriteStage, ProcessDisk } from '../disk/index.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
-import type { Observation } from '../invariants/model/invariant.ts';
+import { InvariantViolation, type Observation } from '../invariants/model/invariant.ts';
 import type { Network } from '../network/network.ts';
 import { SimulatedProcess } from './simulated-process.ts';
 import { incarnationAt, createLoopObserver, simulatedHost } from './simulated-host.ts';
 import type { NodeTuning } from './simulated-host.ts';
 import type { Authentication, NodeHandlers } from '../../server/runtime/host/listening.ts';
+import { LoopContract } from '../invariants/service/loop-contract.ts';
 
 const MEMBER_CHANGE_TIMEOUT_MS = 1_000;
 
@@ -47,6 +48,7 @@ interface NodeProcess {
   readonly self: SimulatedProcess;
   readonly disk: ProcessDisk;
   readonly running: RunningNode;
+  readonly contract: LoopContract;
   /** The highest feature level (version of the wire and storage formats) that this process supports. */
   readonly maxLevel: number;
 }
@@ -64,6 +66,8 @@ export class SimulatedNode {
   member: MemberId;
   /** False until a process has opened a data directory. Until then `member` is only a prediction. */
   hasOpened = false;
+  /** When the node last ended a turn without an open request, and without a proposal or read in progress. */
+  idleAtMs = 0;
   readonly settings: NodeSettings;
   readonly disk: SimulatedDisk;
   /**
@@ -204,10 +208,19 @@ export class SimulatedNode {
     const observe = (observation: Observation): void => {
       if (!self.isAlive) return;
       this.#world.observe(observation);
-      if (isReady || observation.type !== 'turned' || !isCoreReady(this.running?.core ?? null)) return;
+      if (observation.type !== 'turned') return;
+      const core = this.running?.core ?? null;
+      if (core?.loop.openRequests === 0 && core.loop.pendingCount === 0) this.idleAtMs = kernel.now();
+      if (isReady || !isCoreReady(core)) return;
       isReady = true;
       for (const listener of this.onReady) listener();
     };
+    const contract = new LoopContract({
+      now: self.clock.now,
+      violated: (invariant, detail) => {
+        if (self.isAlive) kernel.fail(new InvariantViolation(invariant, this.id, kernel.now(), detail));
+      },
+    });
     const host = simulatedHost(self, {
       ...this.#tuning,
       levels: this.levels,
@@ -225,7 +238,7 @@ export class SimulatedNode {
       onListening: (handlers, authentication) => {
         this.#listening = { self, handlers, authentication };
       },
-      tap: createLoopObserver(() => this.member, observe, {
+      tap: createLoopObserver(() => this.member, observe, contract, {
         digest: () => this.running?.core?.machine.digest() ?? null,
         status: () => {
           if (!this.#stopping) self.usesPromises = false;
@@ -234,7 +247,7 @@ export class SimulatedNode {
       }),
     });
     const running = new RunningNode(this.settings, this.#logger(), host);
-    const process: NodeProcess = { self, disk, running, maxLevel: this.levels.max };
+    const process: NodeProcess = { self, disk, running, contract, maxLevel: this.levels.max };
     this.#process = process;
     this.#world.note(() => `${this.id} starts (start number ${this.#starts})`);
     kernel.expectMicrotasks();
@@ -260,6 +273,7 @@ export class SimulatedNode {
     this.#stopping = true;
     process.self.usesPromises = true;
     process.self.run(() => {
+      process.contract.stopRequested();
       process.running.stop().then(
         () => this.#onProcessExit(process, null),
         // The shutdown can fail, because its final disk write is subject to disk faults like any other write.

@@ -27,7 +27,7 @@ import { BY_DEADLINE, RESOLVE_MS } from '../workload/recording/call-recorder.ts'
 import type { HistorySink } from '../workload/recording/call-recorder.ts';
 import { ForkTolerantChecks } from './checks/fork-tolerant-checks.ts';
 import { ForkAudit } from './checks/fork-audit.ts';
-import { checkAllLeasesEnded, checkLocksReleased } from './checks/final-checks.ts';
+import { checkAllLeasesEnded, checkLocksReleased, checkNothingPending } from './checks/final-checks.ts';
 import {
   checkMemberChangesDone,
   maxMemberChangeMs,
@@ -493,6 +493,7 @@ class Simulation {
   /** Checks the final state of a cluster that must have recovered by itself. Returns false for any other cluster. */
   async #checkRecovery(): Promise<boolean> {
     if (!this.#recheckIntactMajority()) return false;
+    const restFromMs = this.kernel.now();
     this.#availability.beginFinalCheck(this.#members);
     await this.kernel.run(this.kernel.now() + 4 * this.#plan.timing.maxElectionTimeoutMs);
     if (!this.#recheckIntactMajority()) return false;
@@ -500,6 +501,7 @@ class Simulation {
     this.#damaged.checkRepaired(this.#members, this.kernel.now());
     this.#availability.checkAllServed();
     this.#singleHistory.liveness.check(this.kernel.now());
+    checkNothingPending(this.#members, restFromMs, this.kernel.now());
     checkAllLeasesEnded(this.#members, this.kernel.now());
     checkLocksReleased(this.#members, this.#locks);
     return true;

@@ -19,6 +19,7 @@ interface ClientConnectionsOptions
     | 'maxOpenRequestBytes'
     | 'auditedWrites'
     | 'auditedReads'
+    | 'tap'
   > {
   readonly members: MemberDirectory;
 }

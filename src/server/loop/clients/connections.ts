@@ -54,6 +54,7 @@ import { Watches } from '../watches/watches.ts';
 import type { WritePath } from '../writes/write-path.ts';
 import type { Timer } from '../../scheduling/timer-queue.ts';
 import { responseBytes } from '../../../ops/response-size.ts';
+import type { LoopObserver } from '../../runtime/host/node-host.ts';
 
 /** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 30_000;
@@ -84,6 +85,7 @@ export class ClientConnections {
   readonly #identity: NodeIdentity;
   readonly #limits: NodeLimits;
   readonly #meters: NodeMetrics;
+  readonly #tap: LoopObserver | undefined;
   readonly #requests: RequestTable;
   readonly #audit: RequestAuditor | null;
   readonly #admission: AdmissionControl;
@@ -116,6 +118,7 @@ export class ClientConnections {
     this.#identity = options.identity;
     this.#limits = options.limits;
     this.#meters = options.meters;
+    this.#tap = options.tap;
     this.#requests = new RequestTable(options.limits.principalWeights, (request) =>
       this.#audit?.recordAbandoned(request),
     );
@@ -219,6 +222,7 @@ export class ClientConnections {
   onClosed(connection: ConnectionId): void {
     const client = this.#clients.get(connection);
     if (client !== undefined) this.#reads.throttle.removeConnection(client);
+    this.#tap?.disconnected(connection);
     this.#clients.delete(connection);
     this.#requests.closeConnection(connection);
     this.watches.closeConnection(connection);
@@ -258,6 +262,7 @@ export class ClientConnections {
       if (!client.isHandshakeDone && !client.isLocal && message.type !== 'hello') {
         return this.#closeWithError(connection, 'FRAME_INVALID', 'the first message must be hello');
       }
+      this.#tap?.requested(connection, message);
       switch (message.type) {
         case 'hello':
           if (!this.#handleHello(connection, message)) return;

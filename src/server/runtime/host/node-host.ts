@@ -2,6 +2,7 @@
  * The node's interface to its machine: time, randomness, disk and network. The node accesses these only through this
  * interface. `machineHost` implements it for a real machine, and the simulator has its own implementation.
  */
+import type { ApiResponse } from '../../../api/connection.ts';
 import type { MemoryOptions } from '../../../kv/rows/memory-options.ts';
 import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
@@ -9,7 +10,7 @@ import type { RaftOutput } from '../../../raft/contract/io.ts';
 import type { Millis, LogPosition } from '../../../raft/contract/types.ts';
 import type { DataDirectory } from '../../../storage/index.ts';
 import type { Cancel, Clock, DialPeer } from '../../../transport/index.ts';
-import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
+import type { ReadLevel, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { VersionRange } from '../../../wire/versions.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { RequestDiagnosticsChannel } from '../metrics/node-metrics.ts';
@@ -123,6 +124,10 @@ export interface HostClock extends Clock {
 export interface LoopObserver {
   /** Called once before the event loop starts, with the last log entry that the restored state machine contains. */
   restored(last: LogPosition): void;
+  /** Called before the loop handles a client's message. */
+  requested(connection: number, message: ReceivedMessage): void;
+  responded(connection: number, response: ApiResponse): void;
+  disconnected(connection: number): void;
   drained(output: RaftOutput): void;
   /** Called after the state machine has applied the entry. */
   applied(entry: Entry): void;

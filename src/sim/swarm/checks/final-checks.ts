@@ -64,6 +64,7 @@ export function runFinalChecks(
     return { index: entry.index, term: entry.term, ...times, ...content };
   });
   const log = entries.filter((_, place) => committed[place]?.entry.kind === 'command');
+  checkClusterTime(log, nowMs);
   const { stateLimits } = plan;
   const { rejectionAt, counts } = checkByteLimits(log, stateLimits, nowMs);
   const { verdict, report } = checkLinearizability(history, log, {
@@ -84,6 +85,13 @@ export function runFinalChecks(
   return { leases, limitEvents: counts };
 }
 
+function checkClusterTime(log: readonly ProposedEntry[], nowMs: number): void {
+  const early = log.find(({ clusterTimeMs }, at) => clusterTimeMs < (log[at - 1]?.clusterTimeMs ?? 0));
+  if (early === undefined) return;
+  const detail = `entry ${early.index} has an earlier time than the entry before it`;
+  throw new InvariantViolation('cluster time never goes back', null, nowMs, detail);
+}
+
 function overlapMs(faultFree: FaultFreePeriod, fromMs: number, toMs: number): number {
   return Math.max(0, Math.min(toMs, faultFree.untilMs) - Math.max(fromMs, faultFree.fromMs));
 }
@@ -100,6 +108,19 @@ export function checkAllLeasesEnded(nodes: readonly SimulatedNode[], nowMs: numb
     const keys = running?.core?.machine.expiringKeyCount ?? 0;
     if (keys > 0)
       throw new InvariantViolation(KEY_EXPIRES_ON_TIME, id, nowMs, `${keys} keys have not expired`);
+  }
+}
+
+/**
+ * Checks that every node has been idle since its clients stopped at `sinceMs`. It need not be idle now, because nodes
+ * make requests of their own.
+ */
+export function checkNothingPending(nodes: readonly SimulatedNode[], sinceMs: number, nowMs: number): void {
+  for (const { id, running, idleAtMs } of nodes) {
+    const loop = running?.core?.loop;
+    if (loop === undefined || idleAtMs >= sinceMs) continue;
+    const detail = `${loop.openRequests} requests are open, and ${loop.pendingCount} proposals or reads are in progress`;
+    throw new InvariantViolation('nothing is pending at rest', id, nowMs, detail);
   }
 }
 
