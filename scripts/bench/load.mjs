@@ -52,10 +52,7 @@ const DRIVERS = {
   etcd3: () => import('./drivers/etcd3.mjs'),
   level: () => import('./drivers/level.mjs'),
   quorate: () => import('./drivers/quorate.mjs'),
-  redis: () => import('./drivers/redis.mjs'),
   rules: () => import('./drivers/quorate-user.mjs'),
-  zookeeper: () => import('./drivers/zookeeper.mjs'),
-  nats: () => import('./drivers/nats.mjs'),
 };
 
 /** The requests of one order. */

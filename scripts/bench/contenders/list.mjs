@@ -32,10 +32,7 @@ import { GO } from '../../../test/support/programs/go-programs.mjs';
 import { THIS_CHECKOUT } from '../checkout.mjs';
 import { etcdGenerator, startEtcd } from './etcd.mjs';
 import { startCopies, startEcho, startLevel } from './baselines.mjs';
-import { startNats } from './nats.mjs';
 import { startQuorate } from './quorate.mjs';
-import { startRedis } from './redis.mjs';
-import { startZookeeper } from './zookeeper.mjs';
 
 /** The contenders that depend on no option. @type {Readonly<Record<string, Contender>>} */
 export const CONTENDERS = {
@@ -45,29 +42,6 @@ export const CONTENDERS = {
     requires: [],
     workloads: ['W3', 'R2'],
     start: () => startQuorate({ hasRules: true }),
-  },
-  zookeeper: {
-    about: 'three nodes, linearizable gets as `sync` and `getData`',
-    requires: [
-      { program: '/usr/bin/java', packages: ['default-jre-headless'] },
-      { program: '/usr/share/java/zookeeper.jar', packages: ['zookeeper'] },
-    ],
-    // ZooKeeper's watches report one change each, without values.
-    workloads: ['W1', 'W2', 'W3', 'R1', 'R2', 'R3', 'M1', 'V1', 'F1', 'S1', 'B1', 'O1'],
-    start: startZookeeper,
-  },
-  nats: {
-    about:
-      'JetStream key-value on three nodes; **does not sync each write**, reads do not contact a majority',
-    requires: [{ program: '/usr/sbin/nats-server', packages: ['nats-server'] }],
-    workloads: ['W1', 'W2', 'W3', 'R1', 'R2', 'R3', 'M1', 'V1', 'F1', 'O1'],
-    start: startNats,
-  },
-  redis: {
-    about: 'one node, `appendfsync always`, not replicated',
-    requires: [{ program: '/usr/bin/redis-server', packages: ['redis-server'] }],
-    workloads: ['W1', 'W2', 'W3', 'R1', 'R2', 'M1', 'V1'],
-    start: startRedis,
   },
   echo: {
     about: 'a bare `ws` echo, for comparison',
