@@ -43,3 +43,6 @@ jobs:
           echo "QUORATE_SEED=$seed" >> "$GITHUB_ENV"
           echo "To repeat this run: QUORATE_SEED=$seed npm run test:full -- --strict" | tee -a "$GITHUB_STEP_SUMMARY"
       - run: npm run test:full -- --strict
+      # The tests have built the package.
+      - run: node scripts/campaigns/bit-flips.mjs
+      - run: node scripts/campaigns/file-damage.mjs

@@ -1,7 +1,7 @@
 /**
  * Runs the attacks of test/support/attacks/kinds/ at full size against a cluster with default settings:
  *
- *   node scripts/campaigns/attacks.mjs                                       all attacks
+ *   node scripts/campaigns/attacks.mjs                                    all attacks
  *   node scripts/campaigns/attacks.mjs mutated-messages --seconds 3600    one attack; those with random input run for this time
  *   node scripts/campaigns/attacks.mjs --anonymous                        against nodes with TLS, without a certificate or token
  *

@@ -1,5 +1,5 @@
 /**
- * Measures how long an election has no leader: `node scripts/campaigns/elections.mjs [-- ROUNDS]`. There are a hundred candidates in ten
+ * Measures how long an election has no leader: `node scripts/campaigns/elections.mjs [ROUNDS]`. There are a hundred candidates in ten
  * processes. Each round kills or pauses the leader's process, and every second round also the leader of the cluster.
  * Fails if two candidates had the same token, if one wrote after its successor, or if the next leader needed more than
  * the lease's TTL plus two election timeouts.

@@ -1,5 +1,5 @@
 /**
- * Measures how long clients notice the end of a leader. `node scripts/campaigns/failover.mjs [-- TRIALS]` prints the distribution over 20
+ * Measures how long clients notice the end of a leader. `node scripts/campaigns/failover.mjs [TRIALS]` prints the distribution over 20
  * trials of kill -9 (time to the first acknowledged write) and of a graceful stop (the slowest write during it).
  */
 import { connect } from 'quorate';
@@ -10,7 +10,7 @@ import { killLeaderTrial, stopLeaderTrial } from '../../test/support/trials/fail
 
 const trials = Number(process.argv[2] ?? 20);
 if (!Number.isInteger(trials) || trials < 1) {
-  process.stderr.write('usage: node scripts/campaigns/failover.mjs [-- TRIALS]\n');
+  process.stderr.write('usage: node scripts/campaigns/failover.mjs [TRIALS]\n');
   process.exit(2);
 }
 
