@@ -118,7 +118,7 @@ const requiredInBrowsers = await bundle({
   target: 'es2022',
 });
 
-for (const folder of ['client', 'client/msgpack', 'server', 'testing', 'sim'])
+for (const folder of ['client', 'client/msgpack', 'server', 'testing'])
   await writeRequirable(path.join(ROOT, 'dist', folder));
 
 // TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of `quorate` can

@@ -1,25 +1,15 @@
-/** The exports of `quorate/simulator`: the simulator, its virtual-time event loop, and the correctness checkers. */
+/** What `quorate sim`, the tests and the campaigns use of the simulator. It is not a public API. */
 export { auditSessions } from './audits/session-audit.ts';
-export type { SessionAudit, SessionAuditOptions } from './audits/session-audit.ts';
-export { Kernel } from './kernel/kernel.ts';
-export type { Cancel } from './kernel/kernel.ts';
-export { RandomSource } from './kernel/random.ts';
-export type { RandomStream } from './kernel/random.ts';
-export { TraceHash } from './kernel/trace-hash.ts';
-export { Invariants } from './invariants/all-invariants.ts';
+export type { SessionAuditOptions } from './audits/session-audit.ts';
 export { InvariantViolation } from './invariants/model/invariant.ts';
-export type { Invariant, Observation } from './invariants/model/invariant.ts';
-export * from './linearizability/index.ts';
 export { runSeed, RunTotals } from './swarm/run-seed.ts';
-export type { SeedOptions, SeedVerdict } from './swarm/run-seed.ts';
+export type { SeedVerdict } from './swarm/run-seed.ts';
 export { FAULT_KINDS } from './swarm/plan/faults.ts';
-export type { ScheduledFault, FaultSpec, FaultKind } from './swarm/plan/faults.ts';
+export type { ScheduledFault, FaultKind } from './swarm/plan/faults.ts';
 export { failureSignature, minimise, withFaults } from './swarm/minimise.ts';
-export type { MinimalFaults } from './swarm/minimise.ts';
 export { drawPlan } from './swarm/plan/draw-plan.ts';
 export type { PlanOptions } from './swarm/plan/draw-plan.ts';
 export type { RunPlan } from './swarm/plan/plan.ts';
 export { runPlan } from './swarm/run-plan.ts';
-export type { RunOptions } from './swarm/simulation.ts';
 export { LIFECYCLE_EVENTS } from './swarm/run-result.ts';
 export type { RunResult } from './swarm/run-result.ts';

@@ -44,7 +44,7 @@ test('the package contains only files that are executed or read', () => {
 });
 
 /**
- * The simulator has simulated disks and networks with faults (`quorate/simulator`). A real node must not contain any code
+ * The simulator has simulated disks and networks with faults (`quorate sim`). A real node must not contain any code
  * for faults.
  */
 test('the package contains no tests, planted bugs or failpoints', async () => {
@@ -112,17 +112,11 @@ test('publint reports no problem', async () => {
 });
 
 test('only the public entry points can be imported', async () => {
-  const entries = [
-    'quorate',
-    'quorate/server',
-    'quorate/testing',
-    'quorate/simulator',
-    'quorate/msgpack',
-    'quorate/package.json',
-  ];
+  const entries = ['quorate', 'quorate/server', 'quorate/testing', 'quorate/msgpack', 'quorate/package.json'];
   const hidden = [
     'quorate/client',
     'quorate/wire',
+    'quorate/simulator',
     'quorate/dist/client/index.js',
     'quorate/src/client/index.ts',
   ];
@@ -203,9 +197,8 @@ test('programs that are compiled to CommonJS or to modules find the types in the
     import { connect, QuorateError, type Db } from 'quorate';
     import { startNode } from 'quorate/server';
     import { msgpack } from 'quorate/msgpack';
-    import { runSeed } from 'quorate/simulator';
     import { startTestCluster } from 'quorate/testing';
-    export const parts: readonly unknown[] = [startNode({ id: 'a', data: 'a' }), startTestCluster, runSeed, msgpack<Date>()];
+    export const parts: readonly unknown[] = [startNode({ id: 'a', data: 'a' }), startTestCluster, msgpack<Date>()];
     export async function open(): Promise<Db> {
       const db = await connect('quorate://127.0.0.1:1', { lazy: true });
       const { revision }: { readonly revision: number } = await db.put('a', 'b');
@@ -249,10 +242,7 @@ test('the types of an embedded node require those of Node.js, and no others', {
   const types = path.join(installed.folder, 'node_modules/@types');
   await mkdir(types, { recursive: true });
   await symlink(path.join(ROOT, 'node_modules/@types/node'), path.join(types, 'node'));
-  await installed.write(
-    'server.ts',
-    `export * from 'quorate/server';\nexport * from 'quorate/testing';\nexport * as simulator from 'quorate/simulator';`,
-  );
+  await installed.write('server.ts', `export * from 'quorate/server';\nexport * from 'quorate/testing';`);
   const compilerOptions = {
     strict: true,
     skipLibCheck: false,

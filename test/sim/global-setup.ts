@@ -4,7 +4,7 @@ import { Build } from '../support/planted/build.mjs';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** The path of `quorate/simulator` in that build. */
+    /** The path of `sim/index.js` in that build. */
     readonly soundEntry: string;
   }
 }

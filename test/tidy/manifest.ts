@@ -2,14 +2,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 
 /** The public entry points of the package. Add a new one here first. */
-export const ENTRY_POINTS: readonly string[] = [
-  '.',
-  './server',
-  './testing',
-  './simulator',
-  './msgpack',
-  './package.json',
-];
+export const ENTRY_POINTS: readonly string[] = ['.', './server', './testing', './msgpack', './package.json'];
 
 const EXACT = /^\d+\.\d+\.\d+(?:-[\w.]+)?$/u;
 

@@ -14,7 +14,7 @@ import { editedSources, ROOT } from './edits.mjs';
 const RELATIVE_IMPORT = /(\b(?:from|import)\b\s*\(?\s*["']\.[^"']*)\.ts(["'])/gu;
 
 export class Build {
-  /** The copy's `quorate/simulator`. */
+  /** The copy's `sim/index.js`. */
   entry;
   /** The copy's command line. */
   main;

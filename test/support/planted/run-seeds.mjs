@@ -38,7 +38,7 @@ export class SeedProcess {
   #ended;
   #complaint = '';
 
-  /** @param {string} entry `quorate/simulator` of a build */
+  /** @param {string} entry `sim/index.js` of a build */
   constructor(entry) {
     const args = [`--max-old-space-size=${MAX_HEAP_MB}`, '--max-semi-space-size=64', CHILD, entry];
     this.#child = spawn(process.execPath, args);
