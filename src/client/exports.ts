@@ -10,7 +10,6 @@ export type {
 export { json } from './arguments/codec.ts';
 export type { Codec } from './arguments/codec.ts';
 export type { FenceOptions, LockToken, LockIdentifier } from './arguments/options.ts';
-export type { Barrier, Gate } from './coordination/barrier.ts';
 export type { CampaignOptions, Election, Leadership } from './coordination/election.ts';
 export type { LockHandle, LockOptions } from './coordination/lock-handle.ts';
 export type {

@@ -4,7 +4,6 @@ import type { Key } from './arguments/keys.ts';
 import type { KeyspaceView } from './arguments/keyspace-view.ts';
 import type { CallOptions, GrantOptions, LockToken } from './arguments/options.ts';
 import { printAs } from './arguments/print.ts';
-import { Barrier, Gate } from './coordination/barrier.ts';
 import { Election } from './coordination/election.ts';
 import { Fences, type VerifyResult } from './coordination/fences.ts';
 import {
@@ -30,7 +29,7 @@ import type { Leases } from './leases/leases.ts';
 const NO_OPTIONS = {};
 
 /**
- * The keys, locks, elections, semaphores, barriers and queues whose names begin with a prefix. A client is the namespace
+ * The keys, locks, elections, semaphores and queues whose names begin with a prefix. A client is the namespace
  * with the empty prefix. `In` is the type of the values that writes accept, and `Out` is the type of `entry.value`.
  */
 export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> {
@@ -145,17 +144,6 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
   /** Returns a lock that up to `permits` programs can hold at once. All programs must pass the same `permits`. */
   semaphore(name: string, permits: number): Semaphore {
     return new Semaphore(this.#context, this.#view.fullName('semaphore', name), permits);
-  }
-
-  /**
-   * With `parties`, returns a barrier at which that many programs wait for each other. Without `parties`, returns a
-   * gate at which programs wait while any program holds it closed.
-   */
-  barrier(name: string): Gate;
-  barrier(name: string, parties: number): Barrier;
-  barrier(name: string, parties?: number): Gate | Barrier {
-    const full = this.#view.fullName('barrier', name);
-    return parties === undefined ? new Gate(this.#context, full) : new Barrier(this.#context, full, parties);
   }
 
   /** Returns a work queue, whose payloads pass through this view's codec. Sends no request. */

@@ -177,8 +177,8 @@ A user is the name in a client's certificate, or logs in with a token or a passw
 
   read, write, readwrite KEYS    KEYS is one key (config/db), a prefix (config/*), all keys (*) or a range ("a".."c").
                                  Conditions, previous values and counters also need read
-  lock NAME                      likewise election, semaphore, barrier and queue; NAME may be a prefix (jobs/*)
-  use KEYS                       readwrite, and the locks, elections, semaphores, barriers and queues of these names
+  lock NAME                      likewise election, semaphore and queue; NAME may be a prefix (jobs/*)
+  use KEYS                       readwrite, and the locks, elections, semaphores and queues of these names
   observe                        status, events, metrics, quorate report, and lists of sessions, leases and fences
   snapshot                       save all data; includes observe
   all                            everything, including access, members, leadership, drills, compaction and fences

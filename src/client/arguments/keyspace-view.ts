@@ -53,7 +53,7 @@ export class KeyspaceView<In, Out> {
   }
 
   /**
-   * Returns the name that a lock, election, semaphore, barrier or queue of this namespace has in the whole store. The
+   * Returns the name that a lock, election, semaphore or queue of this namespace has in the whole store. The
    * prefix goes before the name, where the right `use PREFIX*` expects it.
    */
   fullName(kind: WaitQueueKind, name: string): string {

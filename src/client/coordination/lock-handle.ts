@@ -12,7 +12,7 @@ import type { LockKeyMonitor } from './lock-key-monitor.ts';
 import { namedError, withNameInError } from './named-errors.ts';
 import { isTransient, WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 
-/** The client components that locks, elections, semaphores, barriers and queues share. */
+/** The client components that locks, elections, semaphores and queues share. */
 export interface CoordinationContext {
   /** The whole store, without a codec. */
   readonly store: Keyspace<Value, Uint8Array>;
@@ -167,7 +167,7 @@ async function attemptUntilDone<T>(
       if (isTransient(error)) await deadline.backOff(error);
       else if (!lease.lost.aborted && !isLeaseGone(error)) throw error;
       // A lease that this client has given up can outlast an outage. The next attempt would then wait behind its own
-      // old key, and a barrier would count this program twice.
+      // old key.
       await deadline.revoke(lease);
     }
   }

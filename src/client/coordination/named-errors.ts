@@ -1,4 +1,4 @@
-/** Adds the name of a lock, election, semaphore, barrier or queue to the errors of the requests that implement it. */
+/** Adds the name of a lock, election, semaphore or queue to the errors of the requests that implement it. */
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
 

@@ -89,7 +89,7 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
     }));
   }
 
-  /** Internal: programs call `work`, `take` or `jobs` instead. */
+  /** Internal: programs call `work` or `take` instead. */
   constructor(store: QueueStore<Out>, { job, entry, lease }: Claim<Out>) {
     super(job, entry);
     this.attempt = job.state.attempts;

@@ -65,28 +65,6 @@ export class Queue<In = Value, Out = Decoded<In>> {
     await new QueueWorker(this.#store, this.#claimer, handler, options).run();
   }
 
-  /**
-   * Yields one job after another until the client is closed: `for await (const job of db.queue('mails').jobs())`. If
-   * the loop body throws, or ends without `job.done()`, the attempt has failed.
-   */
-  async *jobs(options: LockOptions = {}): AsyncGenerator<Job<Out>, void, undefined> {
-    const wasClosed = this.#calls.driver.isClosed;
-    for (;;) {
-      let job: Job<Out>;
-      try {
-        job = await this.take(options);
-      } catch (error) {
-        if (!wasClosed && QuorateError.is(error) && error.code === 'CLOSED') return;
-        throw error;
-      }
-      try {
-        yield job;
-      } finally {
-        await job.release();
-      }
-    }
-  }
-
   /** Claims the oldest job that may start. Waits until there is one, `signal` aborts, or a given `timeoutMs` ends. */
   async take(options: LockOptions = {}): Promise<Job<Out>> {
     checkOptionNames('hold', options);

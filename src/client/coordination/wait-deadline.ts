@@ -44,7 +44,6 @@ const NOT_IN_TIME: Readonly<Record<WaitQueueKind, string>> = {
   lock: 'was not free',
   election: 'was not won',
   semaphore: 'had no free permit',
-  barrier: 'did not open',
   queue: 'had no job',
 };
 

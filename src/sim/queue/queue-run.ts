@@ -140,7 +140,8 @@ export class QueueRun extends OperatedRun {
     this.#workers.add(worker);
     const queue = worker.db.queue(QUEUE, RETRY);
     const loop = async (): Promise<void> => {
-      for await (const job of queue.jobs({ ttlMs: TTL_MS })) {
+      for (;;) {
+        await using job = await queue.take({ ttlMs: TTL_MS });
         const handled = this.#handle(worker, job).then(() => job.done());
         await Promise.allSettled([handled]);
       }

@@ -13,13 +13,13 @@ import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../errors.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
-export const WAIT_QUEUE_KINDS = ['lock', 'election', 'semaphore', 'barrier', 'queue'] as const;
+export const WAIT_QUEUE_KINDS = ['lock', 'election', 'semaphore', 'queue'] as const;
 export type WaitQueueKind = (typeof WAIT_QUEUE_KINDS)[number];
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const SEQUENTIAL_SUFFIX_DIGITS = 16;
 
-/** Returns the key prefix of the wait queue of the named lock, election, semaphore, barrier or queue. */
+/** Returns the key prefix of the wait queue of the named lock, election, semaphore or queue. */
 export function waitQueuePrefix(kind: WaitQueueKind, name: string): Bytes {
   return encoder.encode(`${waitQueueNamePrefix(kind, checkWaitQueueName(kind, name))}#`);
 }

@@ -8,14 +8,12 @@ const LOOPS: Readonly<Record<string, (db: Db) => AsyncIterable<unknown>>> = {
   'a watch': (db) => db.watch({ prefix: '' }, { from: 1 }),
   'a watch with a snapshot': (db) => db.watch({ prefix: '' }, { from: 'snapshot' }),
   'the leaders of an election': (db) => db.election('primary').observe(),
-  'the jobs of a queue': (db) => db.queue('mails').jobs(),
 };
 
 test.each(Object.entries(LOOPS))('a loop over %s ends when its client is closed', async (_, over) => {
   await using store = await StoreNode.start();
   await using other = await connect(store.node.url);
   await other.election('primary').campaign('n1');
-  await other.queue('mails').push('mail');
   const db = await connect(store.node.url);
   const loop = over(db)[Symbol.asyncIterator]();
   expect((await loop.next()).done).toBe(false);
@@ -62,10 +60,10 @@ test('a job that is unfinished when the loop continues is available to the next 
   await queue.push('first');
   await queue.push('second');
   const seen: string[] = [];
-  for await (const job of queue.jobs()) {
+  while (seen.length < 3) {
+    await using job = await queue.take();
     seen.push(job.entry.text());
     if (seen.length > 1) await job.done();
-    if (seen.length === 3) break;
   }
   expect(seen).toEqual(['first', 'first', 'second']);
   expect(await db.count({ prefix: '~' })).toBe(0);

@@ -199,9 +199,9 @@ const MISTAKES: readonly (readonly [string, string, (db: Db) => unknown])[] = [
   ],
   ['a transaction without a function', 'INVALID_ARGUMENT', (db) => untyped(db, 'transact')],
   [
-    'a misspelt option of a gate',
+    'a misspelt option of a semaphore',
     'INVALID_ARGUMENT',
-    (db) => db.barrier('b').wait(JSON.parse('{"timeout":5}')),
+    (db) => db.semaphore('s', 1).acquire(JSON.parse('{"timeout":5}')),
   ],
   ['a limit of nothing', 'INVALID_ARGUMENT', (db) => firstOf(db.scan({ prefix: '' }, { limit: 0 }))],
 ];

@@ -5,8 +5,8 @@
  *   read KEYS        get, scan, watch, and compare
  *   write KEYS       put and delete. Conditions, previous values and counters need `read`, too
  *   readwrite KEYS   both
- *   lock NAME        take the lock; NAME* is a prefix. `election`, `semaphore`, `barrier` and `queue` work alike
- *   use KEYS         `readwrite`, and the locks, elections, semaphores, barriers and queues of these names
+ *   lock NAME        take the lock; NAME* is a prefix. `election`, `semaphore` and `queue` work alike
+ *   use KEYS         `readwrite`, and the locks, elections, semaphores and queues of these names
  *   observe, snapshot, all
  */
 import { isUtf8 } from 'node:buffer';

@@ -48,7 +48,7 @@ function describeRight(needed: AccessRight): string {
   );
 }
 
-/** Names the right to a lock, election, semaphore, barrier or queue. Returns null unless all `keys` belong to one. */
+/** Names the right to a lock, election, semaphore or queue. Returns null unless all `keys` belong to one. */
 function describeWaitQueueRight({ start, end }: TextRange): string | null {
   const found = parseWaitQueue(start);
   if (found === null || end === null || !end.startsWith(start.slice(0, start.indexOf('#')))) return null;

@@ -14,7 +14,6 @@ const KINDS: Readonly<Record<string, (db: Db) => Promise<Held>>> = {
   'a lock': async (db) => await db.lock('jobs', { ttlMs: 60_000 }),
   'an election': async (db) => await db.election('primary').campaign('me', { ttlMs: 60_000 }),
   'a permit of a semaphore': async (db) => await db.semaphore('exports', 1).acquire({ ttlMs: 60_000 }),
-  'a gate': async (db) => await db.barrier('maintenance').hold({ ttlMs: 60_000 }),
   'an item of a queue': async (db) => {
     await db.queue('mails').push('mail');
     return await db.queue('mails').take({ ttlMs: 60_000 });

@@ -49,7 +49,7 @@ test('a lock key that was written without a lease shows a holder and no remainin
   });
 });
 
-test('semaphores, barriers and queue jobs record who holds them, and a client without a default name records none', async () => {
+test('semaphores and queue jobs record who holds them, and a client without a default name records none', async () => {
   await withStore(async (db, store) => {
     const semaphore = db.semaphore('exports', 1);
     await semaphore.acquire({ who: 'first' });
@@ -62,10 +62,8 @@ test('semaphores, barriers and queue jobs record who holds them, and a client wi
     stop.abort();
     await gaveUp;
 
-    await db.barrier('gate').hold();
     await db.queue('mails').push('a mail');
     await db.queue('mails').take({ who: 'worker 7' });
-    expect(await texts(db, '~barrier/gate#')).toEqual([SELF]);
     expect(await texts(db, '~queue/mails#taken/')).toEqual(['worker 7']);
 
     await using page = await connectWithPlatform(nodePlatform, store.node.url, {});

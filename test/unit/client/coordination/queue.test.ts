@@ -115,14 +115,15 @@ test('a dead job can be retried or removed, and other jobs cannot', async () => 
   });
 });
 
-test('a loop body that throws is a failed attempt', async () => {
+test('an exception in the scope of a job is a failed attempt', async () => {
   await withStore(async (db) => {
     const queue = db.queue('mails');
     await queue.push('a');
-    const loop = async (): Promise<void> => {
-      for await (const job of queue.jobs()) job.entry.json();
+    const attempt = async (): Promise<void> => {
+      await using job = await queue.take();
+      job.entry.json();
     };
-    await expect(loop()).rejects.toThrow(SyntaxError);
+    await expect(attempt()).rejects.toThrow(SyntaxError);
     expect(await queue.counts()).toEqual({ ...EMPTY, delayed: 1 });
   });
 });

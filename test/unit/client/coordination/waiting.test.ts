@@ -34,14 +34,11 @@ test('the timeout of the connection ends no wait', async () => {
       db.lock('a'),
       db.election('a').campaign('x'),
       db.semaphore('a', 1).acquire(),
-      db.barrier('a').hold(),
     ]);
     const waits = Promise.all([
       hasty.lock('a'),
       hasty.election('a').campaign('y'),
       hasty.semaphore('a', 1).acquire(),
-      hasty.barrier('a').wait(),
-      hasty.barrier('b', 2).wait(),
       hasty.queue('a').take(),
     ]);
     const timeoutMs = 150;
@@ -49,18 +46,13 @@ test('the timeout of the connection ends no wait', async () => {
       db.lock('a', { timeoutMs }),
       db.election('a').campaign('z', { timeoutMs }),
       db.semaphore('a', 1).acquire({ timeoutMs }),
-      db.barrier('a').wait({ timeoutMs }),
     ]);
     expect(late).toMatchObject(
-      ['lock', 'election', 'semaphore', 'barrier'].map((kind) => ({
+      ['lock', 'election', 'semaphore'].map((kind) => ({
         reason: { code: 'TIMEOUT', message: expect.stringMatching(`^${kind} "a"[^~]+$`) },
       })),
     );
-    await Promise.all([
-      ...held.map((each) => each.release()),
-      db.barrier('b', 2).wait(),
-      db.queue('a').push('job'),
-    ]);
+    await Promise.all([...held.map((each) => each.release()), db.queue('a').push('job')]);
     await waits;
   });
 });
@@ -74,9 +66,7 @@ test.each([{}, { retry: false, sessions: false }])(
     await using db = await connect(store.node.url, options);
     const held = await other.lock('a', { ttlMs: 60_000 });
     const waits = db.lock('a', { ttlMs: 500 });
-    const meets = db.barrier('b', 2).wait({ ttlMs: 500 });
-    await standing(other, '~lock/a#', 2);
-    const [before] = await standing(other, '~barrier/b#', 1);
+    const before = await standing(other, '~lock/a#', 2);
     const endOutage = beginOutage(store);
     // This call ends after the leases are lost, and after the first attempt to revoke them has timed out.
     await expect(db.lock('c', { timeoutMs: 6_000 })).rejects.toMatchObject({
@@ -84,10 +74,10 @@ test.each([{}, { retry: false, sessions: false }])(
       message: expect.stringMatching(/^lock "c": /u),
     });
     endOutage();
-    for await (const { events } of other.watch({ prefix: '~barrier/b#' }, { from: 'snapshot' }))
-      if (events.some(({ type, key }) => type === 'put' && key !== before)) break;
-    expect(await other.count({ prefix: '~barrier/b#' })).toBe(1);
-    await Promise.all([meets, other.barrier('b', 2).wait(), held.release()]);
+    for await (const { events } of other.watch({ prefix: '~lock/a#' }, { from: 'snapshot' }))
+      if (events.some(({ type, key }) => type === 'put' && !before.includes(key))) break;
+    expect(await other.count({ prefix: '~lock/a#' })).toBe(2);
+    await held.release();
     await (await waits).release();
   },
 );
@@ -180,11 +170,11 @@ test('a namespace puts its prefix before every name, and keeps its codec in eith
   await withStore(async (db) => {
     const app = db.namespace('app/');
     const lock = await app.lock('a');
-    await Promise.all([app.semaphore('a', 1).acquire(), app.barrier('a').hold(), app.queue('a').push('job')]);
+    await Promise.all([app.semaphore('a', 1).acquire(), app.queue('a').push('job')]);
     await app.withCodec(json<object>()).election('a').campaign({ port: 1 });
     expect((await db.withCodec(json()).namespace('app/').election('a').leader())?.value).toEqual({ port: 1 });
     const names = (await traces(db)).flatMap((key) => /^~.+?#/u.exec(key) ?? []);
-    const kinds = ['barrier', 'election', 'lock', 'queue', 'semaphore'];
+    const kinds = ['election', 'lock', 'queue', 'semaphore'];
     expect([...new Set(names)]).toEqual(kinds.map((kind) => `~${kind}/app/a#`));
     expect([await db.tryLock('app/a'), (await app.lockStatus('a')).holder?.token]).toEqual([
       undefined,
