@@ -6,7 +6,7 @@ import { addClientFlags, readClientFlags } from './command/client-flags.ts';
 import { addDemoCommand } from './demo/command.ts';
 import { addDoctorCommand } from './doctor/command.ts';
 import { addDrillCommands } from './drill/command.ts';
-import { addLockAndElectCommands, addLockStatusCommand } from './lock/command.ts';
+import { addLockAndElectCommands } from './lock/command.ts';
 import { addInitCommand } from './init/command.ts';
 import { addInspectCommands } from './inspect/command.ts';
 import { addRecoverCommand } from './recover/command.ts';
@@ -71,7 +71,6 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   addDataCommands(program, runWithSession).forEach(addClientFlags);
   program.commandsGroup('Coordinate programs:');
   addLockAndElectCommands(program, io, setExitCode);
-  addClientFlags(addLockStatusCommand(program, runWithSession));
   addLockListCommands(program, runWithSession).forEach(addClientFlags);
   addQueueCommands(program, runWithSession).forEach(addClientFlags);
   program.commandsGroup('Set up the command line:');

@@ -3,7 +3,6 @@ import type { ClientFlags } from '../command/client-flags.ts';
 import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 import { loadBackupState } from '../../server/restore/backups/new-cluster.ts';
-import { openBackup } from '../../server/restore/backups/read-backup.ts';
 import {
   openOfflineDirectory,
   checkNodeCanStart,
@@ -144,10 +143,15 @@ export async function inspectIdentity(out: Output, path: string): Promise<void> 
 }
 
 export async function inspectSnapshot(out: Output, path: string): Promise<void> {
+  if (await isFile(path)) {
+    throw new QuorateError('INVALID_ARGUMENT', `${path} is a file, not a data directory`, {
+      details: { hint: `quorate snapshot verify ${path} checks a snapshot file` },
+    });
+  }
+  await using directory = await openOfflineDirectory(path);
   const damage: string[] = [];
-  const isBackup = await isFile(path);
   const lines = async function* (): AsyncGenerator<OutputRow> {
-    for await (const line of isBackup ? readSnapshotInFile(path) : readSnapshotsInDirectory(path)) {
+    for await (const line of listSnapshots(directory)) {
       damage.push(...line.damage);
       yield toSnapshotRow(line);
     }
@@ -156,19 +160,7 @@ export async function inspectSnapshot(out: Output, path: string): Promise<void> 
     ['ID', 'INDEX', 'TERM', 'REVISION', 'COMPACT_REVISION', 'BYTES', 'CHUNKS', 'STATE'],
     lines(),
   );
-  throwIfDamaged(path, damage, isBackup ? 'it cannot be restored; use another snapshot file' : undefined);
-}
-
-async function* readSnapshotsInDirectory(path: string): AsyncGenerator<SnapshotSummary> {
-  await using directory = await openOfflineDirectory(path);
-  yield* listSnapshots(directory);
-}
-
-async function* readSnapshotInFile(path: string): AsyncGenerator<SnapshotSummary> {
-  await using backup = await openBackup(path);
-  const damage: string[] = [];
-  for await (const { what, offset } of backup.findDamage()) damage.push(`${what} (at byte ${offset})`);
-  yield { id: backup.manifest.id, manifest: backup.manifest, damage };
+  throwIfDamaged(path, damage);
 }
 
 function toSnapshotRow({ id, manifest, damage }: SnapshotSummary): OutputRow {

@@ -89,8 +89,8 @@ export function addInspectCommands(parent: Command, io: Io): void {
   add(
     'snapshot',
     'list the snapshots, and check each chunk',
-    'List the snapshots in a data directory, or in a file from quorate snapshot save, and check every chunk.',
-    '<DIR|FILE>',
+    'List the snapshots in a data directory, and check every chunk. For a backup, use quorate snapshot verify.',
+    '<DIR>',
     (actions, out, path) => actions.inspectSnapshot(out, path),
   );
 }
@@ -100,4 +100,4 @@ Examples:
   quorate inspect log /var/lib/quorate --from 1000 --to 1100
   quorate inspect state /var/lib/quorate -o json
   quorate inspect identity /var/lib/quorate
-  quorate inspect snapshot monday.snapshot`;
+  quorate inspect snapshot /var/lib/quorate`;

@@ -1,15 +1,11 @@
-/** Defines `lock` and `elect`, which run a command while they hold a lock or lead an election, and `lock-status`. */
+/** Defines `lock` and `elect`, which run a command while they hold a lock or lead an election. */
 import type { Command } from 'commander';
 import { addEndpointsFlag } from '../command/client-flags.ts';
 import { parseDuration, flagWithoutEnv, utf8Parser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import { parseTtl } from '../lease/command.ts';
-import type { RunWithClient } from '../command/context.ts';
 
-/**
- * Defines `lock`, `elect` and `lock-status`. `setExitCode` is called with the exit code of the command that ran under
- * the lock.
- */
+/** `setExitCode` is called with the exit code of the command that ran under the lock. */
 export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (code: number) => void): void {
   const lock = parent
     .command('lock')
@@ -20,7 +16,7 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
     .addOption(
       flagWithoutEnv(
         '--who <TEXT>',
-        'name that lock-status shows for this holder; default: the host name and process id',
+        'name that quorate locks shows for this holder; default: the host name and process id',
         utf8Parser('text'),
       ),
     )
@@ -64,24 +60,6 @@ export function addLockAndElectCommands(parent: Command, io: Io, setExitCode: (c
   }
 }
 
-export function addLockStatusCommand(parent: Command, run: RunWithClient): Command {
-  return parent
-    .command('lock-status')
-    .summary('show who holds a lock and who waits for it')
-    .description(
-      'Show the holder of a lock, then the waiting clients in order. Each line has the name (- if none), fencing ' +
-        "token and lease; the holder's also has the time left on its lease. Prints nothing if the lock is free.",
-    )
-    .argument('<NAME>', '', utf8Parser('name'))
-    .addHelpText('after', LOCK_STATUS_EXAMPLES)
-    .action(async (name: string, _flags: object, command: Command) => {
-      await run(command, async ({ db, out }) => {
-        const { printLockStatus } = await import('./lock-status.ts');
-        await printLockStatus(db, out, name);
-      });
-    });
-}
-
 function describeEnvVariables(kind: 'LOCK' | 'ELECTION'): string {
   return (
     `The command's environment contains QUORATE_${kind} (the name), QUORATE_TOKEN (the fencing token) and ` +
@@ -111,13 +89,7 @@ Examples:
   quorate lock nightly -- ./backup.sh --all
   quorate lock nightly -- sh -c './backup.sh && quorate put nightly/done yes --fence "$QUORATE_FENCE"'
   quorate lock nightly --timeout 1s -- ./backup.sh      # give up if the lock is not free within 1 s
-  quorate lock-status nightly                           # show the holder and the waiting clients`;
-
-const LOCK_STATUS_EXAMPLES = `
-Examples:
-  quorate lock-status nightly
-  quorate lock-status nightly -o json
-  quorate locks                                 # all locks, elections and semaphores`;
+  quorate locks --name nightly                          # show the holder and the waiting clients`;
 
 const ELECT_EXAMPLES = `${PLATFORM_HELP}
 Examples:

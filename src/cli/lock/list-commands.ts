@@ -16,8 +16,25 @@ export function addLockListCommands(parent: Command, run: RunWithClient): readon
     )
     .argument('[PREFIX]', '', utf8Parser('name'), '')
     .addOption(flagWithoutEnv('--kind <KIND>', 'only lock, election or semaphore', choiceParser(...KINDS)))
-    .addHelpText('after', '\nExamples:\n  quorate locks\n  quorate locks jobs/ --kind lock')
-    .action(async (prefix: string, { kind }: { kind?: LockKind }, command: Command) => {
+    .addOption(
+      flagWithoutEnv(
+        '--name <NAME>',
+        'show one lock in full: its holder, then all waiting programs in order, each with token and lease; nothing if it is free',
+        utf8Parser('name'),
+      ),
+    )
+    .addHelpText(
+      'after',
+      '\nExamples:\n  quorate locks\n  quorate locks jobs/ --kind lock\n  quorate locks --name nightly',
+    )
+    .action(async (prefix: string, { kind, name }: { kind?: LockKind; name?: string }, command: Command) => {
+      if (name !== undefined) {
+        if (prefix !== '') command.error('error: give either PREFIX or --name');
+        if ((kind ?? 'lock') !== 'lock')
+          command.error(`error: --name shows only locks; give the name of the ${kind} as PREFIX`);
+        const { printLockStatus } = await import('./lock-status.ts');
+        return await run(command, ({ db, out }) => printLockStatus(db, out, name));
+      }
       const { printLocks } = await import('./list-locks.ts');
       await run(command, (session) => printLocks(session, prefix, kind === undefined ? KINDS : [kind]));
     });

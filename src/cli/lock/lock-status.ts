@@ -1,4 +1,4 @@
-/** The action of `lock-status`. */
+/** The action of `locks --name`. */
 import type { LockContender, Db } from '../../client/index.ts';
 import { bytesToPrintableText } from '../terminal/bytes-text.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';

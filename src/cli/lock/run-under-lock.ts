@@ -103,7 +103,7 @@ async function acquireLock(
       const electionHint = `quorate scan '${waitQueuePrefixText(kind, name)}' lists the candidates; the first is the leader`;
       throw withHint(
         error,
-        kind === 'lock' ? `quorate lock-status '${name}' shows the holder` : electionHint,
+        kind === 'lock' ? `quorate locks --name '${name}' shows the holder` : electionHint,
       );
     }
     // The write that adds this client's key to the lock's wait queue may still be committed. It is safe to report

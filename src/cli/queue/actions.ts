@@ -26,7 +26,7 @@ export async function printDeadJobs({ db, out, printNotice }: CommandContext, na
   }
   const count = await out.printMany(['ID', 'TYPE', 'ATTEMPTS', 'ERROR', 'VALUE'], rows());
   if (count === 0 && out.format === 'table')
-    printNotice('no queue of this name has dead jobs; quorate queues lists the names');
+    printNotice('no queue of this name has dead jobs; quorate queue list shows the names');
 }
 
 export async function changeDeadJobs(

@@ -1,25 +1,25 @@
-/** Defines `queues` and `queue …`. */
+/** Defines `queue …`. */
 import type { Command } from 'commander';
 import type { RunWithClient } from '../command/context.ts';
 import { flagWithoutEnv, integerParser, utf8Parser } from '../command/flags.ts';
 
 export function addQueueCommands(parent: Command, run: RunWithClient): readonly Command[] {
-  const defineList = (command: Command): Command =>
-    command
-      .description(
-        'List the queues that have jobs and whose names begin with PREFIX, with the number of jobs in each state.',
-      )
-      .argument('[PREFIX]', '', utf8Parser('name'), '')
-      .action(async (prefix: string) => {
-        const { printQueues } = await import('./actions.ts');
-        await run(command, (session) => printQueues(session, prefix));
-      });
-  const queues = defineList(parent.command('queues').summary('list the work queues; the same as queue list'));
   const queue = parent
     .command('queue')
     .summary('list work queues, and retry or remove their dead jobs')
     .addHelpText('after', QUEUE_EXAMPLES);
-  const list = defineList(queue.command('list').alias('ls').summary('list the queues with their counts'));
+  const list = queue
+    .command('list')
+    .alias('ls')
+    .summary('list the queues with their counts')
+    .description(
+      'List the queues that have jobs and whose names begin with PREFIX, with the number of jobs in each state.',
+    )
+    .argument('[PREFIX]', '', utf8Parser('name'), '')
+    .action(async (prefix: string) => {
+      const { printQueues } = await import('./actions.ts');
+      await run(list, (session) => printQueues(session, prefix));
+    });
   const dead = queue
     .command('dead')
     .summary('list the jobs that have no attempts left, with their last errors')
@@ -51,7 +51,6 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
         },
       );
   return [
-    queues,
     list,
     dead,
     defineChange('retry', 'give a dead job all its attempts again'),

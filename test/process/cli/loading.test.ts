@@ -64,7 +64,7 @@ test('start does not load the other commands', async () => {
 });
 
 test('the other commands require their CommonJS packages instead of importing them', async () => {
-  const { code, urls } = await scriptsOf('lock-status', 'free');
+  const { code, urls } = await scriptsOf('locks', '--name', 'free');
   expect({ code, hasWs: urls.some((url) => url.includes('/ws/')) }).toEqual({ code: 0, hasWs: true });
   expect(urls.filter((url) => url.includes(SCANNER))).toEqual([]);
 });

@@ -75,7 +75,7 @@ test('without the lock in time nothing runs, and a command that cannot be starte
     const lock = await db.lock('jobs');
     const late = await quorate(['lock', 'jobs', '--timeout', '2s', ...at, ...node(SAYS_WHAT_IT_IS)]);
     expect(late).toMatchObject({ code: 5, out: '', err: expect.stringContaining('error[TIMEOUT]') });
-    expect(late.err).toContain("hint: quorate lock-status 'jobs' shows the holder\n");
+    expect(late.err).toContain("hint: quorate locks --name 'jobs' shows the holder\n");
     for (const command of ['no-such-command', '/etc/passwd/foo', '']) {
       const unknown = await quorate(['lock', 'other', ...at, '--', command]);
       const said = expect.stringMatching(/^error\[INVALID_ARGUMENT\]: the command cannot be run: .*\n$/u);
@@ -99,7 +99,7 @@ test('QUORATE_TIMEOUT does not end the wait for a lock', { tags: ['long'] }, asy
 
 test('the output shows which process has the lock and which ones wait for it', async () => {
   await withCluster(async (db, at) => {
-    const show = async (format: string) => await quorate(['lock-status', 'jobs', '-o', format, ...at]);
+    const show = async (format: string) => await quorate(['locks', '--name', 'jobs', '-o', format, ...at]);
     expect(await show('table')).toEqual({ code: 0, signal: null, out: '', err: '' });
     await using holder = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
     await holder.prints(/"name":"jobs"/u);

@@ -95,7 +95,7 @@ test('a lock is listed and freed, and a dead job is listed and retried', async (
   await (await queue.take()).fail(new Error('bounced'));
   expect((await quorate('queue dead mails')).out).toBe(`${id}\t-\t1\tbounced\thello\n`);
   expect((await quorate('queue retry mails --all')).out).toBe('1\n');
-  expect((await quorate('queues')).out).toBe('mails\t1\t0\t0\t0\n');
+  expect((await quorate('queue list')).out).toBe('mails\t1\t0\t0\t0\n');
   expect((await quorate(`queue remove mails ${id}`)).code).toBe(3);
 });
 

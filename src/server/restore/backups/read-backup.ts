@@ -27,9 +27,7 @@ import { type ByteSource, fileSource } from './byte-source.ts';
 const MAX_MANIFEST_BYTES = 64 * 1024 * 1024;
 
 /** A damaged part of the file. */
-export interface BackupDamage {
-  /** The number of the chunk, from 0; null if another part is damaged. */
-  readonly chunk: number | null;
+interface BackupDamage {
   /** The offset of the damaged part in the file, in bytes. */
   readonly offset: number;
   readonly what: string;
@@ -73,7 +71,7 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
   }
 }
 
-/** An open backup. Its content can be read once, by `findDamage` or `check`. */
+/** An open backup. Its content can be read once, by `check`. */
 export class BackupFile implements AsyncDisposable {
   readonly path: string;
   readonly manifest: BackupManifest;
@@ -96,7 +94,7 @@ export class BackupFile implements AsyncDisposable {
    * Reads the whole file and yields each damaged part. `onIntactChunk` is called with each intact chunk, until the
    * first damaged chunk is found.
    */
-  async *findDamage(onIntactChunk: (chunk: Uint8Array) => void = () => {}): AsyncGenerator<BackupDamage> {
+  async *#findDamage(onIntactChunk: (chunk: Uint8Array) => void = () => {}): AsyncGenerator<BackupDamage> {
     const hash = createHash(HASH).update(this.#head);
     let isSound = true;
     for (const index of this.manifest.chunks.keys()) {
@@ -110,7 +108,7 @@ export class BackupFile implements AsyncDisposable {
       }
       isSound = false;
       const what = chunk.length < to - from ? 'is cut short' : 'fails its check';
-      yield { chunk: index, offset, what: `chunk ${index} ${what}` };
+      yield { offset, what: `chunk ${index} ${what}` };
     }
     // Check the file's hash only if all chunks are intact. A damaged chunk is already reported, and always causes a
     // hash mismatch too.
@@ -123,11 +121,11 @@ export class BackupFile implements AsyncDisposable {
     const padding = rest.length === HASH_BYTES ? 0 : paddingAfter(this.#chunksEndOffset);
     const end = padding + HASH_BYTES;
     if (rest.length > end) {
-      yield { chunk: null, offset: this.#chunksEndOffset + end, what: 'extra data at the end' };
+      yield { offset: this.#chunksEndOffset + end, what: 'extra data at the end' };
     }
     hash.update(rest.subarray(0, padding));
     if (!rest.subarray(padding, end).equals(hash.digest())) {
-      yield { chunk: null, offset: this.#chunksEndOffset, what: 'the file checksum does not match' };
+      yield { offset: this.#chunksEndOffset, what: 'the file checksum does not match' };
     }
   }
 
@@ -137,7 +135,7 @@ export class BackupFile implements AsyncDisposable {
    */
   async check(onIntactChunk?: (chunk: Uint8Array) => void): Promise<void> {
     const found: string[] = [];
-    for await (const { what, offset } of this.findDamage(onIntactChunk))
+    for await (const { what, offset } of this.#findDamage(onIntactChunk))
       found.push(`${what} (at byte ${offset})`);
     if (found.length > 0) throw corruptBackupError(this.path, `is damaged: ${formatList(found)}`);
   }
@@ -149,9 +147,9 @@ export class BackupFile implements AsyncDisposable {
 
 const MAX_LISTED = 10;
 
-function formatList(findDamage: readonly string[]): string {
-  const rest = findDamage.length - MAX_LISTED;
-  return [...findDamage.slice(0, MAX_LISTED), ...(rest > 0 ? [`and ${rest} more`] : [])].join(', ');
+function formatList(damage: readonly string[]): string {
+  const rest = damage.length - MAX_LISTED;
+  return [...damage.slice(0, MAX_LISTED), ...(rest > 0 ? [`and ${rest} more`] : [])].join(', ');
 }
 
 function corruptBackupError(path: string, what: string): QuorateError {
