@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { addAccessCommands } from './access/command.ts';
 import { addCertsCommand } from './certs/command.ts';
 import { addClientFlags, readClientFlags } from './command/client-flags.ts';
+import { shortenHelp } from './command/short-help.ts';
 import { addDemoCommand } from './demo/command.ts';
 import { addDoctorCommand } from './doctor/command.ts';
 import { addDrillCommands } from './drill/command.ts';
@@ -29,6 +30,13 @@ import { addDataCommands } from './data/commands.ts';
 import type { Io } from './terminal/io.ts';
 import { createProgram, runInterruptible, runProgram } from './run-program.ts';
 import type { ProgramContext } from './run-program.ts';
+
+/** The commands that `quorate --help` describes. It only names the others, so that it fits 50 lines. */
+const USUAL_COMMANDS = new Set(
+  'demo start init status doctor member certs access snapshot put get delete scan watch lock locks queue'.split(
+    ' ',
+  ),
+);
 
 /** Runs one command line and returns the exit code. Never throws. */
 export async function runCli(argv: readonly string[], io: Io): Promise<number> {
@@ -76,4 +84,18 @@ export function addAllCommands(program: Command, { io, setExitCode, runWithSessi
   program.commandsGroup('Set up the command line:');
   addContextCommands(program, io);
   addCompletionCommands(program, io);
+  shortenCommandList(program);
+}
+
+function shortenCommandList(program: Command): void {
+  const all = program.createHelp().visibleCommands(program);
+  const rare = all.map((each) => each.name()).filter((name) => !USUAL_COMMANDS.has(name) && name !== 'help');
+  shortenHelp(
+    program,
+    {
+      visibleCommands: () => all.filter((each) => USUAL_COMMANDS.has(each.name())),
+      subcommandTerm: (command) => command.name(),
+    },
+    `More: ${rare.toSorted().join(', ')}.\nquorate help --all lists every command; quorate help COMMAND explains one.`,
+  );
 }

@@ -9,6 +9,7 @@ import { stdoutClosed, StopSignals } from './terminal/stop-signals.ts';
 import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
 import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
 import { resolveConnection } from './command/resolve-connection.ts';
+import { restoreFullHelp } from './command/short-help.ts';
 import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
 import type { RunWithClient } from './command/context.ts';
 
@@ -27,6 +28,7 @@ export async function runProgram(addCommands: AddCommands, argv: readonly string
   const program = createProgram(addCommands, io, (ended) => {
     code = ended;
   });
+  if (argv.includes('--all')) restoreFullHelp(program);
   try {
     await program.parseAsync(rewriteHelpCommand(program, moveOptionsAfterCommand(program, argv)), {
       from: 'user',
@@ -51,14 +53,11 @@ export function createProgram(
   setExitCode: (code: number) => void,
 ): Command {
   const program = new Command('quorate')
-    .description(
-      'A replicated key-value store: three or five nodes, available while a majority is running.\n' +
-        'quorate demo starts a cluster on this machine to try it.',
-    )
+    .description('A replicated key-value store, available while a majority of its nodes runs.')
     .version(PACKAGE_VERSION, '-V, --version', 'print the version')
     // Accept global options only before the command name. Otherwise `quorate put key -V` would print the version.
     .enablePositionalOptions()
-    .helpCommand('help [COMMAND]', 'help for a command')
+    .helpCommand('help [COMMAND]', 'help for a command; with --all, nothing is left out')
     .hook('preAction', (_program, command) => resolveConnection(command, io))
     .addHelpText('after', PROGRAM_HELP);
   // Configure parsing before adding the commands, because they inherit the configuration when they are created.
@@ -131,11 +130,11 @@ function argumentsAsLines(argv: readonly string[]): string {
 
 const PROGRAM_HELP = `
 Options may stand before the command. As a file, - is standard input or output.
-Results go to standard output, everything else to standard error. Exit codes: 0 ok, 1 failed, 2 usage,
-3 not found, 4 conflict or fenced, 5 unavailable, 6 outcome unknown, 7 unhealthy, 8 lock lost, 130 interrupted.
+Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 conflict or fenced,
+5 unavailable, 6 outcome unknown, 7 unhealthy, 8 lock lost, 130 interrupted.
 
 The first five minutes:
-  quorate demo                        a cluster of three nodes, and a shell
-  quorate put greeting hello          from another terminal
+  quorate demo                  a cluster of three nodes, and a shell
+  quorate put greeting hello    from another terminal
   quorate get greeting
   quorate status`;

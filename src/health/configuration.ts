@@ -44,7 +44,7 @@ export function checkSharedMachines({ present, size }: ClusterFacts): readonly F
   // Report nothing if the cluster survives the loss of any one host. Also skip clusters of one or two nodes, which
   // cannot tolerate a failure wherever they run.
   if (size < 3 || size - nodes.length > Math.floor(size / 2)) return [];
-  const command = 'quorate start --help';
+  const command = 'quorate help start --all';
   if (isLoopback(host)) {
     // A demo runs all nodes on one machine on purpose.
     if (present[0]?.status.cluster === DEMO_CLUSTER_NAME) return [];

@@ -28,8 +28,9 @@ export function configureCommander(program: Command, io: Io): void {
 
 /** Rewrites `help lease grant` as `lease grant --help`. Commander reads only one word after `help`. */
 export function rewriteHelpCommand(program: Command, words: readonly string[]): readonly string[] {
-  const path = words.filter((word) => word !== 'help');
-  if (words[0] !== 'help' || path.length === 0 || path.some((word) => word.startsWith('-'))) return words;
+  const path = words.filter((word) => word !== 'help' && word !== '--all');
+  if (words[0] !== 'help' || path.some((word) => word.startsWith('-'))) return words;
+  if (path.length === 0) return ['help'];
   let command = program;
   for (const word of path) {
     const next = command.commands.find((each) => [each.name(), ...each.aliases()].includes(word));

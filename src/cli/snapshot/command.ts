@@ -22,7 +22,7 @@ export type RunInterruptible = (run: (interrupt: AbortSignal) => Promise<void>) 
 export function addSnapshotCommands(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const snapshot = parent
     .command('snapshot')
-    .summary('back up a cluster to a file, check the file, restore it as a new cluster')
+    .summary('save a backup, check it, or restore it as a new cluster')
     .description('Backup and restore: a snapshot of all keys in one file.')
     .addHelpText('after', EXAMPLES);
   addSaveCommand(snapshot, io, interruptible);

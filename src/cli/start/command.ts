@@ -11,6 +11,7 @@ import { addOutputFlag, createOutput } from '../command/client-flags.ts';
 import type { ClientFlags } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import { applyEnvVariables, envFlag } from '../command/flags.ts';
+import { shortenHelp } from '../command/short-help.ts';
 import type { Io } from '../terminal/io.ts';
 
 const GROUPS: Readonly<Record<SettingRow['group'], string>> = {
@@ -21,6 +22,11 @@ const GROUPS: Readonly<Record<SettingRow['group'], string>> = {
   limits: 'Limits:',
   history: 'History:',
 };
+
+/** The options that the help shows without `--all`: the ten usual settings, and the options that are no settings. */
+const USUAL_OPTIONS = new Set(
+  'id data cluster peers standalone zone log-level client advertise tls config output'.split(' '),
+);
 
 export function addStartCommand(parent: Command, io: Io, setExitCode: (code: ExitCode) => void): Command {
   const command = parent
@@ -85,7 +91,11 @@ function addSettingFlags(command: Command): Command {
       new Option(usage, `${about}${describeDefault(row)} [${toEnvName(key)}]`).helpGroup(GROUPS[group]),
     );
   }
-  return command;
+  return shortenHelp(
+    command,
+    { visibleOptions: ({ options }) => options.filter((each) => USUAL_OPTIONS.has(each.name())) },
+    'These are the usual settings. quorate help start --all has the others: more addresses, auditing, timing, limits and history.',
+  );
 }
 
 function describeDefault({ fallback }: SettingRow): string {

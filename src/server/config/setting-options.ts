@@ -1,6 +1,6 @@
 import type { LogLevel } from './settings.ts';
 
-/** The settings of `quorate start` as options, one for each row of the table. `quorate start --help` has their defaults. */
+/** The settings of `quorate start` as options, one for each row of the table. `quorate help start --all` has their defaults. */
 export interface NodeSettingOptions {
   /** Name of this node in the cluster. */
   readonly id: string;

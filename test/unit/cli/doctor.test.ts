@@ -84,7 +84,7 @@ function rejects(code: string): Change {
 
 /** The commands that change nothing and need no editing, however a node is run. */
 const SAFE_COMMAND =
-  /^(?:quorate (?:status|top|\w+ list(?: --principal \S+)?|recover --dry-run|[a-z ]+ --help|--version|snapshot save "\S+ \S+")|nc -vz \S+ \d+|df -h|free -m|date -u|node --version|(?:dmesg|iostat|top) [^A-Z#]+?)(?: {3}# on the machine of .+)?$/u;
+  /^(?:quorate (?:status|top|\w+ list(?: --principal \S+)?|recover --dry-run|[a-z ]+ --help|help start --all|--version|snapshot save "\S+ \S+")|nc -vz \S+ \d+|df -h|free -m|date -u|node --version|(?:dmesg|iostat|top) [^A-Z#]+?)(?: {3}# on the machine of .+)?$/u;
 
 const STALLED = {
   members: IDS.map((id) => ({ id, client: '', peer: `${id}:7401`, isStalled: id === 'n2' })),

@@ -191,8 +191,36 @@ describe('settings of a node', () => {
     expect(asked.out).toContain('Usage: quorate lease grant');
   });
 
-  test('the help of start contains every flag with its variable', async () => {
-    const { code, out } = await quorate('start --help');
+  test.each([80, 100])('the help fits 50 lines of %i columns, and names every command', async (columns) => {
+    const { out } = await quorate('--help', { columns });
+    const lines = out.trimEnd().split('\n');
+    expect(lines.length).toBeLessThanOrEqual(50);
+    expect(lines.filter((line) => line.length > columns)).toEqual([]);
+    const names = buildProgram(fakeIo(), () => {}).commands.map((each) => each.name());
+    expect(names.filter((name) => !out.split(/[\s,.]/u).includes(name))).toEqual(['complete-words']);
+  });
+
+  test.each(['help --all', '--help --all'])('%s describes the rare commands too', async (line) => {
+    expect(await quorate(line)).toMatchObject({ code: 0, out: expect.stringMatching(/^ {2}transfer /mu) });
+  });
+
+  test('what the short help leaves out is still suggested and completed', async () => {
+    expect((await quorate('transfre')).err).toContain('Did you mean transfer?');
+    expect((await quorate('complete-words -- transf')).out).toMatch(/^transfer\t/u);
+    expect((await quorate('complete-words -- start --heart')).out).toMatch(/^--heartbeat-ms\t/u);
+    expect((await quorate('complete-words -- help start --')).out).toMatch(/^--all\t/u);
+  });
+
+  test('the help of start has at most ten settings, and says where the others are', async () => {
+    const { out } = await quorate('start --help');
+    const settings = out.match(/(?<=^ {2})--(?!config)\S+/gmu);
+    expect(settings).toContain('--peers');
+    expect(settings?.length).toBeLessThanOrEqual(10);
+    expect(out).toContain('quorate help start --all');
+  });
+
+  test('the full help of start contains every flag with its variable', async () => {
+    const { code, out } = await quorate('help start --all');
     expect(code).toBe(0);
     expect(out).toContain('--min-election-timeout-ms');
     expect(out.replaceAll(/\s+/g, ' ')).toContain('[QUORATE_MIN_ELECTION_TIMEOUT_MS]');
