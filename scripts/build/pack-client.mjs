@@ -89,7 +89,7 @@ async function writePages() {
   await cp(path.join(ROOT, 'LICENSE'), path.join(folder, 'LICENSE'));
   await write(
     'README.md',
-    await read('docs/internals/client-package.md').then((text) => text.replaceAll('](../', '](docs/')),
+    await read('scripts/build/client-package.md').then((text) => text.replaceAll('](../../', '](')),
   );
   for (const page of PAGES) {
     const text = (await read(page)).replaceAll(

@@ -72,7 +72,7 @@ test('the example of its README runs', async () => {
   await using demo = await startDemo(path.join(ROOT, 'dist/bin/quorate.js'), installed.folder);
   await installed.write(
     'example.mjs',
-    (await examplesIn('docs/internals/client-package.md', demo.endpoints)).join('\n'),
+    (await examplesIn('scripts/build/client-package.md', demo.endpoints)).join('\n'),
   );
   expect(await installed.run('node', ['example.mjs'])).toBe('hello\n');
 });

@@ -21,7 +21,7 @@ import {
   tablesWith,
   withoutLinksTo,
 } from './doctor-cases.ts';
-import { doctorPage } from './doctor-page.ts';
+import { doctorPage } from '../../tidy/docs/doctor-page.ts';
 import { fakeIo } from './fake-io.ts';
 
 const MIB = 1_024 ** 2;

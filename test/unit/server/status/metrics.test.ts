@@ -10,7 +10,7 @@ import { Histogram } from '../../../../src/server/runtime/metrics/histogram.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { RecentDurations } from '../../../../src/server/runtime/metrics/recent-durations.ts';
 import { STAGES, StageTimer } from '../../../../src/server/runtime/metrics/stage-timer.ts';
-import { metricsPage } from './metrics-page.ts';
+import { metricsPage } from '../../../tidy/docs/metrics-page.ts';
 
 function exposed(samples: MetricFamily['samples'], type: MetricFamily['type'] = 'gauge'): readonly string[] {
   return formatMetrics([{ name: 'm', type, help: 'Help.', samples }]).split('\n');

@@ -1,5 +1,5 @@
 import { ERROR_CODES, ERROR_MEANINGS, isErrorCode } from '../../../src/wire/errors.ts';
-import { markdownTable } from '../../support/markdown-table.ts';
+import { markdownTable } from './markdown-table.ts';
 
 /** Generates docs/reference/errors.md. Its text is here, and its table comes from the code. */
 export function errorsPage(): string {

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
-import { codeFiles, readText, ROOT, type SourceFile } from './repository.ts';
+import { codeFiles, readText, ROOT, type SourceFile } from '../repository.ts';
 
 const FOOTNOTE = /^\[\^([\w-]+)\]: (.*(?:\n {4}.*)*)/gmu;
 const MARK = /\[\^([\w-]+)\](?!:)/gu;

@@ -4,7 +4,7 @@ import { addClientFlags } from '../../../src/cli/command/client-flags.ts';
 import { buildProgram } from '../../../src/cli/program.ts';
 import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
 import { toFlagName } from '../../../src/server/config/flag-and-env-names.ts';
-import { fakeIo } from './fake-io.ts';
+import { fakeIo } from '../../unit/cli/fake-io.ts';
 
 const INTRODUCTION = `# Commands
 

@@ -1,7 +1,7 @@
 import { CAUSES } from '../../../src/health/finding-causes.ts';
 import { formatDuration } from '../../../src/health/format.ts';
 import { THRESHOLD_TABLE } from '../../../src/health/thresholds.ts';
-import { markdownTable } from '../../support/markdown-table.ts';
+import { markdownTable } from './markdown-table.ts';
 
 /** Generates docs/reference/doctor.md. Its text is here, and its tables come from the code. */
 export function doctorPage(): string {

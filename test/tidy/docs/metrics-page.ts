@@ -1,5 +1,5 @@
-import { ETCD_METRICS, OWN_METRICS } from '../../../../src/server/status/metric-definitions.ts';
-import { markdownTable } from '../../../support/markdown-table.ts';
+import { ETCD_METRICS, OWN_METRICS } from '../../../src/server/status/metric-definitions.ts';
+import { markdownTable } from './markdown-table.ts';
 
 /** Generates docs/reference/metrics.md. Its text is here, and its table comes from the code. */
 export function metricsPage(): string {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { missingEvidence, unheldClaims } from './guarantees.ts';
-import { readText } from './repository.ts';
+import { readText } from '../repository.ts';
 
 const PAGE = { path: 'docs/reference/guarantees.md', text: readText('docs/reference/guarantees.md') };
 
