@@ -19,7 +19,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has no leader: writes and reads fail"
-          runbook: docs/operate/operations.md#no-leader
+          runbook: docs/operate/troubleshoot.md#no-leader
 
       - alert: QuorateWritesRejected
         expr: max by (job) (quorate_rejects_growth) == 1
@@ -27,7 +27,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} refuses writes: the disks or the memory of a majority are full"
-          runbook: docs/operate/operations.md#writes-are-refused
+          runbook: docs/operate/troubleshoot.md#writes-are-refused
 
       - alert: QuorateImportUnfinished
         expr: max by (job) (quorate_importing) == 1
@@ -43,7 +43,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has two histories: an older copy of a data directory was put back, or a recovery has left two clusters"
-          runbook: docs/operate/operations.md#the-history-has-forked
+          runbook: docs/operate/troubleshoot.md#the-history-has-forked
 
       - alert: QuorateStatesDiffer
         expr: |
@@ -53,7 +53,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} sees different states, or two processes that run as one node"
-          runbook: docs/operate/operations.md#states-differ
+          runbook: docs/operate/troubleshoot.md#states-differ
 
       - alert: QuorateNodeDown
         expr: up{job=~"quorate.*"} == 0
@@ -61,7 +61,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          runbook: docs/operate/operations.md#a-node-is-down
+          runbook: docs/operate/troubleshoot.md#a-node-is-down
 
       - alert: QuorateQuorumAtRisk
         expr: max by (job) (quorate_spare_voters) <= 0
@@ -69,7 +69,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} stops if one more node fails"
-          runbook: docs/operate/operations.md#the-quorum-is-at-risk
+          runbook: docs/operate/troubleshoot.md#a-node-is-down
 
       # A follower knows only of the commits that it has received, so the second line compares it with the others. It uses
       # their index of a minute ago, because Prometheus does not read all nodes at the same moment.
@@ -83,7 +83,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} lacks data that the others have"
-          runbook: docs/operate/operations.md#a-node-is-behind
+          runbook: docs/operate/troubleshoot.md#a-node-is-behind
 
       - alert: QuorateStateOld
         expr: quorate_state_age_seconds > 1
@@ -91,21 +91,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the state of {{ $labels.instance }} is {{ $value | humanizeDuration }} old: a recovery from it may lose that much"
-          runbook: docs/operate/operations.md#a-state-is-old
+          runbook: docs/operate/troubleshoot.md#a-node-is-behind
 
       - alert: QuorateNodeRepaired
         expr: sum by (job, instance) (increase(quorate_logged_problems_total{code=~"CORRUPT|REPAIRING"}[1h])) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} found damaged or missing data, and replaces it"
-          runbook: docs/operate/operations.md#a-node-was-repaired
+          runbook: docs/operate/troubleshoot.md#a-node-was-repaired
 
       - alert: QuorateLeaderChangesOften
         expr: max by (job) (increase(quorate_leader_changes_total[15m])) > 5
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.job }} has changed its leader {{ $value | printf "%.0f" }} times in 15 minutes'
-          runbook: docs/operate/operations.md#the-leader-changes-often
+          runbook: docs/operate/troubleshoot.md#the-leader-changes-often
 
       - alert: QuorateDiskSlow
         expr: instance:quorate_log_write_seconds:p99 > 0.25
@@ -113,7 +113,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write"
-          runbook: docs/operate/operations.md#a-disk-is-slow
+          runbook: docs/operate/troubleshoot.md#a-disk-is-slow
 
       - alert: QuorateEventLoopSlow
         expr: |
@@ -123,7 +123,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the process of {{ $labels.instance }} runs too late"
-          runbook: docs/operate/operations.md#the-event-loop-is-slow
+          runbook: docs/operate/troubleshoot.md#the-event-loop-is-slow
 
       # The busy time of all nodes that answer, shared by one node less. A single node has QuorateQuorumAtRisk instead.
       - alert: QuorateCapacityLow
@@ -134,7 +134,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "if a node of {{ $labels.job }} fails, the others may be {{ $value | humanizePercentage }} busy"
-          runbook: docs/operate/operations.md#capacity-is-low
+          runbook: docs/operate/troubleshoot.md#capacity-is-low
 
       - alert: QuorateDiskFilling
         expr: |
@@ -144,7 +144,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left, now or in a day"
-          runbook: docs/operate/operations.md#a-disk-is-filling
+          runbook: docs/operate/troubleshoot.md#a-disk-is-full
 
       - alert: QuorateSnapshotsFail
         expr: quorate_snapshot_failing == 1
@@ -152,7 +152,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot make a snapshot, so its log grows"
-          runbook: docs/operate/operations.md#snapshots-fail
+          runbook: docs/operate/troubleshoot.md#snapshots-fail
 
       - alert: QuorateMemoryFilling
         expr: quorate_heap_live_bytes / quorate_heap_limit_bytes > 0.6
@@ -160,7 +160,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "keys take {{ $value | humanizePercentage }} of the heap of {{ $labels.instance }}; writes are refused from 75 % on"
-          runbook: docs/operate/operations.md#memory-is-filling
+          runbook: docs/operate/troubleshoot.md#memory-is-full
 
       - alert: QuorateClockOff
         expr: abs(quorate_wall_clock_seconds - timestamp(quorate_wall_clock_seconds)) > 5
@@ -168,7 +168,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
-          runbook: docs/operate/operations.md#a-clock-is-off
+          runbook: docs/operate/troubleshoot.md#a-clock-is-off
 
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_valid_seconds < 30 * 86400
@@ -176,7 +176,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          runbook: docs/operate/operations.md#a-certificate-ends
+          runbook: docs/operate/maintain.md#renew-certificates
 
       - alert: QuorateCertificateEndsSoon
         expr: quorate_certificate_valid_seconds < 7 * 86400
@@ -184,7 +184,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          runbook: docs/operate/operations.md#a-certificate-ends
+          runbook: docs/operate/maintain.md#renew-certificates
 
       # Three intervals of the backup job, or 8 days if the cluster knows of no job.
       - alert: QuorateBackupOverdue
@@ -196,7 +196,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} has had no backup for three intervals of its backup job, or for 8 days"
-          runbook: docs/operate/operations.md#a-backup-is-overdue
+          runbook: docs/operate/troubleshoot.md#the-backup-job-fails
 
       # A node forgets the index when it restarts, so Prometheus remembers it. A cluster without an archive has no such index.
       - alert: QuorateArchiveStalled
@@ -207,7 +207,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the backup folder of {{ $labels.job }} is not usable, or its log archive lacks writes that are older than a minute"
-          runbook: docs/operate/operations.md#the-log-archive-has-stalled
+          runbook: docs/operate/troubleshoot.md#the-backup-job-fails
 
       - alert: QuorateDrillOverdue
         expr: time() - max by (job) (quorate_last_drill_timestamp_seconds) > 90 * 86400
@@ -215,7 +215,7 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "{{ $labels.job }} has had no drill in the last 90 days"
-          runbook: docs/operate/operations.md#a-drill-is-overdue
+          runbook: docs/operate/maintain.md#practise-a-failure
 
       - alert: QuorateVersionsDiffer
         expr: count by (job) (count by (job, version) (quorate_node_info)) > 1
@@ -223,4 +223,4 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "the nodes of {{ $labels.job }} have {{ $value }} versions"
-          runbook: docs/operate/operations.md#versions-differ
+          runbook: docs/operate/maintain.md#upgrade

@@ -56,9 +56,6 @@ function panelOf(run, workload, name) {
 function page(run, images) {
   return `# Benchmarks
 
-Measured and written by \`npm run bench -- --publish\`; its README (\`scripts/bench/README.md\`) describes the method.
-\`docs/internals/performance.md\` explains the results and the weak points.
-
 Three nodes and the load generator share one machine and talk over loopback, so read ratios, not absolute numbers. All systems run
 with their default settings. Gets are linearizable, and values have 256 bytes. A new cluster is first left idle. Its first five seconds
 of load are 2.5 s of one put at a time and 2.5 s of 64 puts in flight. Then it gets 100,000 keys and the other loads, so those
@@ -70,6 +67,6 @@ ${report(run)}
 
 ${images.join('\n\n')}
 
-Raw figures: \`docs/reference/benchmarks/results.json\`.
+The repository has the raw figures, in \`docs/reference/benchmarks/results.json\`.
 `;
 }

@@ -18,11 +18,11 @@ const SETTINGS = {
   tls: '/etc/quorate',
   peers: { n1: '127.0.0.1:7401' },
 };
-const CLIENT = 'QUORATE_TLS=/tmp/certs/client QUORATE_ENDPOINTS=127.0.0.1:7400';
+const CLIENT = 'QUORATE_TLS=/tmp/certs/ops QUORATE_ENDPOINTS=127.0.0.1:7400';
 
 test('a node runs as a systemd service, and is restarted unless only an operator can repair it', async () => {
   await using machine = await SystemdMachine.start();
-  await machine.run('quorate certs --dir certs --peers n1=127.0.0.1:7401');
+  await machine.run('quorate certs --dir certs --clients ops,backup,drill --peers n1=127.0.0.1:7401');
   await machine.run(`echo '${JSON.stringify(SETTINGS)}' >node.json`);
   await machine.run(commandsIn(PAGE, 'Install'));
   expect(await machine.run('systemd-analyze verify quorate.service 2>&1')).toBe('');
@@ -55,7 +55,7 @@ test('a node runs as a systemd service, and is restarted unless only an operator
   await machine.run(`quorate snapshot verify ${backups}`);
   expect(await machine.run('systemctl show quorate-backup --value --property Result')).toBe('success\n');
 
-  await machine.run(commandsIn(PAGE, 'Restart'));
+  await machine.run('systemctl restart quorate');
   await machine.run('systemctl stop quorate');
   expect(await machine.property('Result')).toBe('success');
 
@@ -80,7 +80,7 @@ test('a timer runs a drill, whose service fails while the cluster cannot have on
 }, async () => {
   await using machine = await SystemdMachine.start();
   const peers = 'n1=127.0.0.1:7401,n2=127.0.0.1:7411,n3=127.0.0.1:7421';
-  await machine.run(`quorate certs --dir certs --peers ${peers}`);
+  await machine.run(`quorate certs --dir certs --clients ops,backup,drill --peers ${peers}`);
   // The other nodes are found through the first.
   await machine.run(commandsIn(PAGE, 'Drill every month').replace(/=10\.0\.0\.1.*'/u, "=127.0.0.1:7400'"));
   expect(await machine.run('systemd-analyze verify quorate-drill.timer quorate-drill.service 2>&1')).toBe('');

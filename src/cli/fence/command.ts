@@ -81,5 +81,4 @@ const FENCE_EXAMPLES = `
 Examples:
   quorate fence set jobs/nightly/ jobs/nightly
   quorate fence list
-  quorate scan '~lock/'                         all locks: the first key of each lock is its holder
   quorate fence remove jobs/nightly/`;

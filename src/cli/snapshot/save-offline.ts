@@ -107,7 +107,7 @@ function describeContents({
   );
   if (forkedAt !== null) {
     lines.push(
-      `from index ${forkedAt} on, this is another history than that of the other nodes: see docs/operate/operations.md#the-history-has-forked`,
+      `from index ${forkedAt} on, this is another history than that of the other nodes: see docs/operate/troubleshoot.md#the-history-has-forked`,
     );
   } else if (membership.voters.length > 1) {
     if (last.index > committedIndex) {

@@ -8,8 +8,7 @@ import { fakeIo } from '../../unit/cli/fake-io.ts';
 
 const INTRODUCTION = `# Commands
 
-Every command, as \`quorate COMMAND --help\` describes it. [The command line](../guide/cli.md) explains contexts, output, export and completion.
-This page is generated: after a change, run \`npx vitest run test/unit/cli/commands-page.test.ts -u\`.`;
+Every command, as \`quorate COMMAND --help\` describes it. [The command line](../guide/cli.md) explains contexts, output, export and completion.`;
 
 export function commandsPage(): string {
   const program = buildProgram(fakeIo(), () => {});
@@ -22,7 +21,7 @@ export function commandsPage(): string {
     INTRODUCTION,
     ['| command | does |', '|---|---|', ...rows].join('\n'),
     '## Shared options',
-    'Each section names those that its command has. A variable is in brackets.',
+    'Each section says which of them its command has. A variable is in brackets.',
     ['| option | meaning |', '|---|---|', ...flags].join('\n'),
     ...visibleCommands(program).flatMap((command) => sections(command, [command.name()], shared)),
   ].join('\n\n')}\n`;
@@ -41,6 +40,7 @@ function sections(command: Command, path: readonly string[], shared: readonly Op
   );
   const all = SETTINGS.map(({ key }) => command.options.find(({ long }) => long === toFlagName(key)));
   const settings = all.includes(undefined) ? [] : all;
+  const names = common.map(({ long }) => `\`${long}\``).join(', ');
   let help = '';
   command
     .configureHelp({
@@ -51,9 +51,7 @@ function sections(command: Command, path: readonly string[], shared: readonly Op
   return [
     `${'#'.repeat(path.length + 1)} ${path.join(' ')}`,
     `\`\`\`text\n${help.trimEnd().replaceAll(/ +$/gmu, '')}\n\`\`\``,
-    ...(common.length === 0
-      ? []
-      : [`Shared options: ${common.map(({ long }) => `\`${long}\``).join(', ')}.`]),
+    ...(common.length === 0 ? [] : [`Shared options: ${common.length === shared.length ? 'all' : names}.`]),
     ...(settings.length === 0 ? [] : ['It also has an option for each [setting](settings.md).']),
     ...visibleCommands(command).flatMap((each) => sections(each, [...path, each.name()], shared)),
   ];

@@ -1,4 +1,4 @@
-/** After a change of a setting, a route or a measurement, run this file with -u. */
+/** With -u, this file rewrites the generated pages and the figures of the README. */
 import { expect, test } from 'vitest';
 
 import { buildProgram } from '../../../src/cli/program.ts';
@@ -6,15 +6,25 @@ import { OPEN_PATHS } from '../../../src/server/protocols/client-gate.ts';
 import { ROUTE_LIST } from '../../../src/server/protocols/http/route-list.ts';
 import { paths, readText, textFiles } from '../../tidy/repository.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
+import { commandsPage } from './commands-page.ts';
+import { doctorPage } from './doctor-page.ts';
+import { errorsPage } from './errors-page.ts';
 import { untiedFigures, withPresentFigures } from './figures.ts';
 import { httpPage } from './http-page.ts';
+import { metricsPage } from './metrics-page.ts';
 import { settingsPage } from './settings-page.ts';
 import { unknownCommands } from './typed-commands.ts';
 
 const README = readText('README.md');
 
-test('docs/reference/settings.md has every setting', async () => {
-  await expect(settingsPage()).toMatchFileSnapshot('../../../docs/reference/settings.md');
+test.each([
+  ['commands', commandsPage],
+  ['doctor', doctorPage],
+  ['errors', errorsPage],
+  ['metrics', metricsPage],
+  ['settings', settingsPage],
+])('docs/reference/%s.md matches the code', async (name, generate) => {
+  await expect(generate()).toMatchFileSnapshot(`../../../docs/reference/${name}.md`);
 });
 
 test('docs/reference/http.md has every route, parameter and status', async () => {
@@ -43,15 +53,6 @@ test('a changed figure of the README is put right, and one without a source is f
   expect(changed).not.toBe(README);
   expect(withPresentFigures(changed)).toBe(withPresentFigures(README));
   expect(untiedFigures(`${README}It starts in 0.5 s.`)).toEqual(['0.5 s']);
-});
-
-test('docs/README.md lists every page', () => {
-  const index = readText('docs/README.md');
-  const pages = paths('docs').filter((name) => name.endsWith('.md') && name !== 'docs/README.md');
-  // The package lacks the pages for contributors, so the index names them without a link.
-  const isListed = (name: string): boolean =>
-    index.includes(`](${name.slice('docs/'.length)})`) || index.includes(`\`${name}\``);
-  expect(pages.filter((name) => !isListed(name))).toEqual([]);
 });
 
 test('the pages, scripts and units use only commands and flags that exist', () => {

@@ -26,7 +26,7 @@ export function doctorPage(): string {
 
 const ABOUT = `# quorate doctor
 
-Checks all members and lists the cluster's problems, the most severe first, each with what to do:
+Checks all members and lists the cluster's problems, the most severe first, each with [what to do](../operate/troubleshoot.md):
 
 \`\`\`
 $ quorate doctor
@@ -35,7 +35,7 @@ warning   if one more node fails, the cluster stops: 2 of 3 nodes are available,
 warning   n3 is not reachable: no process answers at 10.0.0.3:7400 (ECONNREFUSED). If it has stopped, start it as before, …
 \`\`\`
 
-A command on a line of its own is safe to paste: it needs no editing and destroys nothing. It repeats your \`--endpoints\` and
+A command on a line of its own is safe to paste: it needs no editing and destroys nothing. It repeats your \`--context\`, \`--endpoints\` and
 \`--tls\`, but no token or password. Whatever starts, stops or deletes something is said in words, because \`doctor\` cannot know
 whether systemd, a container or a shell runs a node. It says that the majority is lost only if too many voters answer that they
 have no usable data. A node that does not answer may still have its data.
@@ -47,9 +47,6 @@ The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which ne
 \`quorate status\`, \`quorate top\` and the console show the same findings, as they are at that moment; \`doctor\` leaves out those that
 pass within a second. \`quorate status --check\` asks a narrower question: is the cluster whole, so that the next node may be taken
 down? It exits with 7 for the causes that the table marks.
-
-This page is generated from \`src/health\`, and a test compares them. To update it:
-\`npx vitest run --project unit test/unit/cli/doctor.test.ts -u\`.
 `;
 
 const THRESHOLDS = `## Thresholds

@@ -25,9 +25,6 @@ are stable. Messages may change, so programs should not compare them.
 - **outcome**: what is known about the effect of a write. \`not-applied\`: it has not taken effect and never will.
   \`applied\`: it has taken effect. \`unknown\`: it may have taken effect, or still may. The table has the default for each
   code. Programs should use \`error.outcome\`, which can differ: after a broken connection it is \`unknown\`.
-
-This page is generated from \`src/wire/errors.ts\`, and a test compares them. To update it:
-\`npx vitest run --project unit test/unit/wire/errors.test.ts -u\`.
 `;
 
 const DETAILS = `## Details

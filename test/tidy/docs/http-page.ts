@@ -66,8 +66,6 @@ The column "right" names what it needs under [access rules](../operate/access.md
 
 Transactions, watches, leases and locks have no route here. Use [the SDK](../guide/sdk.md), [its protocol](protocol.md), or the JSON gateway of
 [etcd's API](../guide/etcd.md#connect) at \`/v3/\`.
-
-The tables are generated from \`src/server/protocols/http/route-list.ts\`, and a test compares them. To update them: \`npx vitest run test/tidy/docs -u\`.
 `;
 
 const GROUPS: Readonly<Record<RouteDescription['group'], string>> = {
@@ -87,7 +85,7 @@ const GROUPS: Readonly<Record<RouteDescription['group'], string>> = {
   Observe: `These change nothing. [metrics.md](metrics.md) lists the metrics.
 `,
   Administer: `These need the header \`${ADMIN_REQUEST_HEADER}: 1\`, and answer 403 without it. A web page can make a browser send a request with an image or a form, but cannot add
-a header to it. [operations.md](../operate/operations.md) says when to use them, and [access.md](../operate/access.md#limits-and-http) describes the changes of access.
+a header to it. [maintain.md](../operate/maintain.md) says when to use them, and [access.md](../operate/access.md#limits-and-http) describes the changes of access.
 `,
 };
 
@@ -125,7 +123,7 @@ const PARAMS: Readonly<Record<RouteDescription['params'][number], string>> = {
   increment: '`=N`: the amount, which may be negative',
   revision: '`=N`: the oldest revision that stays readable',
   minUptimeMs:
-    '`=N`: how long each node must have run; see [the rules](../operate/operations.md#found-a-cluster)',
+    '`=N`: how long each node must have run; see [the rules](../operate/install.md#found-a-cluster)',
   step: '`=NAME`: the step of the recovery',
   request: '`=JSON`: the arguments of that step',
   to: '`=ID`: the next leader. Without it, the leader chooses',

@@ -61,7 +61,4 @@ takes precedence over a variable, and a variable over the file. [\`startNode\`](
 - A node reads its settings when it starts. It refuses an unknown key or an invalid value, with exit code 2.
 - Times may have the units \`ms\`, \`s\`, \`m\` and \`h\`, and sizes \`KiB\`, \`MiB\` and \`GiB\`. In a file, write such a value as a string: \`"2s"\`.
 - A list is separated by commas, or is an array in a file. Keys that begin with \`//\` are comments.
-
-This page is generated from \`src/server/config/setting-definitions.ts\`, and a test compares them. To update it:
-\`npx vitest run test/tidy/docs -u\`.
 `;

@@ -21,7 +21,6 @@ import {
   tablesWith,
   withoutLinksTo,
 } from './doctor-cases.ts';
-import { doctorPage } from '../../tidy/docs/doctor-page.ts';
 import { fakeIo } from './fake-io.ts';
 
 const MIB = 1_024 ** 2;
@@ -555,8 +554,4 @@ test('findings are sorted in the order of the CAUSES table, with the alarms firs
   const findings = causes.map((cause) => ({ cause, nodes: [], what: '', command: '' }));
   expect(sortBySeverity(findings.toReversed())).toEqual(findings);
   expect(findings.map(needsAction).lastIndexOf(true)).toBeLessThan(findings.map(needsAction).indexOf(false));
-});
-
-test('docs/reference/doctor.md has every cause and threshold: after a change, run this file with -u', async () => {
-  await expect(doctorPage()).toMatchFileSnapshot('../../../docs/reference/doctor.md');
 });

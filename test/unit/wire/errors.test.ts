@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ERROR_CODES, ERROR_MEANINGS, isErrorCode, QuorateError } from '../../../src/wire/errors.ts';
 import { errorFromFailedMessage, errorFromFailure } from '../../../src/wire/failure-to-error.ts';
-import { errorsPage } from '../../tidy/docs/errors-page.ts';
 import { SERVER_MESSAGES } from './samples.ts';
 
 /** Programs compare these names, so they must not change. */
@@ -32,10 +31,6 @@ describe('the table of error codes', () => {
       true,
       ...Array(4).fill(false),
     ]);
-  });
-
-  it('is the source of docs/reference/errors.md: after a change, run this file with -u', async () => {
-    await expect(errorsPage()).toMatchFileSnapshot('../../../docs/reference/errors.md');
   });
 });
 

@@ -246,6 +246,6 @@ function describeFork(self: string, facts: Omit<Fork, 'message'>): Fork {
       : `${what}. ${stopped} has stopped serving and keeps its data, which may have acknowledged writes that the others lack. ` +
         `End its process and save it: quorate snapshot save ${stopped}.snapshot --data DIR. Then either move DIR aside and ` +
         `start ${stopped}, which gives up those writes and needs the others to be a majority; or back up the others and restore that file on all nodes, which ` +
-        'gives up theirs (docs/operate/operations.md#the-history-has-forked)';
+        'gives up theirs (docs/operate/troubleshoot.md#the-history-has-forked)';
   return { ...facts, message };
 }

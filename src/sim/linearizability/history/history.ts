@@ -2,7 +2,7 @@
  * A history is the list of operations that clients performed, and the input of the linearizability checkers. Each
  * operation has a call time, taken before sending, and a return time, taken after the response. All times come from one
  * clock. The simulator, the container tests or any other program can record a history
- * (docs/internals/linearizability-checkers.md).
+ * (docs/internals/simulator.md).
  */
 import type {
   Operation,

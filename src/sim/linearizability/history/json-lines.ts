@@ -1,6 +1,6 @@
 /**
  * Reads and writes a history of client operations as JSON Lines, one operation on each line. The fields are those of
- * history.ts; a field that has a default in operation-codecs.ts may be omitted. See docs/internals/linearizability-checkers.md.
+ * history.ts; a field that has a default in operation-codecs.ts may be omitted. See docs/internals/simulator.md.
  */
 import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
 import { isError } from '../../../wire/thrown.ts';

@@ -1,5 +1,5 @@
 /**
- * Follows docs/operate/operations.md with the commands that it extracts from the page. programs.ts lists what is not real here.
+ * Follows the pages of docs/operate with the commands that it extracts from them. programs.ts lists what is not real here.
  * @module-tag long
  * @module-tag linux
  * @module-tag curl
@@ -20,7 +20,10 @@ import { blocksOf, codeBelow } from './page.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';
 import { Site } from './site.ts';
 
-const PAGE = 'docs/operate/operations.md';
+/** Every command that these pages name is in a block. */
+const RUNBOOKS = ['install', 'maintain', 'troubleshoot'].map((name) => `docs/operate/${name}.md`);
+/** Every block of these pages is run. */
+const PAGES = [...RUNBOOKS, 'docs/operate/recovery.md', 'docs/operate/access.md'];
 const SERVICE_PAGE = 'cluster/systemd/README.md';
 const TEN_LINES = 'Try it in ten lines';
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
@@ -31,6 +34,7 @@ const TIMEOUT_MS = 600_000;
 const PATIENT = { timeoutMs: 30_000 };
 
 interface Choices {
+  readonly pages?: readonly string[];
   /** The only block to run, counted from 0. */
   readonly step?: number;
   /** The address that takes the place of n3. */
@@ -43,7 +47,7 @@ interface Choices {
 class Operator {
   readonly site: Site;
   readonly unused = new Set(
-    blocksOf(PAGE).flatMap(({ heading, language, code }) =>
+    PAGES.flatMap(blocksOf).flatMap(({ heading, language, code }) =>
       language === 'sh' && heading !== TEN_LINES ? [code] : [],
     ),
   );
@@ -53,8 +57,11 @@ class Operator {
   }
 
   /** Runs the blocks below a heading, and returns their output. */
-  async follow(heading: string, { step, node = N3, adapt = (code) => code }: Choices = {}): Promise<string> {
-    const blocks = codeBelow(PAGE, heading, 'sh').filter((_, at) => step === undefined || at === step);
+  async follow(
+    heading: string,
+    { pages = PAGES, step, node = N3, adapt = (code) => code }: Choices = {},
+  ): Promise<string> {
+    const blocks = codeBelow(pages, heading, 'sh').filter((_, at) => step === undefined || at === step);
     let out = '';
     for (const code of blocks) {
       // On a busy machine the doctor is right to report a slow disk or process, with exit code 7.
@@ -67,11 +74,11 @@ class Operator {
 
   /** Installs the service on a machine that has its certificates, as cluster/systemd describes it. */
   async installService(id: string, address: string, more: object = {}): Promise<void> {
-    const [example = ''] = codeBelow(SERVICE_PAGE, 'Install', 'json');
+    const [example = ''] = codeBelow([SERVICE_PAGE], 'Install', 'json');
     const { peers, ...others } = JSON.parse(example);
     const own = { id, client: `${address}:7400`, peers: { ...peers, [id]: `${address}:7401` } };
     await this.#writeSettings(address, 'home/node.json', { ...others, ...own, ...more });
-    const [commands = ''] = codeBelow(SERVICE_PAGE, 'Install', 'sh');
+    const [commands = ''] = codeBelow([SERVICE_PAGE], 'Install', 'sh');
     await this.site.type(`ssh root@${address} '${commands.replace('certs/n1', `certs/${id}`)}'`);
   }
 
@@ -95,7 +102,7 @@ class Operator {
 }
 
 test(
-  'an operator who follows the page installs, secures, restarts and repairs a cluster, and uses every command',
+  'an operator who follows the pages installs, secures, restarts and repairs a cluster, and uses every command',
   async () => {
     const operator = new Operator(await Site.create());
     await install(operator);
@@ -107,13 +114,13 @@ test(
     await addAndRemoveNode(operator);
     await loseMajority(operator);
     await replaceNode(operator);
-    expect([...operator.unused], 'commands of the page that this test does not run').toEqual([]);
+    expect([...operator.unused], 'commands of the pages that this test does not run').toEqual([]);
   },
   TIMEOUT_MS,
 );
 
 test('the ten lines give each of three clients only its rights', async () => {
-  const [lines = ''] = codeBelow(PAGE, TEN_LINES, 'sh');
+  const [lines = ''] = codeBelow(PAGES, TEN_LINES, 'sh');
   expect(lines.trim().split('\n').length).toBeLessThanOrEqual(10);
   const site = await Site.create();
   expect(await site.type(lines)).toContain('"id":"n1"');
@@ -130,12 +137,17 @@ test('the ten lines give each of three clients only its rights', async () => {
   expect(await site.type(`${asBoard} https://127.0.0.1:7400/v1/kv/app/greeting`)).toContain(denied.code);
 });
 
-test('the text of the page names only commands that are in its blocks', () => {
-  const blocks = blocksOf(PAGE);
+test('the text of the steps names only commands that are in a block', () => {
+  const blocks = PAGES.flatMap(blocksOf);
   const commands = blocks.flatMap(({ language, code }) => (language === 'sh' ? [code] : [])).join('\n');
   const programs = ['quorate', 'curl', ...Object.keys(IMITATED), ...Object.keys(NOT_RUN)];
+  const steps = PAGES.flatMap((page) =>
+    readText(page)
+      .split(/^(?=#+ )/mu)
+      .filter((section) => RUNBOOKS.includes(page) || section.includes('```sh')),
+  );
   const named =
-    readText(PAGE).match(new RegExp(`(?<=\`)(?:${programs.join('|')})\\s[^\`]+(?=\`)`, 'gu')) ?? [];
+    steps.join('').match(new RegExp(`(?<=\`)(?:${programs.join('|')})\\s[^\`]+(?=\`)`, 'gu')) ?? [];
   expect(named).toContain('quorate doctor');
   expect(named.filter((command) => !commands.includes(command.replaceAll(/\s+/gu, ' ')))).toEqual([]);
   expect(blocks.filter(({ language, code }) => language !== 'sh' && /^\$ /mu.test(code))).toEqual([]);
@@ -146,7 +158,6 @@ async function install(operator: Operator): Promise<void> {
   await operator.follow('Install', { step: 0 });
   for (const [at, address] of ADDRESSES.entries())
     await operator.installService(`n${at + 1}`, address, { drills: true });
-  await operator.follow('Find out what is wrong', { step: 0 });
   expect(await operator.follow('Install', { step: 1 })).toContain('founded cluster');
   await operator.follow('Install', { step: 2 });
 }
@@ -154,7 +165,7 @@ async function install(operator: Operator): Promise<void> {
 /** The audit file needs a restart of each node. Meanwhile a client writes that knows only the DNS name of the cluster. */
 async function secure(operator: Operator): Promise<void> {
   const { site } = operator;
-  await operator.follow('Give a cluster access rules');
+  await operator.follow('Secure');
   for (const address of ADDRESSES) await operator.addSettings(address, auditSettings());
 
   resolveEveryNameTo(ADDRESSES.map((address) => site.localize(address)));
@@ -192,16 +203,26 @@ async function makeRoom(operator: Operator): Promise<void> {
   expect(await operator.follow('A disk is full', { step: 0 })).toContain('var/lib/quorate');
   expect(await operator.follow('A disk is full', { step: 1 }), 'the preview').toMatch(/^1\n.*app\/cache\/a/u);
   expect(await operator.follow('A disk is full', { step: 2 }), 'one deleted key').toBe('1\n');
-  await undoDeletion(operator, 'app/cache/a');
-  expect(await site.type('cat value')).toBe('unneeded');
+  expect(await site.type('cat app-cache.jsonl')).toContain('unneeded');
+  await undoDeletion(operator);
   await operator.follow('A disk is full', { step: 3 });
 }
 
-async function undoDeletion(operator: Operator, key: string): Promise<void> {
-  const withKey = (code: string): string => code.replaceAll('app/config', key);
-  const { revision } = JSON.parse(await operator.follow('Undo a deletion', { step: 0, adapt: withKey }));
-  const adapt = (code: string): string => withKey(code).replaceAll('411', String(revision - 1));
-  await operator.follow('Undo a deletion', { step: 1, adapt });
+async function undoDeletion(operator: Operator): Promise<void> {
+  const { site } = operator;
+  await site.type('quorate put app/config old');
+  const { revision } = JSON.parse(await site.type('quorate put app/other old -o json'));
+  await site.type('quorate delete --prefix app/');
+  await operator.follow('Undo a deletion', { step: 0 });
+  expect(await site.type('quorate get app/config')).toBe('old');
+
+  await site.type('quorate put app/config new');
+  await operator.follow('Undo a deletion', {
+    step: 1,
+    adapt: (code) => code.replace('411', String(revision)),
+  });
+  expect(await site.type('quorate get app/other')).toBe('old');
+  expect(await site.type('quorate get app/config')).toBe('new');
 }
 
 async function changeCertificates(operator: Operator): Promise<void> {
@@ -227,7 +248,7 @@ async function changeCertificates(operator: Operator): Promise<void> {
 async function investigate(operator: Operator): Promise<void> {
   await operator.site.newMachine('10.0.0.9');
   // These sections are independent and mostly wait, so they run at the same time.
-  const sections = ['The leader changes often', 'Clocks', 'A backup is overdue', 'Back up'];
+  const sections = ['The leader changes often', 'A clock is off', 'The backup job fails', 'Back up'];
   const [findings] = await Promise.all(
     ['Find out what is wrong', ...sections].map((heading) => operator.follow(heading)),
   );
@@ -242,7 +263,10 @@ function echoScripts(code: string): string {
 }
 
 async function practise(operator: Operator): Promise<void> {
-  const output = await operator.follow('Run a command on one machine at a time', { adapt: echoScripts });
+  const output = await operator.follow('Run a command on one machine at a time', {
+    pages: ['docs/guide/cli.md'],
+    adapt: echoScripts,
+  });
   expect(output).toMatch(/^backup ran$.*^serve ran$/msu);
   // A drill is refused while a node is behind, which it can be on a busy machine.
   const report = await waitFor('a drill', async () => await operator.follow('Practise a failure'));
@@ -270,13 +294,13 @@ async function loseMajority(operator: Operator): Promise<void> {
   // While n2 is down, a write needs the disk of n1. No backup has this key.
   await site.type('quorate put app/kept "by n1"');
   await operator.kill(N3);
-  await operator.follow('Lose a majority', { step: 0 });
+  await operator.follow('Lose a majority');
 
   for (const address of [N2, N3]) {
     await operator.kill(address);
     await site.newMachine(address);
   }
-  await operator.follow('Lose a majority', { step: 1 });
+  await operator.follow('Save the data of a stopped node');
   await prepareMachine(operator, 'n2', N2);
   await prepareMachine(operator, 'n3', N3);
   // The rescued file stands in for the scheduled backup of the example.
@@ -311,7 +335,7 @@ async function prepareMachine(operator: Operator, id: string, address: string): 
 }
 
 function auditSettings(): object {
-  return JSON.parse(codeBelow(PAGE, 'Give a cluster access rules', 'json').join(''));
+  return JSON.parse(codeBelow(PAGES, 'Secure', 'json').join(''));
 }
 
 /** Returns the options of curl for a client. */

@@ -24,8 +24,10 @@ export function blocksOf(page: string): readonly Block[] {
 }
 
 /** Returns the code of the blocks in one language below a heading. Throws if there is none. */
-export function codeBelow(page: string, heading: string, language: string): readonly string[] {
-  const found = blocksOf(page).filter((block) => block.heading === heading && block.language === language);
-  if (found.length === 0) throw new Error(`${page} has no ${language} block below "${heading}"`);
+export function codeBelow(pages: readonly string[], heading: string, language: string): readonly string[] {
+  const found = pages
+    .flatMap(blocksOf)
+    .filter((block) => block.heading === heading && block.language === language);
+  if (found.length === 0) throw new Error(`no ${language} block below "${heading}" in ${pages.join(', ')}`);
   return found.map(({ code }) => code);
 }

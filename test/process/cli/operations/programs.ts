@@ -1,4 +1,4 @@
-/** The programs that docs/operate/operations.md uses and that are not the real ones in its test. All others are real. */
+/** The programs that the pages of docs/operate use and that are not the real ones in their test. All others are real. */
 
 /** These commands are not run: each program succeeds without an effect, for the given reason. */
 export const NOT_RUN: Readonly<Record<string, string>> = {

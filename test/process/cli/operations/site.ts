@@ -82,6 +82,7 @@ export class Site {
     const script = `${SLEEP}\n. ../exported\n${this.localize(commands)}\n${KEEP_VARIABLES}`;
     const env = {
       PATH: `${path.join(this.#folder, 'bin')}:${process.env['PATH']}`,
+      XDG_CONFIG_HOME: path.join(this.home, '.config'),
       SITE: path.join(this.#folder, 'machines'),
       // A busy machine can need longer than the default.
       QUORATE_TIMEOUT: '30s',

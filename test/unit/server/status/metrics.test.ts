@@ -10,7 +10,6 @@ import { Histogram } from '../../../../src/server/runtime/metrics/histogram.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { RecentDurations } from '../../../../src/server/runtime/metrics/recent-durations.ts';
 import { STAGES, StageTimer } from '../../../../src/server/runtime/metrics/stage-timer.ts';
-import { metricsPage } from '../../../tidy/docs/metrics-page.ts';
 
 function exposed(samples: MetricFamily['samples'], type: MetricFamily['type'] = 'gauge'): readonly string[] {
   return formatMetrics([{ name: 'm', type, help: 'Help.', samples }]).split('\n');
@@ -79,10 +78,6 @@ test.each([
   const values = { memoryBytes: 400, coldBytes: 600, memoryReads: 0, coldReads: 0, budgetBytes: 0 };
   const heap = { liveBytes, limitBytes: 1_000 };
   expect(quotaBytes({ values, freeBytes, reserveBytes: 100, heap })).toBe(quota);
-});
-
-test('docs/reference/metrics.md contains every metric: after a change, run this file with -u', async () => {
-  await expect(metricsPage()).toMatchFileSnapshot('../../../../docs/reference/metrics.md');
 });
 
 test('time is counted for the innermost stage only, and not between turns', () => {
