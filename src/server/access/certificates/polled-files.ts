@@ -1,6 +1,7 @@
 /**
  * Polls files while the node runs, so that a change needs no restart. A file may be read while it is being written, so
- * new content is used only after two polls in a row have returned it.
+ * new content is used only after two polls in a row have returned it. Unlike `fs.watch`, polling also works for links,
+ * mounts and replaced files.
  */
 import type { Cancel, Clock } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
