@@ -66,6 +66,8 @@ The column "right" names what it needs under [access rules](../operate/access.md
 
 Transactions, watches, leases and locks have no route here. Use [the SDK](../guide/sdk.md), [its protocol](protocol.md), or the JSON gateway of
 [etcd's API](../guide/etcd.md#connect) at \`/v3/\`.
+
+The tables are generated from \`src/server/protocols/http/route-list.ts\`, and a test compares them. To update them: \`npx vitest run test/tidy/docs -u\`.
 `;
 
 const GROUPS: Readonly<Record<RouteDescription['group'], string>> = {
