@@ -26,7 +26,7 @@ import { PeerMetrics, type PeerTraffic } from '../runtime/metrics/peer-metrics.t
 import { Canvasser, type CanvasserOptions } from './members/canvasser.ts';
 import { ClusterMembers } from './members/cluster-members.ts';
 import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
-import { isAddress, notAMemberMessage } from './members/membership-plans.ts';
+import { notAMemberMessage } from './members/membership-plans.ts';
 import { JoinScheduler } from './members/join-scheduler.ts';
 import { SupportedLevels } from './members/supported-levels.ts';
 import type { RunningCore } from '../runtime/core/running-core.ts';
@@ -36,6 +36,7 @@ import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { linkOptions, ownPeerAddress } from './members/link-options.ts';
 import { clusterIdOf, isSuccessorOf, lineageOf, newestGenesisOf } from './members/genesis-members.ts';
 import { type MemberChangeNode, MemberChangeRequests } from './members/member-change-requests.ts';
+import { isAddress } from './members/peer-address.ts';
 
 /**
  * How often a node without a leader asks the other nodes for the current membership, in election timeouts. The first

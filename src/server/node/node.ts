@@ -26,7 +26,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
 import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
-import { type BoundListeners, closePorts, hasLimits, type NodeHandlers } from '../runtime/host/listening.ts';
+import type { BoundListeners, NodeHandlers, PortLimits } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/core/loop-types.ts';
 import { RecentEvents } from '../runtime/events/recent-events.ts';
@@ -529,4 +529,13 @@ export class RunningNode {
     const reportFailure = (): void => this.#failed.resolve(error);
     this.close().then(reportFailure, reportFailure);
   }
+}
+
+function hasLimits(port: Partial<PortLimits>): port is PortLimits {
+  return port.limitDescriptors !== undefined && port.stats !== undefined;
+}
+
+/** Closes both ports at the same time, so that their timeouts do not add up. */
+async function closePorts({ client, peer }: BoundListeners): Promise<void> {
+  await Promise.all([client.close(), peer.close()]);
 }

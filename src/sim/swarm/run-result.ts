@@ -1,7 +1,6 @@
 /** The statistics of a simulation run that violated no invariant. */
 import type { LimitEvent } from '../invariants/service/byte-limits.ts';
 import type { LeaseExpiryStats } from '../invariants/service/lease-expiry.ts';
-import type { History } from '../linearizability/index.ts';
 import { RECOVERY_EVENTS } from './recoveries/recoveries.ts';
 
 export interface RunResult {
@@ -51,10 +50,4 @@ export interface LockStats {
   readonly grants: number;
   /** The number of writes of lock holders that were refused because their token was stale. */
   readonly rejections: number;
-}
-
-/** Counts the operations of clients by outcome. */
-export function countOutcomes(history: History): Pick<RunResult, 'operations' | 'unknown' | 'failed'> {
-  const count = (type: string): number => history.filter(({ outcome }) => outcome.type === type).length;
-  return { operations: history.length, unknown: count('unknown'), failed: count('failed') };
 }

@@ -17,7 +17,7 @@ import type { Observation } from '../invariants/model/invariant.ts';
 import type { FinalStats } from './checks/final-checks.ts';
 import { livenessOptions } from '../invariants/service/liveness.ts';
 import { LockChecker } from '../invariants/service/locks.ts';
-import type { ClientOperation } from '../linearizability/index.ts';
+import type { ClientOperation, History } from '../linearizability/index.ts';
 import { TracePrinter } from '../narrate/trace-printer.ts';
 import { Network } from '../network/network.ts';
 import { NetworkConditions } from '../network/network-conditions.ts';
@@ -53,7 +53,6 @@ import { linksOfZone } from './plan/link-faults.ts';
 import type { RunPlan } from './plan/plan.ts';
 import { hostsOf, nodeSettingsOf } from './plan/node-settings.ts';
 import { Recoveries } from './recoveries/recoveries.ts';
-import { countOutcomes } from './run-result.ts';
 import type { RunResult, LifecycleEvent } from './run-result.ts';
 
 export interface RunOptions {
@@ -552,4 +551,10 @@ class Simulation {
       situations: { ...this.#situations, ...limitEvents },
     };
   }
+}
+
+/** Counts the operations of clients by outcome. */
+function countOutcomes(history: History): Pick<RunResult, 'operations' | 'unknown' | 'failed'> {
+  const count = (type: string): number => history.filter(({ outcome }) => outcome.type === type).length;
+  return { operations: history.length, unknown: count('unknown'), failed: count('failed') };
 }

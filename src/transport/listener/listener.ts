@@ -20,7 +20,7 @@ import { type Clock, systemClock } from '../sockets/clock.ts';
 import { bindError } from './bind-error.ts';
 import { serverTlsOptions, type TlsKeys } from '../sockets/tls-keys.ts';
 import { selectAlpnProtocol, detachFromHttpServer, extractHttp2Preface } from './http2-preface.ts';
-import { hasBody, isChunked, isParseError, stopParserAfterLastRequest } from './parser-stop.ts';
+import { isChunked, isParseError, stopParserAfterLastRequest } from './parser-stop.ts';
 import { LISTENER_LIMITS } from './listener-options.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
 import { resumeAsPlainHttp, isForWebSocket, afterResponse } from './non-websocket-upgrade.ts';
@@ -497,4 +497,8 @@ export class Listener {
     socket.once('finish', () => socket.destroy());
     socket.end(formatRawRejection(parserRejection(error)));
   }
+}
+
+function hasBody(request: IncomingMessage): boolean {
+  return isChunked(request) || Number(request.headers['content-length'] ?? 0) > 0;
 }

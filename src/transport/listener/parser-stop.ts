@@ -38,7 +38,3 @@ export function isChunked({ headers }: IncomingMessage): boolean {
 export function isParseError(error: Error): boolean {
   return 'code' in error && String(error.code).startsWith('HPE_');
 }
-
-export function hasBody(request: IncomingMessage): boolean {
-  return isChunked(request) || Number(request.headers['content-length'] ?? 0) > 0;
-}

@@ -33,7 +33,6 @@ import type { LeaderView } from '../../runtime/core/leader-view.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import {
-  isAddress,
   planJoin,
   describeUnclaimed,
   nodeNamesOf,
@@ -50,6 +49,7 @@ import { unclaimedAt } from '../../../wire/names/registrations.ts';
 import { planMemberChange } from './member-change-plans.ts';
 import { configuredMembers, listMembers, type MemberList } from './member-list.ts';
 import { memberNumberOf, type Numbering } from './member-numbers.ts';
+import { isAddress } from './peer-address.ts';
 
 export interface MembershipCore extends Pick<RunningCore, 'post'> {
   readonly raft: { status(): MembershipContext['status'] };

@@ -15,12 +15,12 @@ import { checkPlacement, checkRemoval, type PlacedMember } from '../placement/ch
 import { withVoters } from '../placement/choose-voters.ts';
 import {
   addressesExcept,
-  isAddress,
   type MembershipContext,
   nodeNamesOf,
   withoutInvitation,
 } from './membership-plans.ts';
 import { isReachable } from './moved-members.ts';
+import { isAddress } from './peer-address.ts';
 
 type ChangeOfType<T extends MemberChange['type']> = Extract<MemberChange, { type: T }>;
 

@@ -10,7 +10,6 @@ import { memberRecord } from '../../../wire/log/membership-codec.ts';
 import { zoneOf } from '../../../wire/names/zones.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../wire/versions.ts';
-import { address as addressKind } from '../../config/setting-kinds.ts';
 import type { SupportedLevels } from './supported-levels.ts';
 import { isReachable } from './moved-members.ts';
 import { unclaimedAt, withRegistrations } from '../../../wire/names/registrations.ts';
@@ -140,16 +139,4 @@ export function planLevelUpgrade(
   const level = supported.highestCommonLevel(membersOf(membership), status.id);
   if (level === null || level <= (membership.level ?? INITIAL_FEATURE_LEVEL) || !mayReconfigure) return null;
   return { ...membership, roster, level };
-}
-
-/** The longest address that the log can store (membership-codec.ts). */
-const MAX_ADDRESS_BYTES = 255;
-
-/** Checks an address before it is written to the log, because any process that reaches the peer port can send one. */
-export function isAddress(text: string): boolean {
-  const parsed = addressKind.parse(text);
-  const isPlain = parsed.ok && addressKind.show(parsed.value) === text && text.length <= MAX_ADDRESS_BYTES;
-  // `node.1` looks like a host name, but is not valid in a URL, so opening a WebSocket to it throws. With that address
-  // in the log, every node that dials it would fail at each start.
-  return isPlain && URL.canParse(`ws://${text}`);
 }

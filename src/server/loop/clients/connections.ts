@@ -23,9 +23,14 @@ import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/cl
 import type { ClientUsage } from './client-usage.ts';
 import { respondToHello, notMemberRejection } from './handshake.ts';
 import type { LeaderView } from '../../runtime/core/leader-view.ts';
-import type { ClientConnectionsParts } from './connections-parts.ts';
 import type { MemberDirectory } from './member-directory.ts';
-import type { NodeIdentity, ConnectionId, LoopEvent, LoopPorts } from '../../runtime/core/loop-types.ts';
+import type {
+  NodeIdentity,
+  ConnectionId,
+  LoopEvent,
+  LoopPorts,
+  NodeLoopOptions,
+} from '../../runtime/core/loop-types.ts';
 import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
 import {
   DENIAL_DETAILS,
@@ -52,7 +57,7 @@ import type { NodeLimits } from '../../config/settings.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import { Watches } from '../watches/watches.ts';
 import type { WritePath } from '../writes/write-path.ts';
-import type { Timer } from '../../scheduling/timer-queue.ts';
+import type { Timer, TimerQueue } from '../../scheduling/timer-queue.ts';
 import { responseBytes } from '../../../ops/response-size.ts';
 import type { LoopObserver } from '../../runtime/host/node-host.ts';
 
@@ -61,6 +66,36 @@ const IDLE_TIMEOUT_MS = 30_000;
 
 const AUDIT_BACKLOG_MESSAGE =
   'too many administrative actions wait for the audit file of this node; try again, and check its disk if this lasts';
+
+interface ClientConnectionsOptions
+  extends Pick<
+    NodeLoopOptions,
+    | 'identity'
+    | 'limits'
+    | 'meters'
+    | 'minOpenLimit'
+    | 'initialOpenLimit'
+    | 'maxOpenRequestBytes'
+    | 'auditedWrites'
+    | 'auditedReads'
+    | 'tap'
+  > {
+  readonly members: MemberDirectory;
+}
+
+interface ClientConnectionsParts {
+  readonly view: LeaderView;
+  readonly machine: StateMachine;
+  readonly ports: LoopPorts;
+  readonly writes: WritePath;
+  readonly reads: ReadPath;
+  /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
+  readonly newestAccess: () => AccessState | null;
+  /** Returns the cluster time that this node has last heard. */
+  readonly clusterTimeMs: () => number;
+  readonly timers: TimerQueue;
+  readonly options: ClientConnectionsOptions;
+}
 
 interface ConnectedClient extends RequestOrigin {
   lastReceivedAt: Millis;

@@ -10,26 +10,6 @@ import { CHANGE_US, MAX_WATCHES_PER_STEP, RANGE_CHECK_US, MAX_SCANNED_PER_CHUNK 
 import { RangeIndex } from './range-index.ts';
 import type { WatchGroup, ServerWatch } from './watch-types.ts';
 
-/** Up-to-date watches that get the same changes. One message to each connection serves all of them. */
-export interface WatchRecipients {
-  readonly changes: readonly Change[];
-  readonly previous: boolean;
-  /**
-   * True if `changes` has every change that its revision made to the watched keys. False if only part of a large
-   * revision was read. The watches then read that revision from history instead of receiving `changes`.
-   */
-  readonly isWhole: boolean;
-  readonly watches: ServerWatch[];
-}
-
-export function canShareRecipients(
-  { changes, previous, isWhole, watches }: WatchRecipients,
-  ...others: readonly [readonly Change[], boolean, boolean]
-): boolean {
-  const isSame = changes === others[0] && previous === others[1] && isWhole === others[2];
-  return isSame && watches.length < MAX_WATCHES_PER_STEP;
-}
-
 /**
  * The set of watch groups. A group is a key range with watch options. Watches with equal ranges and options share a
  * group.

@@ -9,8 +9,8 @@
  * beyond what was sent. Only a watch's position is stored, so a stalled watch buffers nothing and delays no other
  * watch. A watch fails when its position is compacted out of history.
  */
-import type { ChangePosition } from '../../../kv/records/change-log.ts';
-import { toLatin1Range } from '../../../kv/tables/key-text.ts';
+import type { Change, ChangePosition } from '../../../kv/records/change-log.ts';
+import { toLatin1Range, type TextRange } from '../../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { RequestId } from '../../../wire/messages/client-protocol.ts';
@@ -26,13 +26,46 @@ import { type EventBatch, type RevisionChanges, toWatchMessage, EventBatchCache 
 import * as costs from './costs.ts';
 import { isSingleKey } from './range-index.ts';
 import { compactedRejection, checkImport, checkNewWatch, type OpenWatchRequest } from './rejections.ts';
-import { canShareRecipients, readHistoryChunk, type WatchRecipients, WatchGroups } from './watch-groups.ts';
+import { readHistoryChunk, WatchGroups } from './watch-groups.ts';
 import { ProgressTimers } from './progress-timers.ts';
 import { UnsentChanges } from './unsent-changes.ts';
 import type { ServerWatch } from './watch-types.ts';
 import { rangeBytesOf, WatchMemory } from './watch-memory.ts';
 import { groupByConnection, WatchTable } from './watch-table.ts';
-import type { WatchesParts } from './watches-parts.ts';
+import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { TimerQueue } from '../../scheduling/timer-queue.ts';
+
+/** Up-to-date watches that get the same changes. One message to each connection serves all of them. */
+interface WatchRecipients {
+  readonly changes: readonly Change[];
+  readonly previous: boolean;
+  /**
+   * True if `changes` has every change that its revision made to the watched keys. False if only part of a large
+   * revision was read. The watches then read that revision from history instead of receiving `changes`.
+   */
+  readonly isWhole: boolean;
+  readonly watches: ServerWatch[];
+}
+
+function canShareRecipients(
+  { changes, previous, isWhole, watches }: WatchRecipients,
+  ...others: readonly [readonly Change[], boolean, boolean]
+): boolean {
+  const isSame = changes === others[0] && previous === others[1] && isWhole === others[2];
+  return isSame && watches.length < costs.MAX_WATCHES_PER_STEP;
+}
+
+interface WatchesParts {
+  readonly view: LeaderView;
+  readonly machine: StateMachine;
+  readonly ports: Pick<LoopPorts, 'sendToClient' | 'responseMemory' | 'scheduler'>;
+  readonly timers: TimerQueue;
+  readonly limits: NodeLimits;
+  /** Returns the cluster time that this node has last heard. @default that of the last entry */
+  readonly clusterTimeMs?: () => Millis;
+  /** Returns why the principal of a connection may not watch these keys, or null if it may. @default () => null */
+  readonly authorizeWatch?: (connection: ConnectionId, keys: TextRange) => RequestRejection | null;
+}
 
 export class Watches {
   readonly #parts: WatchesParts;

@@ -3,8 +3,8 @@ import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
 import { isHexId, isObject, type JsonObject } from '../../../storage/contract/checksummed-json.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { NamedAddress, Succession } from '../../../wire/messages/peer-protocol.ts';
-import { isAddress } from '../../cluster/members/membership-plans.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
+import { isAddress } from '../../cluster/members/peer-address.ts';
 
 /**
  * `timeOfDayMs` is the clock of the command, in milliseconds since 1970. All times of a recovery are by that clock. A

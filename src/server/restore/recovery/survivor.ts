@@ -23,7 +23,7 @@ import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
 import { asMemberId, memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import { clusterIdOf, genesisMembership, newestGenesisOf } from '../../cluster/members/genesis-members.ts';
 import { ownPeerAddress } from '../../cluster/members/link-options.ts';
-import { isAddress, nodeNamesOf } from '../../cluster/members/membership-plans.ts';
+import { nodeNamesOf } from '../../cluster/members/membership-plans.ts';
 import { type Canvass, obstacleToRecovery } from '../../cluster/members/standings.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
@@ -40,6 +40,7 @@ import {
   type SurvivorReport,
   type SurvivorState,
 } from './steps.ts';
+import { isAddress } from '../../cluster/members/peer-address.ts';
 
 interface SurvivorCore {
   readonly raft: Pick<Raft, 'status' | 'membershipAt'>;

@@ -123,12 +123,3 @@ export interface BoundListeners {
   readonly client: BoundPort & Partial<PortLimits>;
   readonly peer: BoundPort;
 }
-
-export function hasLimits(port: Partial<PortLimits>): port is PortLimits {
-  return port.limitDescriptors !== undefined && port.stats !== undefined;
-}
-
-/** Closes both ports at the same time, so that their timeouts do not add up. */
-export async function closePorts({ client, peer }: BoundListeners): Promise<void> {
-  await Promise.all([client.close(), peer.close()]);
-}
