@@ -15,6 +15,8 @@ import type { ClientServices } from './client-services.ts';
 import { EtcdPort, isGatewayRequest } from '../protocols/etcd/etcd-port.ts';
 import type { NodeCore } from './node-core.ts';
 import type { ClusterMembers } from '../cluster/members/cluster-members.ts';
+import type { LeaderState } from '../../etcd/index.ts';
+import { isCoreReady } from './describe-node.ts';
 
 /** How long the node waits for a change of the access rules that it makes itself. */
 const OWN_CHANGE_TIMEOUT_MS = 5_000;
@@ -55,6 +57,8 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     numbering: () => parts.members()?.numbering,
     connect,
     core: parts.core,
+    leaderState: () => leaderStateOf(parts.core(), host.clock.now()),
+    isReady: () => isCoreReady(parts.core()),
     watchProgressMs: settings.watchProgressMs,
     askedBy: (caller) => http.forCaller(caller),
     authenticator,
@@ -78,4 +82,10 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     httpClient: (caller, response) => http.forCaller(caller).client(response),
   };
   return { authenticator, etcd, handlers };
+}
+
+function leaderStateOf(core: NodeCore | null, now: number): LeaderState {
+  if (core === null) return 'no state';
+  if (core.loop.view.leader !== null) return 'known';
+  return core.loop.leaderless.hasExpired(now) ? 'lost' : 'awaited';
 }

@@ -22,10 +22,9 @@ import { type GrpcTraffic, MethodMetrics } from '../../runtime/metrics/grpc-metr
 import type { IoLane } from '../../scheduling/io-lane.ts';
 import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
 import type { NodeStatus } from '../../status/node-status.ts';
-import { isCoreReady } from '../../node/describe-node.ts';
 import { notReadyReason, withoutBacklog } from '../../status/readiness.ts';
 import { createClusterActions } from './etcd-actions.ts';
-import type { NodeCore } from '../../node/node-core.ts';
+import type { RunningCore } from '../../runtime/core/running-core.ts';
 import { WaitingConnections } from './waiting-connections.ts';
 import { etcdMemberId, etcdMembers } from './etcd-members.ts';
 import { hashToUint64, type Numbering } from '../../cluster/members/member-numbers.ts';
@@ -37,7 +36,9 @@ export interface EtcdPortDeps {
   readonly numbering: () => Numbering | undefined;
   readonly connect: OpenConnection;
   /** Returns null while the node does not serve. */
-  readonly core: () => NodeCore | null;
+  readonly core: () => RunningCore | null;
+  readonly leaderState: () => LeaderState;
+  readonly isReady: () => boolean;
   readonly watchProgressMs: number;
   readonly askedBy: (caller: Caller) => HttpNode;
   readonly authenticator: Authenticator;
@@ -84,11 +85,10 @@ export class EtcdPort implements EtcdNode {
    * the node is ready, or has waited in vain for a leader: it then serves serializable reads and its status.
    */
   followNode(): void {
-    const core = this.#deps.core();
-    const leader = core === null ? 'no state' : leaderStateOf(core, this.#deps.clock.now());
+    const leader = this.#deps.leaderState();
     this.leader.update(leader);
-    if (this.#phase === 'open' && core === null) this.#phase = 'starting';
-    if (this.#phase !== 'starting' || (leader !== 'lost' && !isCoreReady(core))) return;
+    if (this.#phase === 'open' && leader === 'no state') this.#phase = 'starting';
+    if (this.#phase !== 'starting' || (leader !== 'lost' && !this.#deps.isReady())) return;
     this.#phase = 'open';
     this.#waiting.serveAll();
   }
@@ -233,11 +233,6 @@ export class EtcdPort implements EtcdNode {
 
 function loginClientOf(call: PasswordCall, address: string): LoginClient {
   return { address, connection: call.link, hasLeft: () => call.signal.aborted };
-}
-
-function leaderStateOf({ loop }: NodeCore, now: number): LeaderState {
-  if (loop.view.leader !== null) return 'known';
-  return loop.leaderless.hasExpired(now) ? 'lost' : 'awaited';
 }
 
 /** Returns true for a request to etcd's JSON gateway. */
