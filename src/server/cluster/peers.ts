@@ -5,7 +5,7 @@ import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts'
 import type { Raft } from '../../raft/raft.ts';
 import type { ForkPoint, IdentityRecord } from '../../storage/index.ts';
 import { exchangeStanding, type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
-import type { ExpectedPeerIds, FrameSocket, PeerEndpoint } from '../../transport/index.ts';
+import type { FrameSocket, PeerEndpoint } from '../../transport/index.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type {
@@ -25,18 +25,17 @@ import type { LoopEvent } from '../runtime/core/loop-types.ts';
 import { PeerMetrics, type PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
 import { Canvasser, type CanvasserOptions } from './members/canvasser.ts';
 import { ClusterMembers } from './members/cluster-members.ts';
-import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
-import { notAMemberMessage } from './members/membership-plans.ts';
+import type { NodeCopy } from './divergence/copy-detector.ts';
 import { JoinScheduler } from './members/join-scheduler.ts';
 import { SupportedLevels } from './members/supported-levels.ts';
 import type { RunningCore } from '../runtime/core/running-core.ts';
-import { isName } from '../config/setting-kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { linkOptions, ownPeerAddress } from './members/link-options.ts';
-import { clusterIdOf, isSuccessorOf, lineageOf, newestGenesisOf } from './members/genesis-members.ts';
+import { clusterIdOf, isSuccessorOf, lineageOf } from './members/genesis-members.ts';
 import { type MemberChangeNode, MemberChangeRequests } from './members/member-change-requests.ts';
 import { isAddress } from './members/peer-address.ts';
+import { JoinResponder } from './join-responder.ts';
 
 /**
  * How often a node without a leader asks the other nodes for the current membership, in election timeouts. The first
@@ -103,7 +102,7 @@ export class Peers {
   readonly #effects: PeersEffects;
   readonly #links: PeerLinks;
   readonly #joinScheduler: JoinScheduler;
-  readonly #copies = new CopyDetector();
+  readonly #joinResponder: JoinResponder;
   readonly #metrics = new PeerMetrics();
 
   constructor({ settings, directory, host, recentEvents, effects }: PeersParts) {
@@ -145,10 +144,7 @@ export class Peers {
         onUp: (peer, hello) => this.#onLinkUp(peer, hello),
         onDown: (peer, reason) => this.#onLinkDown(peer, reason),
         onMessages: (peer, messages) => this.#onMessages(peer, messages),
-        onJoinRequest: (request, sender) =>
-          sender.isStranger === true
-            ? this.#respondToStranger(request)
-            : this.#onJoinRequest(request, sender),
+        onJoinRequest: (request, sender) => this.#joinResponder.respond(request, sender),
         onStanding: (standing) => this.canvasser.respond(standing),
         onWarning: (warning) => this.#onLinkWarning(warning),
       },
@@ -163,6 +159,19 @@ export class Peers {
       send: (peer, message) => this.#links.send(nodeNameOf(peer), message),
       stop: (forked) => effects.forked(forked),
       alarm: (fork) => this.#logAlarm(fork),
+    });
+    this.#joinResponder = new JoinResponder({
+      clock: host.clock,
+      directory,
+      members: this.members,
+      forks: this.forks,
+      links: this.#links,
+      core: () => effects.core(),
+      broadcast: (request) => this.#broadcastJoinRequest(request),
+      onClusterFound: (member) => {
+        this.#onExistingClusterFound(member);
+        this.#joinScheduler.requestNow();
+      },
     });
     this.canvasser = new Canvasser({
       clock: host.clock,
@@ -228,7 +237,7 @@ export class Peers {
   }
 
   get copies(): readonly NodeCopy[] {
-    return this.#copies.copies(this.#clock.now());
+    return this.#joinResponder.copies;
   }
 
   get traffic(): readonly PeerTraffic[] {
@@ -429,74 +438,6 @@ export class Peers {
       if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.core());
     }
     this.#effects.post({ type: 'peerMessages', peer, messages });
-  }
-
-  /**
-   * Answers a join request. A new node's request is also forwarded to all connected peers, because only the leader adds
-   * members and the new node may not know the leader's address. An existing member sends a join request to announce its
-   * new address. That request is forwarded later (`#forwardAddressChanges`), once this node has connected to the new
-   * address.
-   */
-  #onJoinRequest(request: JoinRequest, { certified }: ExpectedPeerIds): PeerMessage {
-    const { nodeId, retired } = this.#identity;
-    const newest = newestGenesisOf(this.#directory.identity);
-    if (newest !== null && isSuccessorOf(newest, request.clusterId))
-      return { type: 'successor', genesis: newest };
-    if (retired !== null)
-      return { type: 'reject', code: 'UNAVAILABLE', message: `quorate recover has retired ${nodeId}` };
-    const ordinary = (): PeerMessage =>
-      this.members.respondToJoin(request, this.#effects.core(), this.#links);
-    const own = this.#directory.identity.genesis?.clusterId;
-    const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
-    // Without TLS a sender can claim any name, so there is no reason to trust some names less.
-    const sender = certified === null || this.members.hasName(certified) ? 'member' : 'outsider';
-    const response = isOwnCluster ? this.forks.respondToJoin(request, sender, ordinary) : ordinary();
-    const mayJoin = sender === 'member' || this.members.expectsNodeAt(request.address);
-    if (mayJoin && response.type !== 'admitted' && request.memberSince === null)
-      this.#broadcastJoinRequest(request);
-    if (this.members.recordJoinRequestWhileEmpty(request)) {
-      this.#onExistingClusterFound(request.nodeId);
-      this.#joinScheduler.requestNow();
-    }
-    return (response.type === 'admitted' ? this.#rejectCopy(request) : null) ?? response;
-  }
-
-  /**
-   * Returns a rejection if a copy of a member has sent the request. Only the leader judges a follower, and a follower
-   * its leader, because a member without a leader asks all nodes.
-   */
-  #rejectCopy({ nodeId: name, incarnation, address }: JoinRequest): PeerMessage | null {
-    const member = memberId(name, incarnation);
-    const view = this.#effects.core()?.loop.view;
-    const linkId = view?.isLeader === true || view?.leader === member ? view.linkIdOf(member) : null;
-    const dialled = this.#links.dialledAddress(name);
-    const isOwn =
-      this.members.isAddressOf(member, address) || (dialled !== null && formatEndpoint(dialled) === address);
-    if (linkId === null || isOwn || !isAddress(address)) return null;
-    if (!this.#copies.record({ member, address, linkId }, this.#clock.now())) return null;
-    const message = `the process at ${address} runs on a copy of the data of ${name}, and ${name} itself still runs: stop the copy`;
-    this.#links.warn({ kind: 'copy', peer: name, code: 'WRONG_NODE', message });
-    return { type: 'reject', code: 'WRONG_NODE', message };
-  }
-
-  /** A removed node must give up its data, so a stranger that has this cluster's id and history is told so. */
-  #respondToStranger(request: JoinRequest): PeerMessage {
-    const { nodeId: name, clusterId, memberSince, outline } = request;
-    const { nodeId: self, genesis } = this.#directory.identity;
-    if (genesis === null) {
-      const message = `${self} is empty, and does not know ${name}; if that is a node of its cluster, add it to --peers of ${self}`;
-      if (clusterId !== null) this.#links.warn({ kind: 'rejected', peer: name, code: 'WRONG_NODE', message });
-      return { type: 'reject', code: 'NOT_FOUNDED', message };
-    }
-    if (memberSince === null) return { type: 'reject', code: 'WRONG_NODE', message: notAMemberMessage(name) };
-    const isOwnHistory = clusterId === genesis.clusterId && outline !== null && this.forks.covers(outline);
-    return isOwnHistory && this.members.index > memberSince
-      ? {
-          type: 'reject',
-          code: 'MEMBER_REPLACED',
-          message: 'this data directory is no longer a member of its cluster',
-        }
-      : { type: 'reject', code: 'NO_QUORUM', message: `${self} does not know ${name}` };
   }
 
   #onExistingClusterFound(member: string): void {

@@ -51,8 +51,8 @@ export const HISTORIES = [
     name: 'history-lone-copy-goes-on',
     effect:
       'An old copy of the first node, from when it was alone, leads beside the others under the same cluster id.',
-    file: 'src/server/cluster/peers.ts',
-    find: 'const response = isOwnCluster ? this.forks.respondToJoin(request, sender, ordinary) : ordinary();',
+    file: 'src/server/cluster/join-responder.ts',
+    find: 'const response = isOwnCluster ? forks.respondToJoin(request, sender, ordinary) : ordinary();',
     replace: 'const response = ordinary();',
     finder: simulated(['growth', 'older-copies'], 1),
   },

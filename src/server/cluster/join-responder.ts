@@ -1,0 +1,118 @@
+/** Answers the join requests of other nodes. members/join-scheduler.ts sends those of this node. */
+import type { IdentityRecord } from '../../storage/index.ts';
+import type { ExpectedPeerIds, PeerLinks } from '../../transport/index.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { memberId } from '../../wire/names/member-id.ts';
+import type { PeerMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import type { ForkDetector } from './divergence/fork-detector.ts';
+import type { HostClock, NodeDirectory } from '../runtime/host/node-host.ts';
+import type { ClusterMembers } from './members/cluster-members.ts';
+import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
+import { notAMemberMessage } from './members/membership-plans.ts';
+import type { RunningCore } from '../runtime/core/running-core.ts';
+import { isName } from '../config/setting-kinds.ts';
+import { isSuccessorOf, newestGenesisOf } from './members/genesis-members.ts';
+import { isAddress } from './members/peer-address.ts';
+
+interface JoinResponderParts {
+  readonly clock: HostClock;
+  readonly directory: Pick<NodeDirectory, 'identity'>;
+  readonly members: ClusterMembers;
+  readonly forks: ForkDetector;
+  readonly links: PeerLinks;
+  readonly core: () => RunningCore | null;
+  /** Forwards a request to all connected peers. */
+  broadcast(request: JoinRequest): void;
+  /** Called when this node is empty, and the request of `member` shows that a cluster exists. */
+  onClusterFound(member: string): void;
+}
+
+export class JoinResponder {
+  readonly #parts: JoinResponderParts;
+  /** The identity with which this object was made. */
+  readonly #identity: IdentityRecord;
+  readonly #copies = new CopyDetector();
+
+  constructor(parts: JoinResponderParts) {
+    this.#parts = parts;
+    this.#identity = parts.directory.identity;
+  }
+
+  get copies(): readonly NodeCopy[] {
+    return this.#copies.copies(this.#parts.clock.now());
+  }
+
+  /** Returns the response to a request. `Peers.accept` says what each kind of sender can do. */
+  respond(request: JoinRequest, sender: ExpectedPeerIds): PeerMessage {
+    return sender.isStranger === true
+      ? this.#respondToStranger(request)
+      : this.#respondToNode(request, sender);
+  }
+
+  /**
+   * Answers a join request. A new node's request is also forwarded to all connected peers, because only the leader adds
+   * members and the new node may not know the leader's address. An existing member sends a join request to announce its
+   * new address. That request is forwarded later by `Peers`, once this node has connected to the new
+   * address.
+   */
+  #respondToNode(request: JoinRequest, { certified }: ExpectedPeerIds): PeerMessage {
+    const { directory, members, forks, links, core } = this.#parts;
+    const { nodeId, retired } = this.#identity;
+    const newest = newestGenesisOf(directory.identity);
+    if (newest !== null && isSuccessorOf(newest, request.clusterId))
+      return { type: 'successor', genesis: newest };
+    if (retired !== null)
+      return { type: 'reject', code: 'UNAVAILABLE', message: `quorate recover has retired ${nodeId}` };
+    const ordinary = (): PeerMessage => members.respondToJoin(request, core(), links);
+    const own = directory.identity.genesis?.clusterId;
+    const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
+    // Without TLS a sender can claim any name, so there is no reason to trust some names less.
+    const sender = certified === null || members.hasName(certified) ? 'member' : 'outsider';
+    const response = isOwnCluster ? forks.respondToJoin(request, sender, ordinary) : ordinary();
+    const mayJoin = sender === 'member' || members.expectsNodeAt(request.address);
+    if (mayJoin && response.type !== 'admitted' && request.memberSince === null)
+      this.#parts.broadcast(request);
+    if (members.recordJoinRequestWhileEmpty(request)) this.#parts.onClusterFound(request.nodeId);
+    return (response.type === 'admitted' ? this.#rejectCopy(request) : null) ?? response;
+  }
+
+  /**
+   * Returns a rejection if a copy of a member has sent the request. Only the leader judges a follower, and a follower
+   * its leader, because a member without a leader asks all nodes.
+   */
+  #rejectCopy({ nodeId: name, incarnation, address }: JoinRequest): PeerMessage | null {
+    const { members, links, clock, core } = this.#parts;
+    const member = memberId(name, incarnation);
+    const view = core()?.loop.view;
+    const linkId = view?.isLeader === true || view?.leader === member ? view.linkIdOf(member) : null;
+    const dialled = links.dialledAddress(name);
+    const isOwn =
+      members.isAddressOf(member, address) || (dialled !== null && formatEndpoint(dialled) === address);
+    if (linkId === null || isOwn || !isAddress(address)) return null;
+    if (!this.#copies.record({ member, address, linkId }, clock.now())) return null;
+    const message = `the process at ${address} runs on a copy of the data of ${name}, and ${name} itself still runs: stop the copy`;
+    links.warn({ kind: 'copy', peer: name, code: 'WRONG_NODE', message });
+    return { type: 'reject', code: 'WRONG_NODE', message };
+  }
+
+  /** A removed node must give up its data, so a stranger that has this cluster's id and history is told so. */
+  #respondToStranger(request: JoinRequest): PeerMessage {
+    const { directory, members, forks, links } = this.#parts;
+    const { nodeId: name, clusterId, memberSince, outline } = request;
+    const { nodeId: self, genesis } = directory.identity;
+    if (genesis === null) {
+      const message = `${self} is empty, and does not know ${name}; if that is a node of its cluster, add it to --peers of ${self}`;
+      if (clusterId !== null) links.warn({ kind: 'rejected', peer: name, code: 'WRONG_NODE', message });
+      return { type: 'reject', code: 'NOT_FOUNDED', message };
+    }
+    if (memberSince === null) return { type: 'reject', code: 'WRONG_NODE', message: notAMemberMessage(name) };
+    const isOwnHistory = clusterId === genesis.clusterId && outline !== null && forks.covers(outline);
+    return isOwnHistory && members.index > memberSince
+      ? {
+          type: 'reject',
+          code: 'MEMBER_REPLACED',
+          message: 'this data directory is no longer a member of its cluster',
+        }
+      : { type: 'reject', code: 'NO_QUORUM', message: `${self} does not know ${name}` };
+  }
+}
