@@ -43,7 +43,7 @@ import { JoinResponder } from './join-responder.ts';
  */
 const SEARCH_ELECTION_TIMEOUTS = 5;
 
-export interface PeersEffects {
+export interface PeersOwner {
   /** Passes an event to the consensus core. */
   post(event: LoopEvent): void;
   core(): RunningCore | null;
@@ -73,7 +73,7 @@ interface PeersParts {
   readonly directory: NodeDirectory;
   readonly host: NodeHost;
   readonly recentEvents: RecentEvents;
-  readonly effects: PeersEffects;
+  readonly effects: PeersOwner;
 }
 
 export class Peers {
@@ -99,7 +99,7 @@ export class Peers {
   /** The identity with which this object was made. */
   readonly #identity: IdentityRecord;
   readonly #recentEvents: RecentEvents;
-  readonly #effects: PeersEffects;
+  readonly #effects: PeersOwner;
   readonly #links: PeerLinks;
   readonly #joinScheduler: JoinScheduler;
   readonly #joinResponder: JoinResponder;

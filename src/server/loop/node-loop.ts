@@ -412,14 +412,14 @@ export class NodeLoop {
     this.#tap?.drained(output);
     if (output.members !== null) this.#membersChanged(output.members, now);
     // The leader sends its entries before its own sync, so that the network and the disk work at the same time.
-    for (const message of output.messages) this.#ports.sendToPeer(message.to, { type: 'raft', message });
+    for (const message of output.messages) this.#ports.peers.send(message.to, { type: 'raft', message });
     if (output.persist !== null) {
       this.#clock.recordLogWrite(output.persist);
       this.#ports.persist(output.persist);
     }
     for (const fetch of output.fetches) this.#ports.fetch(fetch);
     if (output.snapshotFrom !== null) this.#ports.needsSnapshot(output.snapshotFrom);
-    for (const peer of output.regressedPeers) this.#ports.sendToPeer(peer, { type: 'logRegression' });
+    for (const peer of output.regressedPeers) this.#ports.peers.send(peer, { type: 'logRegression' });
     if (output.leadership !== null) this.#leadershipChanged(output.leadership, now);
     for (const settled of output.results) this.#onRaftResult(settled, now);
     if (output.apply.length > 0) this.#apply(output.apply, now);
@@ -427,7 +427,7 @@ export class NodeLoop {
 
   #membersChanged(members: EffectiveMembership, now: Millis): void {
     this.#ports.explain?.({ about: 'members' }, describeMembers(members));
-    this.#ports.membersChanged(members);
+    this.#ports.peers.membersChanged(members);
     this.#steadiness.onMembersChanged(members.membership, now);
     this.#placement.onMembersChanged(now);
     this.#reads.bounded.measureAge({ isOn: mayHaveReplicas(members.membership) });

@@ -14,7 +14,7 @@ import type { WritePath } from './writes/write-path.ts';
 /** The parts of the loop that handle messages of other nodes. */
 export interface PeerMessageHandlers {
   readonly raft: Raft;
-  readonly ports: Pick<LoopPorts, 'sendToPeer' | 'featureLevel'>;
+  readonly ports: Pick<LoopPorts, 'peers'>;
   readonly limits: NodeLimits;
   readonly writes: WritePath;
   readonly reads: ReadPath;
@@ -108,7 +108,7 @@ function checkForwardedWrites(
   requests: readonly EncodedRequest[],
   { limits, ports, newestAccess }: PeerMessageHandlers,
 ): (EncodedRequest | ForwardResult)[] {
-  const [level, access] = [ports.featureLevel(), newestAccess()];
+  const [level, access] = [ports.peers.featureLevel(), newestAccess()];
   return requests.map((request) => {
     const rejection = checkWriteRequest(request, limits, level, access && { access, sender: request });
     if (rejection === null) return request;

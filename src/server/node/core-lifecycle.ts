@@ -16,7 +16,7 @@ import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/core/loop-types.ts';
 import { genesisMembership } from '../cluster/members/genesis-members.ts';
-import type { CoreEffects } from './core-types.ts';
+import type { CoreNode } from './core-types.ts';
 import { NodeCore } from './node-core.ts';
 import { rejectForwardedWrites } from '../loop/peer-messages.ts';
 import { type ComparisonStatus, StateGuard } from '../maintenance/integrity/state-guard.ts';
@@ -25,35 +25,13 @@ import type { NodeSettings } from '../config/settings.ts';
 import { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import { type RestoredState, restoreState, stateOptions } from '../maintenance/snapshots/restore.ts';
 
-export interface CoreLifecycleEffects
-  extends Omit<
-    CoreEffects,
-    'snapshotFetched' | 'stallChanged' | 'logRegressed' | 'reportDigest' | 'isStateDisputed' | 'agreedIndex'
-  > {
-  /** The client address of each connected peer. */
-  readonly linked: ReadonlyMap<MemberId, string>;
-  voters(): readonly MemberId[];
-  /** Called when a new core has been created, just before it starts, and when a stalled one serves again. */
-  opened(): void;
-  /**
-   * Called when this node may have lost data that it had acknowledged, and the cluster has other nodes to get it from.
-   * The data directory must not be used any more.
-   */
-  dataLost(reason: QuorateError): void;
-  /**
-   * Called when the `NodeCore` stops serving. The node must disconnect all clients, because their open requests will
-   * never be answered. A graceful shutdown in progress must stop waiting for the core.
-   */
-  interrupted(): void;
-}
-
 interface CoreLifecycleParts {
   readonly settings: NodeSettings;
   readonly genesis: Genesis;
   readonly directory: NodeDirectory;
   readonly host: NodeHost;
   readonly log: Logger;
-  readonly effects: CoreLifecycleEffects;
+  readonly node: CoreNode;
 }
 
 export class CoreLifecycle {
@@ -63,7 +41,7 @@ export class CoreLifecycle {
   readonly #directory: NodeDirectory;
   readonly #host: NodeHost;
   readonly #log: Logger;
-  readonly #effects: CoreLifecycleEffects;
+  readonly #node: CoreNode;
   readonly #writeCounts: RollbackDetector;
   readonly #guard: StateGuard;
   readonly #installer: SnapshotInstaller;
@@ -72,14 +50,14 @@ export class CoreLifecycle {
   #closed = false;
   #warningsLogged = 0;
 
-  constructor({ settings, genesis, directory, host, log, effects }: CoreLifecycleParts) {
+  constructor({ settings, genesis, directory, host, log, node }: CoreLifecycleParts) {
     this.#self = memberId(settings.id, directory.identity.incarnation);
     this.#settings = settings;
     this.#genesis = genesis;
     this.#directory = directory;
     this.#host = host;
     this.#log = log;
-    this.#effects = effects;
+    this.#node = node;
     this.#writeCounts = new RollbackDetector({
       clock: host.clock,
       remembered: directory.peerWriteCounts,
@@ -87,7 +65,7 @@ export class CoreLifecycle {
       send: (peer, message) => this.#send(peer, message),
       onOlderCopy: (by, writes) =>
         this.#onLogRegression(`${nodeNameOf(by)} has seen ${writes} writes to this log, which now has fewer`),
-      failed: (error) => effects.failed(error),
+      failed: (error) => node.failed(error),
     });
     this.#installer = new SnapshotInstaller({
       store: directory.snapshots,
@@ -98,9 +76,9 @@ export class CoreLifecycle {
     this.#guard = new StateGuard({
       clock: host.clock,
       self: this.#self,
-      voters: () => effects.voters(),
+      voters: () => node.voters(),
       retryEveryMs: settings.maxElectionTimeoutMs,
-      send: (peer, message) => effects.sendToPeer(peer, message),
+      send: (peer, message) => node.peers.send(peer, message),
       onDiverged: (reason) => this.#onStateDiverged(reason),
       warn: (message) => log.error({ code: 'CORRUPT' }, message),
     });
@@ -160,7 +138,7 @@ export class CoreLifecycle {
 
   /** Queues `work` behind earlier tasks. Tasks must not overlap, because they may write the identity file. */
   readonly #enqueue = (work: () => Promise<void>): void => {
-    this.#opening = this.#opening.then(work).catch((error: unknown) => this.#effects.failed(error));
+    this.#opening = this.#opening.then(work).catch((error: unknown) => this.#node.failed(error));
   };
 
   /** Stops the core and closes its state machine. Resolves when no disk operation is in progress. */
@@ -191,27 +169,27 @@ export class CoreLifecycle {
 
   #handleDataLoss(error: unknown): void {
     if (!isDataLoss(error) || !this.#directory.hasOtherVoters) throw error;
-    if (!this.#closed) this.#effects.dataLost(error);
+    if (!this.#closed) this.#node.dataLost(error);
   }
 
   #announceOpened(): void {
-    this.#effects.opened();
-    for (const [peer, client] of this.#effects.linked) this.post({ type: 'peerUp', peer, client });
+    this.#node.opened();
+    for (const [peer, client] of this.#node.linked) this.post({ type: 'peerUp', peer, client });
   }
 
   /** Sends the clients to other nodes while the disk is stalled, because this node falls behind them. */
   #onStallChanged(isStalled: boolean): void {
     if (!isStalled) {
       this.#log.info({}, 'the disk has finished the write: this node serves again');
-      return this.#effects.opened();
+      return this.#node.opened();
     }
     this.#log.error({ code: 'IO_FAILED' }, `${this.stallReason}: this node serves nothing until it has`);
-    this.#effects.interrupted();
+    this.#node.interrupted();
   }
 
   #send(peer: MemberId, message: PeerMessage): void {
-    this.#effects.sendToPeer(peer, message);
-    this.#effects.flush();
+    this.#node.peers.send(peer, message);
+    this.#node.flush();
   }
 
   /** Drops the halted `NodeCore`, and tells the two integrity checks (`#writeCounts`, `#guard`) to stop using it. */
@@ -229,7 +207,7 @@ export class CoreLifecycle {
     try {
       this.#handleDataLoss(new QuorateError('REPAIRING', `${dataDir} is an older copy: ${reason}`));
     } catch (error) {
-      this.#effects.failed(error);
+      this.#node.failed(error);
     }
   }
 
@@ -242,7 +220,7 @@ export class CoreLifecycle {
       { code: 'CORRUPT' },
       `${reason}; this node answers no requests until it has fetched the right state`,
     );
-    this.#effects.interrupted();
+    this.#node.interrupted();
     this.#enqueue(() => this.#directory.markSnapshotsUntrusted(reason));
   }
 
@@ -276,8 +254,8 @@ export class CoreLifecycle {
       settings: this.#settings,
       genesis: this.#genesis,
       stores: { self: this.#self, log, snapshots, installer: this.#installer, restored },
-      effects: {
-        ...this.#effects,
+      node: this.#node,
+      owner: {
         snapshotFetched: (manifest) => this.#restartFromSnapshot(manifest),
         stallChanged: (isStalled) => this.#onStallChanged(isStalled),
         reportDigest: this.#guard.publishDigest,
@@ -318,7 +296,7 @@ export class CoreLifecycle {
   #closeCore(old: NodeCore): void {
     old.halt();
     this.#releaseCore();
-    this.#effects.interrupted();
+    this.#node.interrupted();
     this.#enqueue(() => old.close());
   }
 

@@ -1,31 +1,47 @@
-/** The callbacks through which a `NodeCore` acts on the rest of the node, such as sending messages. */
-import type { EffectiveMembership } from '../../raft/contract/io.ts';
-import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
+/** What a `NodeCore` is given by the node and by its `CoreLifecycle`. */
+import type { LogIndex, LogPosition, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { LoopPorts } from '../runtime/core/loop-types.ts';
+import type { ClientEffects, PeerEffects } from '../runtime/core/loop-types.ts';
 import type { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../maintenance/snapshots/restore.ts';
+import type { Scheduler } from '../scheduling/scheduler.ts';
+import type { QuorateError } from '../../wire/errors.ts';
 
-export interface CoreEffects
-  extends Omit<
-    LoopPorts,
-    | 'usableDiskBytes'
-    | 'persist'
-    | 'fetch'
-    | 'needsSnapshot'
-    | 'applied'
-    | 'membersChanged'
-    | 'explain'
-    | 'audit'
-    | 'logRequestBug'
-  > {
-  membersChanged(change: EffectiveMembership): void;
+/** The node as its cores and their `CoreLifecycle` see it. It outlasts each core. */
+export interface CoreNode {
+  readonly peers: PeerEffects;
+  readonly clients: ClientEffects;
+  readonly scheduler: Scheduler;
   /**
    * Sends the queued messages. Called at the end of every event-loop turn, and after a message is queued outside a
    * turn.
    */
   flush(): void;
+  /** Returns the free disk space at the last check, or null if it is unknown. */
+  freeBytes(): number | null;
+  /** The client address of each connected peer. */
+  readonly linked: ReadonlyMap<MemberId, string>;
+  voters(): readonly MemberId[];
+  /** Called when a new core has been created, just before it starts, and when a stalled one serves again. */
+  opened(): void;
+  /**
+   * Called when this node may have lost data that it had acknowledged, and the cluster has other nodes to get it from.
+   * The data directory must not be used any more.
+   */
+  dataLost(reason: QuorateError): void;
+  /**
+   * Called when the `NodeCore` stops serving. The node must disconnect all clients, because their open requests will
+   * never be answered. A graceful shutdown in progress must stop waiting for the core.
+   */
+  interrupted(): void;
+  /** Called when the loop has finished its graceful shutdown. */
+  stopped(): void;
+  failed(error: unknown): void;
+}
+
+/** The `CoreLifecycle` as its current core sees it. */
+export interface CoreOwner {
   /**
    * Called when all chunks of a peer's snapshot are on disk, and the snapshot is newer than this node's state. The node
    * must then replace its `NodeCore` with one that starts from the snapshot.
@@ -33,15 +49,14 @@ export interface CoreEffects
   snapshotFetched(manifest: SnapshotManifest): void;
   /** Called when `NodeCore.stalledMs` has changed to or from null. */
   stallChanged(isStalled: boolean): void;
-  /** Returns the free disk space at the last check, or null if it is unknown. */
-  freeBytes(): number | null;
   /** Called when the leader `by` has proof that this node has lost log entries that it had acknowledged. */
   logRegressed(by: MemberId): void;
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
   isStateDisputed(): boolean;
   /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   agreedIndex(): LogIndex;
-  failed(error: unknown): void;
+  /** Called with the digest of the state after each log entry at which the nodes compare their digests. */
+  readonly reportDigest: (at: LogPosition, digest: string) => void;
 }
 
 /** The log, the snapshots and the restored state with which a core starts, read from the data directory. */

@@ -9,7 +9,7 @@ import { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Genesis, PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import {
@@ -35,11 +35,11 @@ import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';
 import type { CommittedEntries } from '../admin/http-node.ts';
 import { readCommittedEntries } from './committed-log.ts';
-import type { CoreEffects, CoreStores } from './core-types.ts';
+import type { CoreNode, CoreOwner, CoreStores } from './core-types.ts';
 import { EventDriver } from '../loop/event-driver.ts';
 import { LogFetcher } from './log-fetcher.ts';
 import { buildLoopOptions } from './loop-options.ts';
-import { traceResponse, tracePeerMessage, traceReceived } from '../loop/debug-log.ts';
+import { traceReceived } from '../loop/debug-log.ts';
 import { NodeLoop } from '../loop/node-loop.ts';
 
 /** With more open client requests than this, the scrubber (the background check for damaged files) slows down. */
@@ -49,7 +49,8 @@ interface NodeCoreParts {
   readonly settings: NodeSettings;
   readonly genesis: Genesis;
   readonly stores: CoreStores;
-  readonly effects: CoreEffects;
+  readonly node: CoreNode;
+  readonly owner: CoreOwner;
   readonly host: NodeHost;
   readonly logger: Logger;
 }
@@ -69,7 +70,8 @@ export class NodeCore implements RunningCore {
   readonly #fetches: LogFetcher;
   readonly #snapshots: Snapshots;
   readonly scrubber: Scrubber;
-  readonly #effects: CoreEffects;
+  readonly #node: CoreNode;
+  readonly #owner: CoreOwner;
   readonly #tap: LoopObserver | undefined;
   readonly #audit: LoopPorts['audit'];
   readonly #logRequestBug: LoopPorts['logRequestBug'];
@@ -83,7 +85,7 @@ export class NodeCore implements RunningCore {
   /** The commit index in the last write to the log. */
   #commitHint: LogIndex;
 
-  constructor({ settings, genesis, stores, effects, host, logger }: NodeCoreParts) {
+  constructor({ settings, genesis, stores, node, owner, host, logger }: NodeCoreParts) {
     const now = host.clock.now();
     const { log, restored } = stores;
     this.meters = new NodeMetrics(host.preciseNow, host.requests);
@@ -94,7 +96,8 @@ export class NodeCore implements RunningCore {
     this.load = new RecentLoad(host.busyMs);
     this.#clock = host.clock;
     this.#snapshotStore = stores.snapshots;
-    this.#effects = effects;
+    this.#node = node;
+    this.#owner = owner;
     this.#tap = host.tap;
     this.#audit = host.audit;
     this.#logRequestBug = createBugLogger(logger);
@@ -152,7 +155,7 @@ export class NodeCore implements RunningCore {
         this.#flush();
         this.#checkWriteStall();
       },
-      fatal: (error) => this.#effects.failed(toLoopError(error)),
+      fatal: (error) => this.#node.failed(toLoopError(error)),
     });
   }
 
@@ -160,7 +163,7 @@ export class NodeCore implements RunningCore {
     if (this.#trace !== undefined) traceReceived(this.#trace, event);
     if (event.type === 'peerMessages') {
       if (event.messages.some(({ type }) => type === 'logRegression'))
-        return this.#effects.logRegressed(event.peer);
+        return this.#owner.logRegressed(event.peer);
       this.#snapshots.receive(event.peer, event.messages);
     }
     if (event.type === 'peerDown') this.#snapshots.peerDown(event.peer);
@@ -238,7 +241,7 @@ export class NodeCore implements RunningCore {
     if (isStalled === this.#isStalled) return;
     this.#isStalled = isStalled;
     if (isStalled) this.post({ type: 'allClientsClosed' });
-    this.#effects.stallChanged(isStalled);
+    this.#owner.stallChanged(isStalled);
   }
 
   start(): void {
@@ -284,20 +287,20 @@ export class NodeCore implements RunningCore {
         installer,
         explain: this.#explain,
         randomSuffix: drawName,
-        spaceFor: (freesBytes) => maxSnapshotBytes(freesBytes, this.#effects.freeBytes(), diskReserveBytes),
+        spaceFor: (freesBytes) => maxSnapshotBytes(freesBytes, this.#node.freeBytes(), diskReserveBytes),
         // A disk shortage begins below one threshold of free space and ends above a higher one. Passing `true` compares
         // with the higher one, so that the node keeps deleting old snapshots and log entries until the shortage has
         // ended.
-        isShortOfDisk: () => isDiskLow(this.#effects.freeBytes() ?? Infinity, diskReserveBytes, true),
+        isShortOfDisk: () => isDiskLow(this.#node.freeBytes() ?? Infinity, diskReserveBytes, true),
         isShortOfMemory: () => this.loop.space.isShortOfMemory,
         durableTerm: () => this.raft.durableTerm,
-        isUnconfirmed: () => this.#effects.isStateDisputed(),
-        agreedIndex: () => this.#effects.agreedIndex(),
+        isUnconfirmed: () => this.#owner.isStateDisputed(),
+        agreedIndex: () => this.#owner.agreedIndex(),
       },
       {
         send: (peer, message) => {
-          this.#sendToPeer(peer, message);
-          this.#effects.flush();
+          this.#node.peers.send(peer, message);
+          this.#node.flush();
         },
         made: ({ id, bytes }) => logger.info({ id, bytes }, 'made a snapshot'),
         fetching: ({ id, bytes }, there) => logger.info({ id, bytes, there }, 'fetching a snapshot'),
@@ -308,7 +311,7 @@ export class NodeCore implements RunningCore {
           );
           this.#log.compact(through, (base) => this.post({ type: 'compacted', base }));
         },
-        fetched: (manifest) => this.#effects.snapshotFetched(manifest),
+        fetched: (manifest) => this.#owner.snapshotFetched(manifest),
         warn: (message) => logger.warn({}, message),
         failed: (error) => this.#diskFailed(error),
       },
@@ -323,35 +326,23 @@ export class NodeCore implements RunningCore {
   }
 
   #createPorts({ diskReserveBytes }: NodeSettings): LoopPorts {
+    const { peers, clients, scheduler } = this.#node;
     return {
+      peers,
+      clients,
+      scheduler,
       persist: (write) => this.#persist(write),
-      membersChanged: (change) => this.#effects.membersChanged(change),
-      featureLevel: () => this.#effects.featureLevel(),
       fetch: (fetch) => this.#fetches.begin(fetch),
       needsSnapshot: (leader) => this.#snapshots.requestSnapshot(leader),
-      sendToPeer: (peer, message) => this.#sendToPeer(peer, message),
-      sendToClient: (connection, message) => {
-        if (this.#trace !== undefined) traceResponse(this.#trace, connection, message);
-        this.#tap?.responded(connection, message);
-        this.#effects.sendToClient(connection, message);
-      },
-      responseMemory: this.#effects.responseMemory,
-      scheduler: this.#effects.scheduler,
-      closeClient: (connection) => this.#effects.closeClient(connection),
-      stopped: () => this.#effects.stopped(),
-      usableDiskBytes: () => (this.#effects.freeBytes() ?? Infinity) - diskReserveBytes,
+      stopped: () => this.#node.stopped(),
+      usableDiskBytes: () => (this.#node.freeBytes() ?? Infinity) - diskReserveBytes,
       applied: () =>
         this.#snapshots.onEntryApplied({ bytes: this.loop.appliedBytes, replayMs: this.loop.replayMs }),
-      reportDigest: this.#effects.reportDigest,
+      reportDigest: this.#owner.reportDigest,
       explain: this.#explain,
       audit: this.#audit,
       logRequestBug: this.#logRequestBug,
     };
-  }
-
-  #sendToPeer(peer: MemberId, message: PeerMessage): void {
-    if (this.#trace !== undefined) tracePeerMessage(this.#trace, 'sent', peer, message);
-    this.#effects.sendToPeer(peer, message);
   }
 
   /**
@@ -389,7 +380,7 @@ export class NodeCore implements RunningCore {
 
   #flush(): void {
     const before = this.meters.stages.enter('send');
-    this.#effects.flush();
+    this.#node.flush();
     this.meters.stages.enter(before);
   }
 
@@ -419,8 +410,8 @@ export class NodeCore implements RunningCore {
    */
   #diskFailed(cause: unknown): void {
     this.halt();
-    if (QuorateError.is(cause)) return this.#effects.failed(cause);
+    if (QuorateError.is(cause)) return this.#node.failed(cause);
     const message = messageOf(cause);
-    this.#effects.failed(new QuorateError('IO_FAILED', `the disk failed: ${message}`, { cause }));
+    this.#node.failed(new QuorateError('IO_FAILED', `the disk failed: ${message}`, { cause }));
   }
 }

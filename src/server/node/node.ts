@@ -45,6 +45,7 @@ import { CoreLifecycle } from './core-lifecycle.ts';
 import { describeNode, isCoreReady, type StartTime, captureStartTime } from './describe-node.ts';
 import { conditionOf } from './node-condition.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
+import { createClientEffects, createPeerEffects } from './effects.ts';
 
 const WITHOUT_STATE =
   'it is replaying its log or needs a leader to finish that, has just joined and is fetching its data, or was removed';
@@ -396,15 +397,11 @@ export class RunningNode {
       directory,
       host: this.#host,
       log: this.#log,
-      effects: {
-        membersChanged: (change) => peers.onMembershipChanged(change),
-        featureLevel: () => peers.members.level,
-        voters: () => peers.members.voters,
-        sendToPeer: (peer, message) => peers.send(peer, message),
-        sendToClient: (connection, message) => this.#clients.port.send(connection, message),
-        responseMemory: this.#clients.memory,
+      node: {
+        peers: createPeerEffects(peers, this.#log),
+        clients: createClientEffects(this.#clients, this.#log),
         scheduler: this.#clients.scheduler,
-        closeClient: (connection) => this.#clients.port.close(connection),
+        voters: () => peers.members.voters,
         flush: () => this.#endOfTurn(),
         stopped: () => this.#stopped.resolve(),
         freeBytes: () => this.#disk.freeBytes,

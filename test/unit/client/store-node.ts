@@ -31,11 +31,14 @@ export class StoreNode implements AsyncDisposable {
     view: new LeaderView(asMemberId('n1'), 0),
     machine: this.#machine,
     ports: {
-      responseMemory: NEVER_FULL,
-      scheduler: this.#scheduler,
-      sendToClient: (connection, message) => {
-        if (message.type !== 'changes') this.node.conversations[connection]?.say(message);
+      clients: {
+        memory: NEVER_FULL,
+        send: (connection, message) => {
+          if (message.type !== 'changes') this.node.conversations[connection]?.say(message);
+        },
+        close: () => {},
       },
+      scheduler: this.#scheduler,
     },
     limits: DEFAULT_LIMITS,
   });

@@ -331,7 +331,7 @@ export class ClientConnections {
           this.watches.requestProgress(connection, message.id);
           break;
         case 'ping':
-          this.#ports.sendToClient(connection, {
+          this.#ports.clients.send(connection, {
             type: 'pong',
             nonce: message.nonce,
             revision: this.#machine.revision,
@@ -347,14 +347,14 @@ export class ClientConnections {
       this.#closeWithError(connection, ...response);
       return false;
     }
-    this.#ports.sendToClient(connection, { ...response, revision: this.#machine.revision });
-    if (this.#isDraining) this.#ports.sendToClient(connection, { type: 'goodbye' });
+    this.#ports.clients.send(connection, { ...response, revision: this.#machine.revision });
+    if (this.#isDraining) this.#ports.clients.send(connection, { type: 'goodbye' });
     return true;
   }
 
   #closeWithError(connection: ConnectionId, code: ErrorCode, message: string, more?: ErrorDetails): void {
     this.#sendFailure(connection, 0, code, message, 'not-applied', more);
-    this.#ports.closeClient(connection);
+    this.#ports.clients.close(connection);
   }
 
   #handleWrite(sender: ConnectedClient, message: WriteMessage, leaderless: string | null, now: Millis): void {
@@ -367,7 +367,12 @@ export class ClientConnections {
     const isJudgedHere = leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
     const access = isJudgedHere ? this.#machine.access : this.#newestAccess();
     const rejection = this.#runCheckCatchingBugs(() =>
-      checkWriteRequest(message, this.#limits, this.#ports.featureLevel(), access && { access, sender }),
+      checkWriteRequest(
+        message,
+        this.#limits,
+        this.#ports.peers.featureLevel(),
+        access && { access, sender },
+      ),
     );
     if (rejection !== null)
       return this.#reject(sender, message.id, nameOfOperation(message.operation), rejection);
@@ -441,7 +446,7 @@ export class ClientConnections {
     const { term } = this.#view;
     const { revision } = this.#machine;
     const response = { type: 'readResponse', id, term, revision, level, ageMs, result } as const;
-    this.#ports.sendToClient(connection, response);
+    this.#ports.clients.send(connection, response);
     return this.#reads.throttle.charge(request.principal, responseBytes(result));
   }
 
@@ -468,7 +473,7 @@ export class ClientConnections {
     this.#admission.recordLatency(request);
     this.#audit?.recordResponse(request, this.#clients.get(request.connection) ?? request, response);
     if (response.type === 'failure') this.#meters.recordFailure(response.failure);
-    this.#ports.sendToClient(request.connection, { type: 'writeResponse', id: request.id, term, response });
+    this.#ports.clients.send(request.connection, { type: 'writeResponse', id: request.id, term, response });
   }
 
   fail(request: ClientRequest, ...failure: RequestFailure): void {
@@ -492,7 +497,7 @@ export class ClientConnections {
 
   #sendFailure(connection: ConnectionId, id: number, ...failure: RequestFailure): void {
     this.#meters.recordRejection(failure[0]);
-    this.#ports.sendToClient(connection, toFailedMessage(this.#view, id, ...failure));
+    this.#ports.clients.send(connection, toFailedMessage(this.#view, id, ...failure));
   }
 
   /** Fails the requests whose deadline has passed. */
@@ -514,7 +519,7 @@ export class ClientConnections {
   #closeIdle(now: Millis): void {
     if (this.#clients.size > 0) this.#idleTimer.runBy(now + IDLE_TIMEOUT_MS / 2);
     for (const [connection, { lastReceivedAt, isLocal }] of this.#clients) {
-      if (!isLocal && now - lastReceivedAt >= IDLE_TIMEOUT_MS) this.#ports.closeClient(connection);
+      if (!isLocal && now - lastReceivedAt >= IDLE_TIMEOUT_MS) this.#ports.clients.close(connection);
     }
   }
 
@@ -537,7 +542,7 @@ export class ClientConnections {
 
   #broadcast(message: ServerMessage): void {
     for (const [connection, client] of this.#clients) {
-      if (client.isHandshakeDone) this.#ports.sendToClient(connection, message);
+      if (client.isHandshakeDone) this.#ports.clients.send(connection, message);
     }
   }
 }

@@ -133,7 +133,7 @@ export class ReadPath {
   /** Handles a follower's request for a read index. */
   onReadIndexRequest(peer: MemberId, batch: number, now: Millis): void {
     if (!this.#view.isLeader)
-      return this.#ports.sendToPeer(peer, { type: 'readIndexResponse', batch, index: null });
+      return this.#ports.peers.send(peer, { type: 'readIndexResponse', batch, index: null });
     this.#requestReadIndex(
       { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now },
       now,
@@ -157,7 +157,7 @@ export class ReadPath {
     const batch = this.#nextBatch++;
     this.#pending = { peer: leader, batch, requestedAt: now, requests };
     this.bounded.onReadIndexRequested(now);
-    this.#ports.sendToPeer(leader, { type: 'readIndex', batch });
+    this.#ports.peers.send(leader, { type: 'readIndex', batch });
   }
 
   #requestReadIndex(requester: ReadIndexRequester, now: Millis): void {
@@ -178,7 +178,7 @@ export class ReadPath {
     this.#updateBoundedReads(requester.requestedAt, index, now);
     if (requester.type === 'peer') {
       if (requester.link !== this.#view.linkIdOf(requester.peer)) return;
-      this.#ports.sendToPeer(requester.peer, { type: 'readIndexResponse', batch: requester.batch, index });
+      this.#ports.peers.send(requester.peer, { type: 'readIndexResponse', batch: requester.batch, index });
     } else {
       this.#respondOrRequeue(requester.requests, index, now);
     }

@@ -31,7 +31,7 @@ export interface ReadResponses {
 interface StateReadsParts {
   readonly machine: ReadMachine;
   readonly responses: ReadResponses;
-  readonly ports: Pick<LoopPorts, 'responseMemory' | 'scheduler'>;
+  readonly ports: Pick<LoopPorts, 'clients' | 'scheduler'>;
   readonly resubmitRead: (request: ReadRequest, now: Millis) => void;
 }
 
@@ -47,11 +47,11 @@ export class StateReads {
   /** Reads of a revision that is not applied yet. */
   readonly #behind = new RequestQueue<ReadRequest>();
 
-  constructor({ machine, responses, ports: { responseMemory, scheduler }, resubmitRead }: StateReadsParts) {
+  constructor({ machine, responses, ports: { clients, scheduler }, resubmitRead }: StateReadsParts) {
     this.#machine = machine;
     this.#responses = responses;
     const resubmit = (request: ReadRequest): void => resubmitRead(request, scheduler.now);
-    this.throttle = new ResponseThrottle(scheduler.reads, responseMemory, resubmit);
+    this.throttle = new ResponseThrottle(scheduler.reads, clients.memory, resubmit);
     this.long = new LongReads(machine, scheduler, resubmit);
     this.#resubmitRead = resubmitRead;
   }

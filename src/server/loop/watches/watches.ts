@@ -58,7 +58,7 @@ function canShareRecipients(
 interface WatchesParts {
   readonly view: LeaderView;
   readonly machine: StateMachine;
-  readonly ports: Pick<LoopPorts, 'sendToClient' | 'responseMemory' | 'scheduler'>;
+  readonly ports: Pick<LoopPorts, 'clients' | 'scheduler'>;
   readonly timers: TimerQueue;
   readonly limits: NodeLimits;
   /** Returns the cluster time that this node has last heard. @default that of the last entry */
@@ -71,7 +71,7 @@ export class Watches {
   readonly #parts: WatchesParts;
   readonly #limits: NodeLimits;
   readonly #machine: StateMachine;
-  readonly #ports: Pick<LoopPorts, 'sendToClient' | 'responseMemory' | 'scheduler'>;
+  readonly #ports: Pick<LoopPorts, 'clients' | 'scheduler'>;
   readonly #groups = new WatchGroups();
   readonly #table = new WatchTable();
   readonly #memory: WatchMemory;
@@ -167,7 +167,7 @@ export class Watches {
     };
     this.#table.add(watch);
     this.#memory.add(sender, message.range);
-    this.#ports.sendToClient(connection, { type: 'progress', id, revision: from - 1 });
+    this.#ports.clients.send(connection, { type: 'progress', id, revision: from - 1 });
     this.#scheduleDelivery(watch);
   }
 
@@ -293,7 +293,7 @@ export class Watches {
   }
 
   #sendFailure(connection: ConnectionId, id: RequestId, { code, message, details }: RequestRejection): void {
-    this.#ports.sendToClient(
+    this.#ports.clients.send(
       connection,
       toFailedMessage(this.#parts.view, id, code, message, 'not-applied', details),
     );
@@ -417,7 +417,7 @@ export class Watches {
   }
 
   #hasMemoryFor({ principal }: ServerWatch): boolean {
-    return this.#ports.responseMemory.hasBudgetFor(principal);
+    return this.#ports.clients.memory.hasBudgetFor(principal);
   }
 
   #markUnsynced(watch: ServerWatch, at: ChangePosition): void {
@@ -434,11 +434,11 @@ export class Watches {
       watch.credit -= bytes;
       watch.lastSentAt = this.#ports.scheduler.now;
     }
-    this.#ports.responseMemory.reserve(bytes);
+    this.#ports.clients.memory.reserve(bytes);
     const countedBytes = costs.BYTES_PER_MESSAGE + bytes;
     this.#sentBytes += countedBytes;
     this.#sentBytesTo.set(connection, (this.#sentBytesTo.get(connection) ?? 0) + countedBytes);
-    this.#ports.sendToClient(connection, message);
+    this.#ports.clients.send(connection, message);
     return bytes;
   }
 
@@ -526,6 +526,6 @@ export class Watches {
     watch.lastSentAt = now;
     watch.isProgressRequested = false;
     const revision = Math.max(this.#machine.revision, from - 1);
-    this.#ports.sendToClient(connection, { type: 'progress', id, revision });
+    this.#ports.clients.send(connection, { type: 'progress', id, revision });
   }
 }

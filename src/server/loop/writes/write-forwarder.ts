@@ -31,7 +31,7 @@ interface ForwardedBatch {
 type WriteForwarderOptions = Pick<WritePathOptions, 'maxEntryBytes' | 'weights'>;
 
 export class WriteForwarder {
-  readonly #ports: Pick<LoopPorts, 'sendToPeer' | 'explain'>;
+  readonly #ports: Pick<LoopPorts, 'peers' | 'explain'>;
   readonly #options: WriteForwarderOptions;
   readonly #waiting = new FairQueue<WriteRequest>({
     principalOf: queuePrincipalOf,
@@ -55,7 +55,7 @@ export class WriteForwarder {
    * before, because answers to earlier batches may still arrive (`LeaderView.firstBatch`).
    */
   constructor(
-    ports: Pick<LoopPorts, 'sendToPeer' | 'explain'>,
+    ports: Pick<LoopPorts, 'peers' | 'explain'>,
     options: WriteForwarderOptions,
     firstBatch: number,
   ) {
@@ -96,7 +96,7 @@ export class WriteForwarder {
         { about: 'writes', peer: leader },
         `writes forwarded to the leader: ${group.length} (batch ${batch})`,
       );
-      this.#ports.sendToPeer(leader, { type: 'forward', batch, requests: group });
+      this.#ports.peers.send(leader, { type: 'forward', batch, requests: group });
     }
   }
 

@@ -93,7 +93,7 @@ export class WritePath {
       missingFromEntry: (requests, by) => {
         for (const request of requests) this.#failWithUnknownOutcome(request, 'INTERNAL', POSITION_WRONG);
         // Close the connection to the faulty leader, as after any invalid frame.
-        ports.sendToPeer(by, { type: 'reject', code: 'FRAME_INVALID', message: POSITION_WRONG });
+        ports.peers.send(by, { type: 'reject', code: 'FRAME_INVALID', message: POSITION_WRONG });
       },
     });
   }
@@ -346,7 +346,7 @@ export class WritePath {
     const { peer, link, batch } = inbound;
     const results = batches.recordResult(inbound, slot, result);
     if (results === null || link !== this.#view.linkIdOf(peer)) return;
-    this.#ports.sendToPeer(peer, { type: 'forwarded', batch, results });
+    this.#ports.peers.send(peer, { type: 'forwarded', batch, results });
   }
 }
 

@@ -62,7 +62,7 @@ interface ShortageTrackerParts {
   readonly machine: StateMachine;
   readonly view: LeaderView;
   readonly limits: NodeLimits;
-  readonly ports: Pick<LoopPorts, 'sendToPeer'>;
+  readonly ports: Pick<LoopPorts, 'peers'>;
   readonly timers: TimerQueue;
 }
 
@@ -72,7 +72,7 @@ export class ShortageTracker {
   readonly #view: LeaderView;
   readonly #limits: NodeLimits;
   readonly #transfers: () => Transfers;
-  readonly #ports: Pick<LoopPorts, 'sendToPeer'>;
+  readonly #ports: Pick<LoopPorts, 'peers'>;
   /** The resources (disk, memory) that this node is short of. */
   readonly #own = new Set<StorageResourceKind>();
   /**
@@ -142,7 +142,7 @@ export class ShortageTracker {
     if (isShort) this.#own.add(of);
     else this.#own.delete(of);
     for (const peer of membersOf(this.#raft.membership)) {
-      if (peer !== this.#view.self) this.#ports.sendToPeer(peer, { type: 'space', of, isShort });
+      if (peer !== this.#view.self) this.#ports.peers.send(peer, { type: 'space', of, isShort });
     }
     this.#reviewTimer.runBy(AT_ONCE);
   }

@@ -87,25 +87,35 @@ export interface ResponseMemory {
   reserve(bytes: number): void;
 }
 
+/** How a core acts on the other nodes. The node creates it, and each layer hands it down unchanged. */
+export interface PeerEffects {
+  send(peer: MemberId, message: PeerMessage): void;
+  /** Reports a change of membership. The node updates its peer connections, and stores a committed membership. */
+  membersChanged(change: EffectiveMembership): void;
+  /** Returns the feature level of the newest committed membership that this node knows. */
+  featureLevel(): number;
+}
+
+/** How a core acts on its clients. The node creates it, and each layer hands it down unchanged. */
+export interface ClientEffects {
+  send(connection: ConnectionId, message: ApiResponse): void;
+  /** Closes a connection after its queued messages have been sent. */
+  close(connection: ConnectionId): void;
+  readonly memory: ResponseMemory;
+}
+
 /**
  * The effects of the node's event loop. They return no results; results arrive later as events. Outgoing messages are
  * queued until the end of the event-loop turn.
  */
 export interface LoopPorts {
+  readonly peers: PeerEffects;
+  readonly clients: ClientEffects;
+  readonly scheduler: Scheduler;
   persist(write: LogWrite): void;
   fetch(fetch: LogFetch): void;
-  /** Reports a change of membership. The node updates its peer connections, and stores a committed membership. */
-  membersChanged(change: EffectiveMembership): void;
-  /** Returns the feature level of the newest committed membership that this node knows. */
-  featureLevel(): number;
   /** The leader has compacted entries that this node lacks, so the node needs a snapshot. Called repeatedly. */
   needsSnapshot(leader: MemberId): void;
-  sendToPeer(peer: MemberId, message: PeerMessage): void;
-  sendToClient(connection: ConnectionId, message: ApiResponse): void;
-  readonly responseMemory: ResponseMemory;
-  readonly scheduler: Scheduler;
-  /** Closes a client connection after its queued messages have been sent. */
-  closeClient(connection: ConnectionId): void;
   stopped(): void;
   /** Returns the free disk space above the reserve; Infinity if it is unknown. */
   usableDiskBytes(): number;

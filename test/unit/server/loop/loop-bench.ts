@@ -121,21 +121,25 @@ export class Bench {
       0,
     );
     const ports: LoopPorts = {
-      membersChanged: () => {},
-      featureLevel: () => this.featureLevel,
+      peers: {
+        membersChanged: () => {},
+        featureLevel: () => this.featureLevel,
+        send: (_peer, message) => this.toPeer.push(message),
+      },
+      clients: {
+        memory: NEVER_FULL,
+        send: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
+        close: (connection) => this.closed.push(connection),
+      },
       persist: (batch) => this.writes.push(batch),
       fetch: () => expect.unreachable('everything is in memory'),
       applied: () => {},
       reportDigest: () => {},
       needsSnapshot: () => expect.unreachable('no log is compacted'),
-      sendToPeer: (_peer, message) => this.toPeer.push(message),
-      responseMemory: NEVER_FULL,
       scheduler: newScheduler({
         weights: principalWeights,
         budgets: { ...stepBudgets(stepsPerTurn), reads },
       }),
-      sendToClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
-      closeClient: (connection) => this.closed.push(connection),
       usableDiskBytes: () => Infinity,
       stopped: () => {
         this.stopped = true;

@@ -32,8 +32,11 @@ export class WatchBench {
     this.#scheduler = newScheduler({ budgets });
     const ports = {
       scheduler: this.#scheduler,
-      responseMemory: NEVER_FULL,
-      sendToClient: (connection: number, message: ServerMessage) => this.#heard(connection, message),
+      clients: {
+        memory: NEVER_FULL,
+        send: (connection: number, message: ServerMessage) => this.#heard(connection, message),
+        close: () => {},
+      },
     };
     const view = new LeaderView(asMemberId('n1'), 0);
     this.watches = new Watches({

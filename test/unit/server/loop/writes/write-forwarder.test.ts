@@ -3,13 +3,14 @@ import { SequenceMap } from '../../../../../src/kv/tables/sequence-map.ts';
 import { WriteForwarder } from '../../../../../src/server/loop/writes/write-forwarder.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { LeaderView } from '../../../../../src/server/runtime/core/leader-view.ts';
-import type { LoopPorts } from '../../../../../src/server/runtime/core/loop-types.ts';
+import type { PeerEffects } from '../../../../../src/server/runtime/core/loop-types.ts';
 import { rejectForwardedWrites } from '../../../../../src/server/loop/peer-messages.ts';
 import { toWriteRequest, type WriteRequest } from '../../../../../src/server/loop/requests/request-table.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import type { PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../../../kv/store.ts';
 import { from } from '../sender.ts';
+import { INITIAL_FEATURE_LEVEL } from '../../../../../src/wire/versions.ts';
 
 const MIB = 1024 * 1024;
 const MAX_BATCH_BYTES = 64 * 1024;
@@ -21,9 +22,9 @@ class ForwardingBench {
   readonly forwarding: WriteForwarder;
 
   constructor(firstBatch = 1) {
-    const toPeer: LoopPorts['sendToPeer'] = (leader, { type }) => void this.#sent.push(`${leader}: ${type}`);
+    const toPeer: PeerEffects['send'] = (leader, { type }) => void this.#sent.push(`${leader}: ${type}`);
     this.forwarding = new WriteForwarder(
-      { sendToPeer: toPeer },
+      { peers: { send: toPeer, membersChanged: () => {}, featureLevel: () => INITIAL_FEATURE_LEVEL } },
       { maxEntryBytes: MAX_BATCH_BYTES, weights: new Map() },
       firstBatch,
     );

@@ -80,16 +80,20 @@ export class LoneNode {
       directory,
       host,
       log,
-      effects: {
-        membersChanged: () => {},
-        featureLevel: () => INITIAL_FEATURE_LEVEL,
+      node: {
+        peers: {
+          membersChanged: () => {},
+          featureLevel: () => INITIAL_FEATURE_LEVEL,
+          send: (peer, message) => this.hears(peer, message),
+        },
+        clients: {
+          memory: NEVER_FULL,
+          send: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
+          close: () => {},
+        },
         dataLost: (why) => void this.losses.push(why),
         voters: () => genesis.voters.map(({ id }) => memberNamed(id)),
-        sendToPeer: (peer, message) => this.hears(peer, message),
-        responseMemory: NEVER_FULL,
         scheduler: newScheduler(),
-        sendToClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
-        closeClient: () => {},
         flush: () => {},
         stopped: () => {},
         freeBytes: () => this.freeBytes,
