@@ -33,6 +33,7 @@ import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
 import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
 import type { EventsResponse, RecentEvents } from '../runtime/events/recent-events.ts';
 import type { HttpNode } from './http-node.ts';
+import { refusalOf } from '../status/phases.ts';
 
 interface HttpCore extends Pick<RunningCore, 'post' | 'meters'>, Pick<HttpNode, 'clientUsage' | 'ageOf'> {
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot>;
@@ -269,12 +270,8 @@ export class HttpBackend
 
   #requireServingCore(): Pick<RunningCore, 'post'> {
     if (this.#stoppedBy !== null) throw this.#stoppedBy;
-    const { phase, waitingFor } = this.#owner.condition();
-    if (phase === 'repairing' || phase === 'forked' || phase === 'retired')
-      throw new QuorateError('REPAIRING', waitingFor);
-    if (phase === 'stalled') throw new QuorateError('NO_QUORUM', waitingFor);
-    if (phase === 'starting')
-      throw new QuorateError('NO_QUORUM', `the node does not serve yet: ${waitingFor}`);
+    const refusal = refusalOf(this.#owner.condition());
+    if (refusal !== null) throw new QuorateError(refusal.code, refusal.message);
     return this.#requireCore();
   }
 

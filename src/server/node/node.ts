@@ -46,6 +46,7 @@ import { describeNode, isCoreReady, type StartTime, captureStartTime } from './d
 import { conditionOf } from './node-condition.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
 import { createClientEffects, createPeerEffects } from './effects.ts';
+import { notServingYet, refusalOf } from '../status/phases.ts';
 
 const WITHOUT_STATE =
   'it is replaying its log or needs a leader to finish that, has just joined and is fetching its data, or was removed';
@@ -253,10 +254,11 @@ export class RunningNode {
   readonly #connect: OpenConnection = (client, adapter) => {
     const { core } = this;
     if (core !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
-    const { phase, waitingFor } =
-      core === null ? this.#condition : { phase: this.#phase, waitingFor: WITHOUT_STATE };
-    const hasNoData = phase === 'repairing' || phase === 'forked' || phase === 'retired';
-    throw this.#reconnects.notServingError(hasNoData ? waitingFor : null, waitingFor, this.#host.clock.now());
+    const condition = this.#condition;
+    const { code, message } =
+      refusalOf(condition) ?? notServingYet(core === null ? condition.waitingFor : WITHOUT_STATE);
+    const retryAfterMs = this.#reconnects.nextDelayMs(this.#host.clock.now());
+    throw new QuorateError(code, message, { details: { retryAfterMs } });
   };
 
   /** Passes the access rules of the running core to the ports. Returns false if this node must serve no data. */

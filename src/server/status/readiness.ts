@@ -7,6 +7,7 @@ import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { NodeStatus } from './node-status.ts';
 import { mayLackVote } from '../../wire/names/registrations.ts';
+import { probeFailure } from './phases.ts';
 
 export type Readiness = Pick<
   NodeStatus,
@@ -45,9 +46,9 @@ export function readyCheckFailure(
 ): string | null {
   switch (check) {
     case 'data_corruption':
-      return status.phase === 'repairing' || status.phase === 'forked' ? status.waitingFor : null;
+      return probeFailure('isIntact', status);
     case 'serializable_read':
-      return status.phase === 'serving' ? null : status.waitingFor;
+      return probeFailure('isServing', status);
     case 'linearizable_read':
       return cannotFollowReason(status) ?? lagReason(status, maxLagMs);
     case 'non_learner':
@@ -61,7 +62,8 @@ export function withoutBacklog<S extends Readiness>(status: S): S {
 }
 
 function cannotFollowReason(status: Readiness): string | null {
-  if (status.phase !== 'serving') return status.waitingFor;
+  const notServing = probeFailure('isServing', status);
+  if (notServing !== null) return notServing;
   if (status.leader === null) return 'no leader';
   return status.isBehind ? 'fetching a snapshot, or the commit index is not known yet' : null;
 }

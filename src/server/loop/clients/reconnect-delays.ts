@@ -3,7 +3,6 @@
  * connect to a starting node. Refusing thousands of them again and again would slow down its start.
  */
 import type { Millis } from '../../../raft/contract/types.ts';
-import { QuorateError } from '../../../wire/errors.ts';
 
 /**
  * The gap between the retry times that are assigned to refused clients. Refusing a client takes about 0.5 ms, so the
@@ -16,18 +15,8 @@ const MAX_WAIT_MS: Millis = 10_000;
 export class ReconnectDelays {
   #last: Millis = 0;
 
-  /**
-   * Returns the error for a new client. `repairing` is its message if the node has lost its data, and null if the node
-   * is merely starting.
-   */
-  notServingError(repairing: string | null, waitingFor: string, now: Millis): QuorateError {
-    const details = { retryAfterMs: this.#nextDelayMs(now) };
-    if (repairing !== null) return new QuorateError('REPAIRING', repairing, { details });
-    return new QuorateError('NO_QUORUM', `this node does not serve yet: ${waitingFor}`, { details });
-  }
-
   /** Returns how many milliseconds the next client should wait. */
-  #nextDelayMs(now: Millis): Millis {
+  nextDelayMs(now: Millis): Millis {
     this.#last = Math.min(Math.max(this.#last, now) + GAP_MS, now + MAX_WAIT_MS);
     return Math.ceil(this.#last - now);
   }

@@ -31,6 +31,7 @@ import { routeIndex } from './route-list.ts';
 import { parseRecoveryRequest } from '../../restore/recovery/steps.ts';
 import type { HttpNode } from '../../admin/http-node.ts';
 import { listMembers, serveMemberChange } from './serve-members.ts';
+import { probeFailure } from '../../status/phases.ts';
 
 export async function serveHttp(
   request: IncomingMessage,
@@ -267,7 +268,7 @@ function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode):
     case '/':
       return sendText(response, 200, routeIndex());
     case '/startupz':
-      return sendProbeResult(response, status.phase === 'starting' ? status.waitingFor : null);
+      return sendProbeResult(response, probeFailure('hasStarted', status));
     case '/version':
       return sendJson(response, 200, ETCD_VERSION);
     case '/leader':

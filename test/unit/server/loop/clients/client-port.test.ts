@@ -13,6 +13,7 @@ import { DEFAULT_LIMITS } from '../../../../../src/wire/defaults.ts';
 import { clientMemory } from '../../../../support/client-memory.ts';
 import { newScheduler } from '../../../../support/scheduler.ts';
 import { stoppedClock } from '../../../../support/stopped-clock.ts';
+import { QuorateError } from '../../../../../src/wire/errors.ts';
 
 const MIB = 1024 * 1024;
 
@@ -259,7 +260,7 @@ test('clients that connect before the node is ready get staggered retry-after ti
   const toldMs = (now: number): unknown => {
     const socket = new FullSocket();
     const connect = (): never => {
-      throw delays.notServingError(null, 'opening the data directory', now);
+      throw new QuorateError('NO_QUORUM', 'starting', { details: { retryAfterMs: delays.nextDelayMs(now) } });
     };
     serveWebSocket(socket, { principal: 'user:ci', protocol: 'websocket' }, connect, intake);
     const told = decodeServerFrame(socket.frames[0] ?? new Uint8Array(), { maxFrameBytes: 1_000 });

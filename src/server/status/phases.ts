@@ -1,0 +1,51 @@
+/** What a node answers to clients and to probes in each phase. `NodeStatus.phase` describes the phases. */
+import type { NodeCondition, NodeStatus } from './node-status.ts';
+
+/** The error for a client that the node does not serve. */
+export interface Refusal {
+  readonly code: 'NO_QUORUM' | 'REPAIRING';
+  readonly message: string;
+}
+
+interface PhaseRow {
+  /** Builds the error for clients from what the node waits for; null if the core answers them. */
+  readonly refusal: ((waitingFor: string) => Refusal) | null;
+  /** Whether `/startupz` passes. */
+  readonly hasStarted: boolean;
+  /** Whether the check `data_corruption` passes. */
+  readonly isIntact: boolean;
+  /** Whether the check `serializable_read` passes. Readiness needs this, and more (readiness.ts). */
+  readonly isServing: boolean;
+}
+
+/** `/livez` has no column, because it passes in every phase. */
+const PHASES: Readonly<Record<NodeStatus['phase'], PhaseRow>> = {
+  starting: { refusal: notServingYet, hasStarted: false, isIntact: true, isServing: false },
+  repairing: { refusal: withoutData, hasStarted: true, isIntact: false, isServing: false },
+  forked: { refusal: withoutData, hasStarted: true, isIntact: false, isServing: false },
+  retired: { refusal: withoutData, hasStarted: true, isIntact: true, isServing: false },
+  stalled: { refusal: notServingYet, hasStarted: true, isIntact: true, isServing: false },
+  serving: { refusal: null, hasStarted: true, isIntact: true, isServing: true },
+  stopping: { refusal: null, hasStarted: true, isIntact: true, isServing: false },
+};
+
+/** Returns the error for clients of every protocol, or null if the phase admits them. */
+export function refusalOf({ phase, waitingFor }: NodeCondition): Refusal | null {
+  return PHASES[phase].refusal?.(waitingFor) ?? null;
+}
+
+/** Returns why the phase fails a probe, or null if it passes. */
+export function probeFailure(
+  probe: 'hasStarted' | 'isIntact' | 'isServing',
+  { phase, waitingFor }: NodeCondition,
+): string | null {
+  return PHASES[phase][probe] ? null : waitingFor;
+}
+
+export function notServingYet(waitingFor: string): Refusal {
+  return { code: 'NO_QUORUM', message: `this node does not serve yet: ${waitingFor}` };
+}
+
+function withoutData(waitingFor: string): Refusal {
+  return { code: 'REPAIRING', message: waitingFor };
+}
