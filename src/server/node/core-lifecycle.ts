@@ -172,17 +172,9 @@ export class CoreLifecycle {
     if (!this.#closed) this.#node.dataLost(error);
   }
 
-  #announceOpened(): void {
-    this.#node.opened();
-    for (const [peer, client] of this.#node.linked) this.post({ type: 'peerUp', peer, client });
-  }
-
   /** Sends the clients to other nodes while the disk is stalled, because this node falls behind them. */
   #onStallChanged(isStalled: boolean): void {
-    if (!isStalled) {
-      this.#log.info({}, 'the disk has finished the write: this node serves again');
-      return this.#node.opened();
-    }
+    if (!isStalled) return this.#log.info({}, 'the disk has finished the write: this node serves again');
     this.#log.error({ code: 'IO_FAILED' }, `${this.stallReason}: this node serves nothing until it has`);
     this.#node.interrupted();
   }
@@ -278,7 +270,7 @@ export class CoreLifecycle {
       },
       'joined the cluster',
     );
-    this.#announceOpened();
+    for (const [peer, client] of this.#node.linked) this.post({ type: 'peerUp', peer, client });
     core.start();
   }
 

@@ -23,8 +23,6 @@ export interface CoreNode {
   /** The client address of each connected peer. */
   readonly linked: ReadonlyMap<MemberId, string>;
   voters(): readonly MemberId[];
-  /** Called when a new core has been created, just before it starts, and when a stalled one serves again. */
-  opened(): void;
   /**
    * Called when this node may have lost data that it had acknowledged, and the cluster has other nodes to get it from.
    * The data directory must not be used any more.

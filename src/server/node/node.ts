@@ -1,7 +1,6 @@
 /**
  * One node in this process: opens its ports, finds its cluster, runs its event loop and serves its clients.
- *
- *   starting ── cluster's founding record durable, log open ──► serving ── stop() ──► stopping ──► stopped
+ * node-state.ts has the states of its life.
  *
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. If it has
  * another history than its cluster, it keeps its data and only tells its peers so (divergence/fork-detector.ts). A
@@ -47,6 +46,18 @@ import { conditionOf } from './node-condition.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
 import { createClientEffects, createPeerEffects } from './effects.ts';
 import { notServingYet, refusalOf } from '../status/phases.ts';
+import {
+  directoryOf,
+  directoryWorkOf,
+  INITIAL_STATE,
+  isConnected,
+  isStopping,
+  lifecycleOf,
+  nextState,
+  type NodeState,
+  type NodeTransition,
+  peersOf,
+} from './node-state.ts';
 
 const WITHOUT_STATE =
   'it is replaying its log or needs a leader to finish that, has just joined and is fetching its data, or was removed';
@@ -74,16 +85,11 @@ export class RunningNode {
   readonly #disk: DiskMonitor;
   readonly #heap: HeapMonitor | null;
   readonly #recentEvents: RecentEvents;
-  #phase: NodeStatus['phase'] = 'starting';
+  #state = INITIAL_STATE;
   #isReady = false;
   #hasFailed = false;
   #listeners: BoundListeners | null = null;
   #descriptors: DescriptorMonitor | null = null;
-  #starting: Promise<void> = Promise.resolve();
-  #directory: NodeDirectory | null = null;
-  #peers: Peers | null = null;
-  #lifecycle: CoreLifecycle | null = null;
-  #closing: Promise<void> | null = null;
 
   constructor(settings: NodeSettings, log: Logger, host: NodeHost) {
     this.id = settings.id;
@@ -99,7 +105,7 @@ export class RunningNode {
       settings: () => this.#settings,
       host,
       log: this.#log,
-      directory: () => (this.#peers === null || this.#closing !== null ? null : this.#directory),
+      directory: () => (isConnected(this.#state) ? this.#state.directory : null),
       running: () => this.#lifecycle?.running ?? null,
       status: () => this.status(),
       canvass: async () => (await this.#peers?.canvasser.canvass()) ?? null,
@@ -186,6 +192,22 @@ export class RunningNode {
     return this.#lifecycle?.core ?? null;
   }
 
+  get #directory(): NodeDirectory | null {
+    return directoryOf(this.#state);
+  }
+
+  get #peers(): Peers | null {
+    return peersOf(this.#state);
+  }
+
+  get #lifecycle(): CoreLifecycle | null {
+    return lifecycleOf(this.#state);
+  }
+
+  #transition(transition: NodeTransition): void {
+    this.#state = nextState(this.#state, transition);
+  }
+
   get #boundListeners(): BoundListeners {
     if (this.#listeners === null) throw new Error('the ports of this node are not open yet');
     return this.#listeners;
@@ -268,7 +290,7 @@ export class RunningNode {
     if (core === null || state === null || this.#directory === null) return false;
     if (state !== this.#access.state) {
       const applied = { state, logId: logIdOf(this.#directory.identity), term: core.loop.applied.term };
-      if (this.#closing !== null || !this.#storedAccess.adopt(applied)) return false;
+      if (this.#state.type === 'closing' || !this.#storedAccess.adopt(applied)) return false;
     }
     if (!state.rules.usesTls || this.#access.hasTls || this.#settings.insecure) return true;
     if (!this.#hasFailed) this.#fail(missingTlsError());
@@ -299,19 +321,21 @@ export class RunningNode {
   }
 
   #start(): Promise<void> {
-    this.#starting = this.#openAndJoin();
-    return this.#starting;
+    if (this.#state.type === 'closing') return Promise.resolve();
+    const done = this.#openAndJoin();
+    this.#transition({ type: 'open', done });
+    return done;
   }
 
   async #openAndJoin(): Promise<void> {
     const directory = await openNodeDirectory(this.#host, this.#settings);
-    this.#directory = directory;
+    this.#transition({ type: 'directoryOpened', directory });
     if (directory.identity.retired !== null) await this.survivor.resume(directory);
     this.#joinCluster(directory);
   }
 
   #joinCluster(directory: NodeDirectory): void {
-    if (this.#closing !== null) return;
+    if (this.#state.type === 'closing') return;
     const { replaces } = directory.identity;
     const retirement = describeRetirement(directory.identity, directory.keptFolders);
     if (retirement !== null) this.#log.warn({ code: 'REPAIRING', event: 'retired' }, retirement);
@@ -341,7 +365,7 @@ export class RunningNode {
         failed: (error) => this.#fail(error),
       },
     });
-    this.#peers = peers;
+    this.#transition({ type: 'join', peers });
     peers.start();
   }
 
@@ -351,22 +375,21 @@ export class RunningNode {
    * a step of a recovery.
    */
   #rejoinCluster(former: Peers, work: () => Promise<void>): void {
-    const [directory, lifecycle] = [this.#directory, this.#lifecycle];
-    if (this.#peers !== former || directory === null || this.#closing !== null) return;
-    this.#peers = null;
-    this.#lifecycle = null;
-    lifecycle?.halt();
-    this.#onCoreInterrupted();
-    const before = this.#starting;
-    this.#starting = (async () => {
-      await before;
+    const state = this.#state;
+    if (!isConnected(state) || state.peers !== former) return;
+    const lifecycle = lifecycleOf(state);
+    // Begin after the caller has returned, because it may be a callback of the parts that are closed here.
+    const done = Promise.resolve().then(async () => {
       await former.close();
       await lifecycle?.close();
       await this.#storedAccess.saved;
       await work();
-      this.#joinCluster(directory);
-    })();
-    this.#starting.catch((error: unknown) => this.#fail(error));
+      return this.#joinCluster(state.directory);
+    });
+    done.catch((error: unknown) => this.#fail(error));
+    this.#transition({ type: 'rejoin', done });
+    lifecycle?.halt();
+    this.#onCoreInterrupted(state);
   }
 
   async #restartForRecovery(work: () => Promise<void>): Promise<void> {
@@ -377,23 +400,23 @@ export class RunningNode {
       await lifecycle?.storeCommitIndex();
       await work();
     });
-    await this.#starting;
+    await directoryWorkOf(this.#state);
   }
 
   /**
    * Disconnects all clients, because the `NodeCore` that held their open requests has stopped serving. If `stop` is
    * waiting for that core, it stops waiting and closes the node.
    */
-  #onCoreInterrupted(): void {
-    if (this.#phase === 'stopping') this.#stopped.resolve();
-    else this.#phase = 'starting';
+  #onCoreInterrupted(during: NodeState): void {
+    if (isStopping(during)) this.#stopped.resolve();
     this.#disconnectAll(interruptionError('behind'));
   }
 
   #onFounded(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
     const { forked, retired } = directory.identity;
-    if (this.#closing !== null || forked !== null || retired !== null) return;
-    this.#lifecycle = new CoreLifecycle({
+    if (!isConnected(this.#state) || this.#state.peers !== peers) return;
+    if (forked !== null || retired !== null) return;
+    const lifecycle = new CoreLifecycle({
       settings: this.#settings,
       genesis,
       directory,
@@ -407,16 +430,14 @@ export class RunningNode {
         flush: () => this.#endOfTurn(),
         stopped: () => this.#stopped.resolve(),
         freeBytes: () => this.#disk.freeBytes,
-        interrupted: () => this.#onCoreInterrupted(),
+        interrupted: () => this.#onCoreInterrupted(this.#state),
         dataLost: ({ message }) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(message)),
         linked: peers.linked,
-        opened: () => {
-          if (this.#phase === 'starting' && this.core !== null) this.#phase = 'serving';
-        },
         failed: (error) => this.#fail(error),
       },
     });
-    this.#lifecycle.open();
+    this.#transition({ type: 'founded', lifecycle });
+    lifecycle.open();
   }
 
   #endOfTurn(): void {
@@ -445,18 +466,7 @@ export class RunningNode {
   }
 
   get #condition(): NodeCondition {
-    const [lifecycle, peers, disk] = [this.#lifecycle, this.#peers, this.#disk];
-    const identity = this.#directory?.identity ?? null;
-    const keptFolders = this.#directory?.keptFolders ?? [];
-    return conditionOf({
-      settings: this.#settings,
-      keptFolders,
-      phase: this.#phase,
-      identity,
-      lifecycle,
-      peers,
-      disk,
-    });
+    return conditionOf(this.#state, this.id, this.#disk);
   }
 
   status(): NodeStatus {
@@ -483,8 +493,8 @@ export class RunningNode {
 
   /** Stops in order: redirects clients, transfers leadership, answers open requests, and then closes everything. */
   async stop(): Promise<void> {
-    if (this.core !== null && this.#closing === null && this.#phase === 'serving') {
-      this.#phase = 'stopping';
+    if (this.#state.type === 'member' && this.core !== null) {
+      this.#transition({ type: 'stop' });
       this.#protocols.etcd.sayGoodbye();
       this.core.post({ type: 'stop' });
       await Promise.race([this.#stopped.promise, this.#failed.promise]);
@@ -494,8 +504,14 @@ export class RunningNode {
 
   /** Closes everything at once, without a leadership transfer. Open requests fail. */
   close(): Promise<void> {
-    this.#closing ??= this.#closeParts();
-    return this.#closing;
+    if (this.#state.type === 'closing') return this.#state.done;
+    const closed = new Deferred<void>();
+    this.#transition({ type: 'close', done: closed.promise });
+    this.#closeParts().then(
+      () => closed.resolve(),
+      (error: unknown) => closed.reject(error),
+    );
+    return closed.promise;
   }
 
   async #closeParts(): Promise<void> {
@@ -510,8 +526,8 @@ export class RunningNode {
     await this.#peers?.close();
     if (this.#listeners !== null) await closePorts(this.#listeners);
     // Wait for a start in progress to finish. Ignore its error, which is reported through `openNode` or `failed`.
-    await this.#starting.catch(() => {});
-    if (this.#phase === 'stopping' && !this.#hasFailed) await this.#lifecycle?.storeCommitIndex();
+    await directoryWorkOf(this.#state).catch(() => {});
+    if (isStopping(this.#state) && !this.#hasFailed) await this.#lifecycle?.storeCommitIndex();
     await this.#lifecycle?.close();
     await this.#host.audit?.stop();
     await this.#storedAccess.saved;

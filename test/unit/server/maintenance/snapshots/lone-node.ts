@@ -98,7 +98,6 @@ export class LoneNode {
         stopped: () => {},
         freeBytes: () => this.freeBytes,
         linked: new Map(),
-        opened: () => {},
         interrupted: () => {
           this.interruptions += 1;
         },
