@@ -287,4 +287,12 @@ export const REGRESSIONS: readonly Regression[] = [
       found: 'the simulated network sent a client its own frame in place of the reset of a dead connection',
     }),
   ),
+  ...[670_049, 670_068].map(
+    (seed): Regression => ({
+      seed,
+      minutes: 2,
+      load: 'light',
+      found: 'a node that lost power four times in two seconds was reported as two processes',
+    }),
+  ),
 ];

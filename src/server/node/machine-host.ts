@@ -57,6 +57,7 @@ export const machineHost: NodeHost = {
   busyMs: () => performance.eventLoopUtilization().active,
   requests: channel('quorate.node.request'),
   randomBytes: createRandomBytePool(),
+  newProcessId: () => randomBytes(16).toString('hex'),
   openDirectory: (settings) =>
     openDataDirectory({
       path: settings.dataDir,

@@ -47,6 +47,8 @@ export interface HostEnvironment extends Omit<NodeTuning, 'freeBytes'> {
   readonly kernel: Kernel;
   readonly network: Network;
   readonly random: RandomStream;
+  /** A stream of its own, so that the ids do not shift the timeouts that recorded seeds draw from `random`. */
+  readonly processIds: RandomStream;
   readonly disk: ProcessDisk;
   readonly levels: VersionRange;
   /**
@@ -67,6 +69,7 @@ export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): Nod
   return {
     clock: self.clock,
     randomBytes: (count) => random.bytes(count),
+    newProcessId: () => Buffer.from(env.processIds.bytes(16)).toString('hex'),
     dialPeer: (address) => network.dial(self, address),
     tap: env.tap,
     coreTuning: env.coreTuning,

@@ -229,6 +229,7 @@ export class SimulatedNode {
       disk,
       freeBytes: () => this.freeBytes,
       random: random.stream(`node ${this.id} start ${this.#starts}`),
+      processIds: random.stream(`process ids of ${self.host} start ${this.#starts}`),
       observe,
       incarnation: () => this.nextIncarnation(),
       onOpened: (member) => {

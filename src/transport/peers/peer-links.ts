@@ -5,7 +5,7 @@
  */
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import type { Genesis, PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../wire/versions.ts';
 import { systemClock } from '../sockets/clock.ts';
 import type { Cancel, Clock } from '../sockets/clock.ts';
@@ -43,19 +43,27 @@ interface PeerState {
   cancelRemoval: Cancel | null;
   downs: number;
   lastDown: LinkCloseReason | null;
-  /** How often the peer has replaced a live connection with a new one. Reset every `REPLACEMENT_WINDOW_HEARTBEATS`. */
+  /** How often an earlier process has replaced a live connection. Reset every `REPLACEMENT_WINDOW_HEARTBEATS`. */
   replacements: number;
+  /** The ids of the last processes that have connected as this peer, the latest first. */
+  processIds: readonly string[];
   /** The last handshake with this peer that one of the two sides rejected. */
   rejected: { readonly at: number; readonly warning: LinkWarning } | null;
 }
 
 /**
- * How often a peer may replace a working connection with a new one within `REPLACEMENT_WINDOW_HEARTBEATS`. Above this
- * number, this node warns that two processes are running under the peer's name. Two such processes keep replacing each
- * other's connection, whereas a single process reconnects only after a failure.
+ * How often an earlier process of a peer may take a working connection from a later one within
+ * `REPLACEMENT_WINDOW_HEARTBEATS`. Above this number, this node warns that two processes run under the peer's name.
+ *
+ *   process ids in the hellos    counted    cause
+ *   A A A A A                    0          one process reconnects
+ *   A B C D E                    0          the peer restarts
+ *   A B A B                      2          perhaps a delayed hello of A, which has ended
+ *   A B A B A                    3          both run
  */
 const MAX_REPLACEMENTS = 2;
 const REPLACEMENT_WINDOW_HEARTBEATS = 40;
+const MAX_PROCESS_IDS = 8;
 /** Leaves most connections of the peer port to the members. */
 const MAX_STRANGER_CONNECTIONS = 8;
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -277,6 +285,7 @@ export class PeerLinks {
       downs: 0,
       lastDown: null,
       replacements: 0,
+      processIds: [],
       rejected: null,
     };
     return slot;
@@ -321,7 +330,7 @@ export class PeerLinks {
           hello,
         ),
       createHello: (peer) => createHello({ self, genesis: this.#genesis }, peer),
-      onHelloAccepted: (link, hello) => this.#onHelloAccepted(link, this.#requirePeerState(hello.nodeId)),
+      onHelloAccepted: (link, hello) => this.#onHelloAccepted(link, hello),
       onUp: (hello) => {
         this.#requirePeerState(hello.nodeId).dialler?.resetBackoff();
         this.#handlers.onUp(hello.nodeId, hello);
@@ -362,11 +371,14 @@ export class PeerLinks {
     };
   }
 
-  #onHelloAccepted(link: PeerLink, slot: PeerState): void {
+  #onHelloAccepted(link: PeerLink, { nodeId, processId }: PeerHello): void {
+    const slot = this.#requirePeerState(nodeId);
+    const isEarlierProcess = slot.processIds.indexOf(processId) > 0;
+    slot.processIds = [...new Set([processId, ...slot.processIds])].slice(0, MAX_PROCESS_IDS);
     const old = slot.link;
     slot.link = link;
     if (old === null) return;
-    if (old.isRecentlyActive) slot.replacements += 1;
+    if (isEarlierProcess && old.isRecentlyActive) slot.replacements += 1;
     old.terminate('replaced');
     if (slot.replacements > MAX_REPLACEMENTS) this.warn(duplicateNodeWarning(slot.id));
   }

@@ -346,6 +346,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
       clusterId: nullable(hexId),
       nodeId: name,
       incarnation: hexId,
+      processId: hexId,
       voters: list(name),
       expects: name,
       client: name,

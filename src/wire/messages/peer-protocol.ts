@@ -232,6 +232,8 @@ export interface PeerHello {
   readonly nodeId: string;
   /** The incarnation: a random id, as 32 hex digits, that the sender's data directory got when it was created. */
   readonly incarnation: string;
+  /** A random id, as 32 hex digits, that changes when the sender restarts. It tells a restart from a second process. */
+  readonly processId: string;
   /** The sorted ids of the configured voters. */
   readonly voters: readonly string[];
   /** The name of the node that the sender meant to connect to. A mismatch reveals a wrong address in `--peers`. */

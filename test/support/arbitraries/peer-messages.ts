@@ -164,6 +164,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     nodeId: name,
     incarnation: hexId,
     voters: fc.array(name, { maxLength: 3 }),
+    processId: hexId,
     expects: name,
     client: name,
     zone: orNull(nodeId),

@@ -283,13 +283,19 @@ test('an unknown peer with a wrong hello does not replace a link', async () => {
   expect(n1.isClosed).toBe(false);
 });
 
-test('two processes that alternately use the same identity are reported', async () => {
+const DUPLICATE = { kind: 'duplicate', peer: 'n1', code: 'WRONG_NODE' };
+
+test.each([
+  ['two processes that alternately use the same identity are reported', 'ababa', [DUPLICATE]],
+  ['three processes that use the same identity in turn are reported', 'abcabc', [DUPLICATE]],
+  ['a peer that restarts again and again is not reported', 'abcdef', []],
+  ['a process that reconnects again and again is not reported', 'aaaaaa', []],
+  ['a delayed hello of a process that has ended is not reported', 'abab', []],
+])('%s', async (_title, processes, warnings) => {
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
-  for (let turn = 0; turn < 4; turn += 1) await FakePeer.join(n2, 'n1');
-  expect(n2.warnings.map(({ kind, peer, code }) => ({ kind, peer, code }))).toEqual([
-    { kind: 'duplicate', peer: 'n1', code: 'WRONG_NODE' },
-  ]);
+  for (const digit of processes) await FakePeer.join(n2, 'n1', { processId: digit.repeat(32) });
+  expect(n2.warnings).toMatchObject(warnings);
 });
 
 const TIGHT = { bufferedBytesSoft: 1_000_000, bufferedBytesHard: 2_000_000, maxStalledHeartbeats: 3 };

@@ -29,6 +29,7 @@ export function identity(nodeId: string, change: Partial<PeerIdentity> = {}): Pe
     clusterName: 'test',
     nodeId,
     incarnation: incarnationOf(nodeId),
+    processId: '0'.repeat(32),
     voters: VOTERS,
     client: `127.0.0.1:74${nodeId.replace(/\D/gu, '').padStart(2, '0')}`,
     zone: null,

@@ -146,7 +146,8 @@ function takesDetails(details: WireValue): boolean {
 }
 
 function takesSettings(settings: WireValue): boolean {
-  const hello = [10, 1, 1, 'orders', null, 'n1', 'a'.repeat(32), ['n1'], 'n2', '', null, settings];
+  const id = 'a'.repeat(32);
+  const hello = [10, 1, 1, 'orders', null, 'n1', id, id, ['n1'], 'n2', '', null, settings];
   return decodePeerFrame(packFrame([hello]), LIMITS).ok;
 }
 

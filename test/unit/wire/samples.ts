@@ -278,6 +278,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     nodeId: 'n1',
     incarnation: 'a'.repeat(32),
     voters: ['n1', 'n2', 'n3'],
+    processId: 'b'.repeat(32),
     expects: 'n2',
     client: '127.0.0.1:7400',
     zone: 'a',

@@ -3,7 +3,7 @@ import type { IdentityRecord } from '../../../storage/index.ts';
 import type { PeerIdentity, PeerLinksOptions } from '../../../transport/index.ts';
 import { maxPeerFrameBytes } from '../../../wire/defaults.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
-import { FEATURE_LEVELS, type VersionRange } from '../../../wire/versions.ts';
+import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import { type NodeHost, randomUint32 } from '../../runtime/host/node-host.ts';
 
@@ -32,17 +32,15 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
 }
 
 /** What this node sends to every other node when it connects. */
-function selfIdentity(
-  settings: NodeSettings,
-  incarnation: string,
-  { min: minLevel, max: maxLevel }: VersionRange,
-): PeerIdentity {
+function selfIdentity(settings: NodeSettings, incarnation: string, host: NodeHost): PeerIdentity {
+  const { min: minLevel, max: maxLevel } = host.levels ?? FEATURE_LEVELS;
   return {
     minLevel,
     maxLevel,
     clusterName: settings.clusterName,
     nodeId: settings.id,
     incarnation,
+    processId: host.newProcessId(),
     voters: settings.peers.map(({ id }) => id).toSorted(),
     client: formatEndpoint(settings.clientAdvertise),
     zone: settings.zone ?? null,
@@ -57,7 +55,7 @@ export function linkOptions(
   host: NodeHost,
 ): PeerLinksOptions {
   return {
-    self: selfIdentity(settings, identity.incarnation, host.levels ?? FEATURE_LEVELS),
+    self: selfIdentity(settings, identity.incarnation, host),
     genesis: identity.genesis,
     peers: settings.peers,
     heartbeatMs: settings.heartbeatMs,

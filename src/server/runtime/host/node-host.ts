@@ -34,6 +34,8 @@ export interface NodeHost {
   readonly nodejs?: string;
   /** Returns random bytes. On a real machine they are cryptographically secure. */
   randomBytes(count: number): Uint8Array;
+  /** Returns an id for the hello to peers: 32 hex digits that no other process gets, not even after a restart. */
+  newProcessId(): string;
   openDirectory(settings: NodeSettings): Promise<NodeDirectory>;
   /** Reads the stored access rules without opening or changing the data directory; null if there are none. */
   readAccessFile(dataDir: string): Promise<Uint8Array | null>;

@@ -24,6 +24,7 @@ const QUESTION: JoinRequest = {
   maxLevel: 2,
 };
 const SELF = {
+  processId: '0'.repeat(32),
   zone: null,
   minLevel: 2,
   maxLevel: 2,

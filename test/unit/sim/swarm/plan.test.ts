@@ -120,10 +120,10 @@ describe('scaled-down limits', () => {
     expect(SEEDS.some((seed) => drawPlan(seed, { extras: 'never' }).isNearLimits)).toBe(false);
   });
 
-  test('are in none of the regressions, which were recorded without them', () => {
+  test('are only in the regressions that were recorded with them', () => {
     const scaled = REGRESSIONS.filter(
       ({ seed, kinds, ...options }) => kinds === undefined && drawPlan(seed, options).isNearLimits,
     );
-    expect(scaled).toEqual([]);
+    expect(scaled.map(({ seed }) => seed)).toEqual([670_049]);
   });
 });

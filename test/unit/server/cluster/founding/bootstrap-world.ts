@@ -162,6 +162,7 @@ export class World {
       clusterName: 'same',
       nodeId: id,
       incarnation: disk.incarnation,
+      processId: '0'.repeat(32),
       voters: this.#voters,
       client: '',
       settings: {},
