@@ -18,7 +18,11 @@ export function createPeerEffects(peers: Peers, log: Logger): PeerEffects {
   };
 }
 
-export function createClientEffects({ port, memory }: ClientServices, log: Logger, tap: LoopObserver | undefined): ClientEffects {
+export function createClientEffects(
+  { port, memory }: ClientServices,
+  log: Logger,
+  tap: LoopObserver | undefined,
+): ClientEffects {
   const trace = createDecisionLogger('trace', log);
   return {
     send: (connection, message) => {

@@ -424,7 +424,7 @@ export class RunningNode {
       log: this.#log,
       node: {
         peers: createPeerEffects(peers, this.#log),
-        clients: createClientEffects(this.#clients, this.#log),
+        clients: createClientEffects(this.#clients, this.#log, this.#host.tap),
         scheduler: this.#clients.scheduler,
         voters: () => peers.members.voters,
         flush: () => this.#endOfTurn(),
