@@ -1,5 +1,6 @@
-# One node in a container. The context is a folder with package.json, dist, cluster and the production node_modules:
-# README.md beside this file says how to make it. No shell is needed in the base image, only node.
+# One node in a container. In a clone: docker build -f cluster/Dockerfile -t quorate .
+# The context may also be a built package: package.json, dist, cluster and the production node_modules. The base image
+# then needs only node, and the build no network.
 ARG BASE_IMAGE=node:24-bookworm-slim
 FROM ${BASE_IMAGE}
 
@@ -7,10 +8,12 @@ FROM ${BASE_IMAGE}
 ENV GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.trim_threshold=268435456:glibc.malloc.mmap_threshold=33554432
 ENV NODE_ENV=production
 WORKDIR /app
-COPY package.json ./
-COPY node_modules ./node_modules
-COPY dist ./dist
-COPY cluster ./cluster
+COPY . ./
+
+# Builds a clone. It is one step, so that no layer keeps the tools.
+ARG BUILD="npm ci --include=dev --ignore-scripts --no-audit && npm run build \
+  && npm prune --omit=dev --ignore-scripts --no-audit && rm -rf src scripts /root/.npm && chmod -R a+rX ."
+RUN ["node", "-e", "if (!fs.existsSync('dist')) child_process.execSync(process.env.BUILD, { stdio: 'inherit' }); fs.symlinkSync('/app/dist/bin/quorate.js', '/usr/local/bin/quorate');"]
 
 # The folders belong to a user without a name and without rights. New volumes take over the owner. Those in /ca are for
 # the service `certs` of compose.yaml.

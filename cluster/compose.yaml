@@ -1,4 +1,5 @@
-# Three nodes with TLS on one machine. README.md beside this file says how to make the image and how to reach the nodes.
+# Three nodes with TLS, as the model for production. README.md beside this file says how to make the image and how to
+# reach the nodes.
 x-node: &node
   image: quorate
   restart: unless-stopped
