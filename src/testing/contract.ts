@@ -7,6 +7,7 @@ export const RESERVED_SETTINGS = [
   'data',
   'cluster',
   'peers',
+  'standalone',
   'client',
   'peer',
   'advertise',

@@ -127,10 +127,12 @@ If the node's address, a host name, its certificates or another file is not ther
 (not on a terminal), and then exits with 1 (RESOURCE_UNAVAILABLE).
 
 A node with an empty data directory waits. For a new cluster, start all its nodes and run quorate init once.
+Only with --standalone does it found a cluster by itself, of which it stays the only member.
 A node whose data is lost or damaged rejoins by itself while the others are a majority: start it as usual, without init.
 Never start a node on an older copy of its data; use an empty directory.
 
 Examples:
   quorate start --id n1 --data /var/lib/quorate --cluster prod --tls /etc/quorate \\
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401 --client 10.0.0.1:7400
-  quorate start --config n1.json --log-level debug`;
+  quorate start --config n1.json --log-level debug
+  quorate start --standalone --data data`;

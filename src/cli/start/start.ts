@@ -70,8 +70,8 @@ async function runNode(
   });
   if (node === null) return EXIT.ok;
   parent?.onPartition((peers) => node.cutOff(peers));
-  log.info({ ...addressesOf(node), waitingFor: node.status().waitingFor }, 'listening');
-  const readying = node.ready.then(() => printReadyLine(node, io));
+  log.info({ ...addressesOf(node, settings), waitingFor: node.status().waitingFor }, 'listening');
+  const readying = node.ready.then(() => printReadyLine(node, settings, io));
   // Avoid an unhandled rejection: if the node fails before it is ready, `node.failed` reports the error.
   readying.catch(() => {});
   const ending = await Promise.race([stopping.received, node.failed, readying.then(() => node.failed)]);
@@ -128,8 +128,8 @@ function ignoreUserSignals(log: Logger): void {
     process.on(signal, () => log.info({ signal }, `${signal} ignored`));
 }
 
-function printReadyLine(node: RunningNode, io: Io): void {
-  const commandLine = { event: 'ready', id: node.id, pid: process.pid, ...addressesOf(node) };
+function printReadyLine(node: RunningNode, settings: NodeSettings, io: Io): void {
+  const commandLine = { event: 'ready', id: node.id, pid: process.pid, ...addressesOf(node, settings) };
   io.stdout.write(`${JSON.stringify(commandLine)}\n`);
 }
 
@@ -159,18 +159,28 @@ function ignoreStdoutErrors({ stdout }: Io, log: Logger): void {
   stdout.on('error', ({ message }) => log.warn({ reason: message }, 'the ready line cannot be written'));
 }
 
-function addressesOf({ clientAddress, peerAddress }: RunningNode): {
+function addressesOf(
+  { clientAddress, peerAddress }: RunningNode,
+  { standalone }: NodeSettings,
+): {
   readonly client: string;
-  readonly peer: string;
+  readonly peer: string | null;
 } {
-  return { client: formatEndpoint(clientAddress), peer: formatEndpoint(peerAddress) };
+  return {
+    client: formatEndpoint(clientAddress),
+    peer: standalone === true ? null : formatEndpoint(peerAddress),
+  };
 }
 
 function warnAboutSettings(settings: NodeSettings, log: Logger): void {
   if (settings.insecure) {
+    const risk =
+      settings.standalone === true
+        ? 'the client port can use the store'
+        : 'the peer port can impersonate a member that is down';
     log.warn(
       {},
-      'insecure: connections are not encrypted or authenticated: any process that reaches the peer port can impersonate a member that is down; keep the ports in a trusted network',
+      `insecure: connections are not encrypted or authenticated: any process that reaches ${risk}; keep the ports in a trusted network`,
     );
   }
   if (settings.peers.length % 2 === 0) {

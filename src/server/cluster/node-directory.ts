@@ -4,6 +4,7 @@ import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import { checkStandaloneDirectory } from './members/standalone.ts';
 
 /**
  * Opens the data directory and checks it against the settings. Rejects with the errors of `openDataDirectory`, and with
@@ -13,9 +14,10 @@ export async function openNodeDirectory(host: NodeHost, settings: NodeSettings):
   const directory = await host.openDirectory(settings);
   const { genesis } = directory.identity;
   const rejection =
-    genesis === null
+    checkStandaloneDirectory(settings, directory.identity) ??
+    (genesis === null
       ? null
-      : (checkClusterName(settings, genesis) ?? checkPeerAddresses(settings, directory.identity));
+      : (checkClusterName(settings, genesis) ?? checkPeerAddresses(settings, directory.identity)));
   if (rejection === null) return directory;
   await directory.close();
   throw rejection;

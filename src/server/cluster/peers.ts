@@ -36,6 +36,7 @@ import { clusterIdOf, isSuccessorOf, lineageOf } from './members/genesis-members
 import { type MemberChangeNode, MemberChangeRequests } from './members/member-change-requests.ts';
 import { isAddress } from './members/peer-address.ts';
 import { JoinResponder } from './join-responder.ts';
+import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';
 
 /**
  * How often a node without a leader asks the other nodes for the current membership, in election timeouts. The first
@@ -93,6 +94,7 @@ export class Peers {
   /** Why the latest handshake with each node of `--peers` has failed. `init` reports it. */
   readonly #linkFailures: Map<string, string | null>;
   readonly #supportedLevels: SupportedLevels;
+  readonly #isStandalone: boolean;
   readonly #startedAt: Millis;
   readonly #clock: HostClock;
   readonly #directory: Pick<NodeDirectory, 'identity' | 'keptFolders' | 'saveLastClients'>;
@@ -107,6 +109,7 @@ export class Peers {
 
   constructor({ settings, directory, host, recentEvents, effects }: PeersParts) {
     this.#clock = host.clock;
+    this.#isStandalone = settings.standalone === true;
     this.#startedAt = host.clock.now();
     this.#directory = directory;
     this.#identity = directory.identity;
@@ -261,6 +264,10 @@ export class Peers {
     this.founding.start(genesis);
     // A data directory that replaces a lost one must rejoin its cluster; it must not found a new one.
     if (replaces !== null) this.founding.recordExistingCluster(nodeId);
+    if (this.founding.awaitsInit && this.#isStandalone) {
+      this.#recentEvents.log.info({ event: 'empty' }, NEW_CLUSTER_NOTICE);
+      this.founding.attemptInit(0);
+    }
     if (this.founding.awaitsInit) this.#recentEvents.log.info({ event: 'empty' }, this.founding.waitingFor);
     this.forks.start();
     this.canvasser.start();

@@ -9,7 +9,6 @@ import { messageOf } from '../../wire/thrown.ts';
 import type { HostPort, NodeLimits, NodeSettings, PeerAddress } from './settings.ts';
 import { UserSettings } from './sources.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput, SettingSource } from './sources.ts';
-import { FREE_PORT } from './bound-ports.ts';
 import { decodeTextFile } from './decode-text-file.ts';
 import { divideMemory } from './memory-shares.ts';
 import * as memory from './memory-limits.ts';
@@ -23,15 +22,22 @@ export interface ResolvedSettings {
   readonly sources: Readonly<Record<string, SettingSource>>;
 }
 
-/** The default cluster name of a node that a program starts without `peers`. */
+const STANDALONE_ID = 'n1';
 const STANDALONE_CLUSTER = 'standalone';
+/** Lists of members and restores need a peer address for every node. A standalone node does not listen on it. */
+const STANDALONE_PEER: HostPort = { host: '127.0.0.1', port: 7401 };
 
 /** Validates the given settings and fills in defaults. Throws CONFIG_INVALID with the key, value and allowed range. */
 export function resolveSettings(input: SettingsInput): ResolvedSettings {
   const given = new UserSettings(input);
-  const id = given.require(table.ID);
+  const id = given.require(table.STANDALONE)
+    ? (given.get(table.ID) ?? STANDALONE_ID)
+    : given.require(table.ID);
   const dataDir = given.require(table.DATA);
-  const { clusterName, peers } = resolveMembers(given, id, input);
+  const standalone = isStandalone(given, input);
+  const { clusterName, peers } = standalone
+    ? standaloneMembers(given, id)
+    : { clusterName: given.require(table.CLUSTER), peers: given.require(table.PEERS) };
   const own = ownAddress(id, peers);
   const clientListen = given.require(table.CLIENT);
   const { memoryBytes = Infinity, heapBytes = Infinity } = input;
@@ -40,9 +46,10 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     dataDir,
     clusterName,
     peers,
+    standalone,
     zone: given.get(table.ZONE) ?? null,
     clientListen,
-    peerListen: given.get(table.PEER) ?? own,
+    peerListen: standalone ? own : (given.get(table.PEER) ?? own),
     clientAdvertise: given.get(table.ADVERTISE) ?? advertisedAddress(clientListen, own),
     insecure: given.require(table.INSECURE),
     tls: given.get(TLS) ?? null,
@@ -77,21 +84,21 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
   };
 }
 
-/** Returns true if a program has given no `peers`. Its node is then the only member of a cluster. */
-export function isStandalone({ options }: SettingsInput): boolean {
-  return options !== undefined && Reflect.get(options.values, table.PEERS.key) === undefined;
+/** Returns the setting `standalone`. In the options of a program, its default is true if there are no `peers`. */
+function isStandalone(given: UserSettings, { options }: SettingsInput): boolean {
+  const isImplied = options !== undefined && given.sourceOf(table.STANDALONE.key).from === 'default';
+  return isImplied ? given.get(table.PEERS) === undefined : given.require(table.STANDALONE);
 }
 
-function resolveMembers(
-  given: UserSettings,
-  id: string,
-  input: SettingsInput,
-): Pick<NodeSettings, 'clusterName' | 'peers'> {
-  if (!isStandalone(input))
-    return { clusterName: given.require(table.CLUSTER), peers: given.require(table.PEERS) };
+function standaloneMembers(given: UserSettings, id: string): Pick<NodeSettings, 'clusterName' | 'peers'> {
+  if (given.get(table.PEERS) !== undefined) {
+    throw configError('standalone and peers exclude each other', {
+      hint: 'leave standalone out if this node has other members, or is to get some',
+    });
+  }
   return {
     clusterName: given.get(table.CLUSTER) ?? STANDALONE_CLUSTER,
-    peers: [{ id, address: given.get(table.PEER) ?? FREE_PORT }],
+    peers: [{ id, address: STANDALONE_PEER }],
   };
 }
 
@@ -195,7 +202,11 @@ function checkConsistency(settings: NodeSettings): void {
       hint: 'leave peer out: the node then listens on its address in peers',
     });
   }
-  if (clientListen.port !== 0 && formatEndpoint(clientListen) === formatEndpoint(peerListen)) {
+  if (
+    settings.standalone !== true &&
+    clientListen.port !== 0 &&
+    formatEndpoint(clientListen) === formatEndpoint(peerListen)
+  ) {
     throw configError(
       `client and peer are both ${formatEndpoint(clientListen)}; each needs a port of its own`,
     );

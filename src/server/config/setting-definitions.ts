@@ -60,6 +60,16 @@ export const PEERS: Setting<readonly PeerAddress[]> = {
   fallback: { type: 'required' },
 };
 
+export const STANDALONE: Setting<boolean> = {
+  key: 'standalone',
+  kind: kinds.toggle,
+  group: 'node',
+  about:
+    'Run as the only node, without a peer port and without quorate init: an empty data directory makes a new cluster. ' +
+    'It excludes --peers. --id defaults to n1, and --cluster to standalone.',
+  fallback: { type: 'value', value: false },
+};
+
 export const ZONE: Setting<string> = {
   key: 'zone',
   kind: kinds.name,
@@ -332,6 +342,7 @@ export const SETTINGS: readonly SettingRow[] = [
   toSettingRow(DATA),
   toSettingRow(CLUSTER),
   toSettingRow(PEERS),
+  toSettingRow(STANDALONE),
   toSettingRow(ZONE),
   toSettingRow(LOG_LEVEL),
   toSettingRow(DRILLS),

@@ -13,6 +13,8 @@ export interface NodeSettingOptions {
    * @default this node alone
    */
   readonly peers?: Readonly<Record<string, string>> | string | undefined;
+  /** Runs as the only node, which founds its cluster if `data` is empty. @default true without `peers` */
+  readonly standalone?: boolean | undefined;
   /** Name of the site, data centre or rack of this node. */
   readonly zone?: string | undefined;
   /** Level of the JSON lines on standard error. @default 'warn'; in a test cluster 'silent' */
@@ -21,7 +23,7 @@ export interface NodeSettingOptions {
   readonly drills?: boolean | undefined;
   /** Address to listen on for clients and HTTP. Port 0 takes a free port. @default '127.0.0.1:7400' */
   readonly client?: string | undefined;
-  /** Address to listen on for other nodes. @default this node's address in `peers`, or a free port */
+  /** Address to listen on for other nodes. @default this node's address in `peers` */
   readonly peer?: string | undefined;
   /** Address that clients use to connect to this node. @default the `client` address */
   readonly advertise?: string | undefined;

@@ -9,6 +9,11 @@ export interface NodeSettings {
   /** All voters of the cluster, including this node; sorted by id. */
   readonly peers: readonly PeerAddress[];
   /**
+   * The node founds its cluster by itself and stays its only member. It opens no peer port.
+   * @default false
+   */
+  readonly standalone?: boolean;
+  /**
    * The name of this node's site, data centre or rack.
    * @default null: none
    */

@@ -80,24 +80,27 @@ export async function bindPorts(
     },
   });
   try {
-    const peer = await listen({
-      ...peerPortOptions(settings),
-      ...tlsOptions(settings, certificates, 'peer'),
-      ...(certificates !== null && {
-        reject: (request) => rejectNonPeer(request, certificates, authentication),
-      }),
-      onConnection: (socket, request) => {
-        const identified = certificates?.identifyPeer(request);
-        if (identified !== undefined && 'problem' in identified) socket.terminate();
-        else handlers.onPeer(socket, identified);
-      },
-    });
+    const peer =
+      settings.standalone === true
+        ? null
+        : await listen({
+            ...peerPortOptions(settings),
+            ...tlsOptions(settings, certificates, 'peer'),
+            ...(certificates !== null && {
+              reject: (request) => rejectNonPeer(request, certificates, authentication),
+            }),
+            onConnection: (socket, request) => {
+              const identified = certificates?.identifyPeer(request);
+              if (identified !== undefined && 'problem' in identified) socket.terminate();
+              else handlers.onPeer(socket, identified);
+            },
+          });
     const stop = followCredentials({ client, peer, gate, authentication, certificates, clock });
     const close = async (): Promise<void> => {
       stop();
-      await peer.close();
+      await peer?.close();
     };
-    return { client, peer: { address: peer.address, close } };
+    return { client, peer: { address: peer?.address ?? settings.peerListen, close } };
   } catch (error) {
     await client.close();
     throw error;
@@ -106,7 +109,8 @@ export async function bindPorts(
 
 interface GuardedPorts {
   readonly client: Listener;
-  readonly peer: Listener;
+  /** Null on a standalone node. */
+  readonly peer: Listener | null;
   readonly gate: ClientGate;
   readonly authentication: Authentication;
   readonly certificates: NodeCertificates | null;
@@ -126,7 +130,7 @@ function followCredentials({
   let cancelRecheck: Cancel | null = null;
   const unsubscribe = access.subscribe(() => {
     certificates?.setRevokedSerials(access.state?.rules.revokedSerials ?? new Set());
-    peer.recheckCredentials();
+    peer?.recheckCredentials();
     cancelRecheck ??= clock.schedule(CLOSE_DELAY_MS, () => {
       cancelRecheck = null;
       client.recheckCredentials();
@@ -134,7 +138,7 @@ function followCredentials({
   });
   certificates?.watch(clock, () => {
     client.updateTlsKeys(certificates.keysOf('client'));
-    peer.updateTlsKeys(certificates.keysOf('peer'));
+    peer?.updateTlsKeys(certificates.keysOf('peer'));
   });
   const check = (): void => {
     if (gate.takeExpiry(Date.now())) client.recheckCredentials();

@@ -5,7 +5,6 @@ import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { InitOptions, InitResult } from '../cluster/founding/init-requests.ts';
 import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';
 import { resolveForMachine } from '../config/machine-memory.ts';
-import { isStandalone } from '../config/resolve.ts';
 import type { NodeSettingOptions } from '../config/setting-options.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
@@ -67,7 +66,7 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   const settings = resolveForMachine(input);
   const node = await openNode(settings, { log: log ?? (await openStderrLog(settings)) });
   try {
-    if (isStandalone(input)) await serveAlone(node, settings);
+    if (settings.standalone === true) await foundAndAwaitReady(node);
   } catch (error) {
     await node.close();
     throw error;
@@ -84,15 +83,6 @@ function clientAddressOf(port: number | undefined, client: string | undefined): 
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return formatEndpoint({ ...FREE_PORT, port });
   const message = `port is ${inspect(port)} in the options of startNode; allowed: a whole number from 0 to 65535`;
   throw new QuorateError('CONFIG_INVALID', message);
-}
-
-async function serveAlone(node: RunningNode, { id, dataDir }: NodeSettings): Promise<void> {
-  const others = node.status().members.flatMap((member) => (member.id === id ? [] : member.id));
-  if (others.length > 0) {
-    const message = `peers is not set, but the cluster of ${dataDir} also has ${others.join(', ')}`;
-    throw new QuorateError('CONFIG_INVALID', message, { details: { hint: 'give all members in peers' } });
-  }
-  await foundAndAwaitReady(node);
 }
 
 function toEmbeddedNode(node: RunningNode, { clientAdvertise, tls = null }: NodeSettings): EmbeddedNode {

@@ -50,6 +50,7 @@ import { planMemberChange } from './member-change-plans.ts';
 import { configuredMembers, listMembers, type MemberList } from './member-list.ts';
 import { memberNumberOf, type Numbering } from './member-numbers.ts';
 import { isAddress } from './peer-address.ts';
+import { checkStandaloneChange, checkStandaloneMembers } from './standalone.ts';
 
 export interface MembershipCore extends Pick<RunningCore, 'post'> {
   readonly raft: { status(): MembershipContext['status'] };
@@ -142,6 +143,9 @@ export class ClusterMembers {
   onMembershipChanged({ membership, index, isCommitted }: EffectiveMembership, links: MemberLinks): void {
     assertFeatureLevel(membership, this.#effects.levels, `cluster "${this.#settings.clusterName}"`);
     const isNew = index > (this.#committedMembership?.index ?? 0);
+    // After a crash, the log can have members that the identity file lacks.
+    const rejection = isNew ? checkStandaloneMembers(this.#settings, membership) : null;
+    if (rejection !== null) throw rejection;
     this.#uncommitted = isNew && !isCommitted ? { membership, index } : null;
     if (isNew && isCommitted) this.#latestCommitted = { membership, index };
     this.#updateLinks(links);
@@ -269,6 +273,8 @@ export class ClusterMembers {
    */
   change(change: MemberChange, core: MembershipCore | null): boolean {
     if (core === null) return false;
+    const rejection = checkStandaloneChange(this.#settings, change);
+    if (rejection !== null) throw rejection;
     const membership = planMemberChange(change, this.#membershipContext(core));
     if (membership === null) return false;
     core.post({ type: 'reconfigure', membership });
@@ -479,7 +485,13 @@ export class ClusterMembers {
   /** Returns a member's peer address from the roster, or else from the settings; '' if the address is unknown. */
   #addressOf(id: MemberId): string {
     const record = this.#memberRecords.find((each) => each.id === id);
-    if (record !== undefined) return record.address;
+    // No peer reports that the only member has moved, so its settings count, unless a client has set its address.
+    const isAlone = this.#memberships.every(
+      (each) =>
+        membersOf(each).join() === id &&
+        !(each.registrations ?? []).some(({ name }) => name === nodeNameOf(id)),
+    );
+    if (record !== undefined && !(isAlone && nodeNameOf(id) === this.#settings.id)) return record.address;
     const settings = this.#settings.peers.find((each) => each.id === nodeNameOf(id));
     return settings === undefined ? '' : formatEndpoint(settings.address);
   }
