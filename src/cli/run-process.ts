@@ -3,6 +3,7 @@ import { guardAgainstClosedTerminal } from './terminal/closed-terminal.ts';
 import { EXIT } from './terminal/exit-codes.ts';
 import { formatError } from './terminal/format-error.ts';
 import { waitForFlush } from './terminal/io.ts';
+import { watchNpmParent } from './terminal/npm-parent.ts';
 import { runProgram } from './run-program.ts';
 import type { AddCommands } from './run-program.ts';
 import { stdoutClosed, markStdoutClosed } from './terminal/stop-signals.ts';
@@ -42,6 +43,7 @@ export async function runProcess(addCommands: AddCommands): Promise<void> {
   process.stderr.on('error', () => {});
 
   guardAgainstClosedTerminal();
+  watchNpmParent();
   const code = await runProgram(addCommands, process.argv.slice(2), process);
   // If the command was interrupted because the reader closed standard output (`quorate scan | head`), exit with 0.
   process.exitCode = code === EXIT.interrupted && stdoutClosed.aborted ? EXIT.ok : code;

@@ -1,7 +1,10 @@
 import { Deferred } from '../../server/runtime/host/deferred.ts';
 import { EXIT } from './exit-codes.ts';
+import { isRunByNpm, unwatchNpmParent } from './npm-parent.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
+/** A signal that follows the first one within this time is npm's copy of it. */
+const REPEATED_WITHIN_MS = isRunByNpm ? 500 : 0;
 
 const stdoutClosedController = new AbortController();
 
@@ -35,12 +38,15 @@ export class StopSignals implements Disposable {
   readonly #onStdoutClosed = (): void => this.#received.resolve('SIGPIPE');
 
   constructor({ onForcedExit = () => {}, stopsOnSighup = () => true }: StopSignalsOptions = {}) {
-    let isReceived = false;
+    let receivedAtMs: number | null = null;
     this.#onForcedExit = onForcedExit;
     this.#listener = (signal) => {
+      // The same signal may end the parent, and a node under `nohup` must outlive it.
+      unwatchNpmParent();
       if (signal === 'SIGHUP' && !stopsOnSighup()) return;
-      if (isReceived && signal !== 'SIGHUP') process.exit(EXIT.interrupted);
-      isReceived = true;
+      const isSecond = receivedAtMs !== null && performance.now() - receivedAtMs >= REPEATED_WITHIN_MS;
+      if (isSecond && signal !== 'SIGHUP') process.exit(EXIT.interrupted);
+      receivedAtMs ??= performance.now();
       this.#received.resolve(signal);
     };
     for (const signal of SIGNALS) process.on(signal, this.#listener);

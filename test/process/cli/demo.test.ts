@@ -1,14 +1,17 @@
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 
 import { freePorts, isFree } from '../../support/harness/free-ports.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
-import { quorate, Running } from './cli-process.ts';
+import { attempt } from '../../support/engine/command.mjs';
+import { findProgram } from '../../support/engine/system-packages.mjs';
+import { readText, ROOT } from '../../tidy/repository.ts';
+import { MAIN, quorate, Running } from './cli-process.ts';
 
 interface Ready {
   readonly event: 'ready';
@@ -289,3 +292,49 @@ test('founds no second cluster in a folder whose nodes have lost their data', {
     await rm(folder, { recursive: true });
   }
 });
+
+test.each([
+  { command: 'start --', signal: 'SIGTERM', to: 'npm' },
+  { command: 'start --', signal: 'SIGKILL', to: 'npm' },
+  { command: 'start --', signal: 'SIGINT', to: 'the process group' },
+  { command: 'exec --no -- quorate demo', signal: 'SIGTERM', to: 'npm' },
+  { command: 'run demo --', signal: 'SIGTERM', to: 'npm' },
+])(
+  'under npm $command, the demo stops in order after $signal to $to',
+  { tags: ['long', 'linux'] },
+  async ({ command, signal, to }) => {
+    const folder = await mkdtemp(path.join(tmpdir(), 'quorate-npm-'));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    // Other tests use dist, so it is not built again.
+    const scripts = {
+      start: JSON.parse(readText('package.json')).scripts.start,
+      build: 'true',
+      demo: 'quorate demo',
+    };
+    await writeFile(path.join(folder, 'package.json'), JSON.stringify({ scripts }));
+    await symlink(path.join(ROOT, 'dist'), path.join(folder, 'dist'));
+    await mkdir(path.join(folder, 'node_modules/.bin'), { recursive: true });
+    await symlink(MAIN, path.join(folder, 'node_modules/.bin/quorate'));
+
+    const args = [
+      '--prefix',
+      folder,
+      ...command.split(' '),
+      '--nodes',
+      '1',
+      '--port',
+      String(await freeBase(1)),
+    ];
+    await using npm = new Running(args, {}, findProgram('npm') ?? 'npm', ['setsid']);
+    try {
+      npm.end();
+      const ready = await readyLine(npm);
+      process.kill(to === 'npm' ? npm.pid : -npm.pid, signal);
+      await npm.logs(/Stopped; the data is removed/);
+      await gone(ready);
+    } catch (error) {
+      await attempt('kill', ['--', String(-npm.pid)]);
+      throw error;
+    }
+  },
+);
