@@ -114,6 +114,7 @@ export function currentVoters(report: ClusterReport): readonly NodeReport[] {
  * Returns a node's state for display:
  * - `learner` or `leaving` for a member that joins or is being removed
  * - `down` for a voter or replica that did not answer
+ * - `deposed` for a leader that has not noticed a newer term yet
  * - the Raft role for a voter that is serving clients, and `replica` for such a replica
  * - the phase, such as `starting`, for any other node
  */
@@ -122,7 +123,15 @@ export function displayStateOf(report: ClusterReport, { id, status }: NodeReport
   if (!isLastingRole(part) && status?.role !== 'leader') return part;
   if (status === null) return 'down';
   if (status.phase !== 'serving') return status.phase;
+  if (isDeposed(report, status)) return 'deposed';
   return part === 'replica' && status.role !== 'leader' ? part : status.role;
+}
+
+/** Whether the node reports that it leads, although a member of its cluster has a newer term. */
+function isDeposed({ nodes }: ClusterReport, { role, term, clusterId, members }: ParsedStatus): boolean {
+  const isNewer = (other: ParsedStatus): boolean =>
+    other.term > term && other.clusterId === clusterId && members.some(({ id }) => id === other.id);
+  return role === 'leader' && statusesOf(nodes).some(isNewer);
 }
 
 /** Whether a member with this role is neither joining nor leaving. */

@@ -88,7 +88,10 @@ function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): Out
         ];
   const plain = status === null ? [id, state] : [id, state, status.term, status.revision];
   return {
-    json: status === null ? { id, client, reachable: false, error } : { ...status, client, reachable: true },
+    json:
+      status === null
+        ? { id, client, reachable: false, error }
+        : { ...status, ...(state === 'deposed' && { role: state }), client, reachable: true },
     raw: [...plain, client].join('\t'),
     cells,
   };

@@ -11,6 +11,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .summary('show the state of all nodes')
     .description(
       'Show the state of every member and the findings of quorate doctor, even if the cluster has no quorum. ' +
+        'A leader that has not noticed a newer term yet is shown as deposed. ' +
         'Exit code 0 if at least one node answers, 5 if none does, 7 if the nodes belong to different clusters. ' +
         'One endpoint that answers is enough to find the others.',
     )

@@ -101,8 +101,10 @@ function stateBadgeOf(
   return { kind: 'plain', name: role === 'replica' ? 'Replica' : name };
 }
 
-function stateLabelOf({ phase, isBehind, leader }: ParsedStatus): string {
+/** Returns the state of a node other than the leader of the newest term. */
+function stateLabelOf({ phase, role, isBehind, leader }: ParsedStatus): string {
   if (phase !== 'serving') return capitalised(phase);
+  if (role === 'leader') return 'Deposed';
   if (leader === null) return 'No leader';
   return isBehind ? 'Catching up' : 'Follower';
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { diagnose, writeRejectionReason, unhealthyReason } from '../../../src/health/diagnose.ts';
 import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
-import type { ClusterReport } from '../../../src/health/report.ts';
+import { type ClusterReport, clusterReportOf } from '../../../src/health/report.ts';
 import type { ParsedStatus } from '../../../src/health/status.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { printStatus } from '../../../src/cli/cluster/status-table.ts';
@@ -72,6 +72,24 @@ async function column(place: number, ...states: readonly Partial<ParsedStatus>[]
 }
 
 describe('the status of a cluster', () => {
+  test.each(['table', 'raw', 'json'] as const)(
+    'shows the leader of an older term as deposed, as %s',
+    async (format) => {
+      const statesWith = async (second: Partial<ParsedStatus>): Promise<unknown> => {
+        const io = fakeIo();
+        const { nodes } = report(
+          { members: membersFor('n1') },
+          { role: 'leader', leader: 'n2', term: 2, ...second },
+        );
+        const out = new Output(io.stdout, { format, color: false, lines: true });
+        await printStatus(out, clusterReportOf(nodes), { findings: [], zones: [] });
+        return io.said.out().match(/(?<=\s|"role":")(?:leader|deposed|follower)/gu);
+      };
+      expect(await statesWith({})).toEqual(['deposed', 'leader', 'follower']);
+      expect(await statesWith({ clusterId: 'another' })).toEqual(['leader', 'leader', 'follower']);
+    },
+  );
+
   test('shows the free disk space of each node, and which ones are short of it', async () => {
     const shortOfSpace = ['n2'];
     const states = [{ shortOfSpace }, { shortOfSpace, freeBytes: 120.9 * MIB }, { freeBytes: null }];
