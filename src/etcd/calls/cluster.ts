@@ -21,6 +21,7 @@ const ERROR_BY_REFUSAL: Readonly<Record<MemberRefusal, keyof typeof ETCD_ERRORS>
   notCaughtUp: 'learnerNotReady',
   placed: 'placementDecides',
   noMajority: 'tooFewStarted',
+  standalone: 'standalone',
 };
 
 /**

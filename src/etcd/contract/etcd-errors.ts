@@ -74,6 +74,10 @@ export const ETCD_ERRORS = {
   noRootRole: [FAILED_PRECONDITION, 'etcdserver: root user does not have root role'],
   peerUrlsExist: [FAILED_PRECONDITION, 'etcdserver: Peer URLs already exists'],
   /** etcd has no such error. */
+  standalone: [
+    FAILED_PRECONDITION,
+    'etcdserver: a standalone node takes no members; start it with --peers instead',
+  ],
   placementDecides: [
     FAILED_PRECONDITION,
     'etcdserver: the placement decides which members vote; see quorate placement',

@@ -27,5 +27,6 @@ export const MEMBER_REFUSALS = [
   'notCaughtUp',
   'placed',
   'noMajority',
+  'standalone',
 ] as const;
 export type MemberRefusal = (typeof MEMBER_REFUSALS)[number];

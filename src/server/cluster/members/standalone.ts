@@ -48,7 +48,7 @@ export function checkStandaloneChange(
   if (standalone !== true || type === 'remove' || type === 'place') return null;
   const hint = `start it with --id ${id} --cluster ${clusterName} --peers ${id}=HOST:7401 in place of --standalone; it keeps its data`;
   return new QuorateError('INVALID_ARGUMENT', `${id} is standalone, and takes no peers or members`, {
-    details: { hint },
+    details: { hint, reason: 'standalone' },
   });
 }
 

@@ -1,0 +1,186 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { Etcd3 } from 'etcd3';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+
+import { connect } from '../../../src/client/index.ts';
+import { startNode } from '../../../src/server/index.ts';
+import {
+  decodeIdentity,
+  encodeIdentity,
+  IDENTITY_FILE,
+  type IdentityRecord,
+} from '../../../src/storage/directory/identity.ts';
+import { freeAddresses, freePorts, isFree } from '../../support/harness/free-ports.mjs';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { type Ended, quorate, Running } from './cli-process.ts';
+
+const NEW_CLUSTER = /founds a new cluster with a new id.*fencing tokens are unrelated/u;
+const EMBEDDED = { cluster: 'standalone', port: 0, logLevel: 'silent' } as const;
+
+let folder: string;
+let data: string;
+
+beforeEach(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'quorate-standalone-'));
+  data = path.join(folder, 'n1');
+});
+
+afterEach(async () => {
+  await rm(folder, { recursive: true });
+});
+
+/** Starts a standalone node, each time on another port. */
+function start(...more: readonly string[]): Running {
+  return new Running(['start', '--standalone', '--data', data, '--client', '127.0.0.1:0', ...more]);
+}
+
+async function addressOf(node: Running): Promise<string> {
+  const [, client = ''] = await node.prints(/"event":"ready".*"client":"(.+)","peer":null/u);
+  return client;
+}
+
+/** Starts the node, increments a counter, and kills the node. */
+async function countOnce(): Promise<{ readonly count: number; readonly log: string }> {
+  await using node = start();
+  const { out } = await quorate(['increment', 'starts', '--endpoints', await addressOf(node)]);
+  node.signal('SIGKILL');
+  return { count: Number(out), log: (await node.ended).err };
+}
+
+async function failedStart(...more: readonly string[]): Promise<Ended> {
+  await using node = start(...more);
+  await node.logs(/^error\[/mu);
+  return await node.ended;
+}
+
+const refusal = (text: string) => ({ code: 2, out: '', err: expect.stringContaining(text) });
+
+async function readIdentity(): Promise<IdentityRecord> {
+  return decodeIdentity(await readFile(path.join(data, IDENTITY_FILE)), data);
+}
+
+async function changeIdentity(change: Partial<IdentityRecord>): Promise<void> {
+  await writeFile(path.join(data, IDENTITY_FILE), encodeIdentity({ ...(await readIdentity()), ...change }));
+}
+
+/** Leaves the directory as a crash before the founding does. */
+async function createEmptyDirectory(): Promise<void> {
+  const [peer = ''] = await freeAddresses(1);
+  const node = await startNode({ ...EMBEDDED, id: 'n1', data, peers: { n1: peer } });
+  await node.stop();
+}
+
+test('a standalone node keeps its data, and says that an empty directory makes a new cluster', async () => {
+  expect(await countOnce()).toEqual({ count: 1, log: expect.stringMatching(NEW_CLUSTER) });
+  expect(await countOnce()).toEqual({ count: 2, log: expect.not.stringMatching(NEW_CLUSTER) });
+  const { genesis } = await readIdentity();
+
+  await rm(data, { recursive: true });
+  expect(await countOnce()).toEqual({ count: 1, log: expect.stringMatching(NEW_CLUSTER) });
+  expect((await readIdentity()).genesis?.clusterId).not.toBe(genesis?.clusterId);
+});
+
+test.each(['before', 'after'])(
+  'a founding that ended just %s the cluster id was stored is finished at the next start',
+  { tags: ['long'] },
+  async (when) => {
+    await createEmptyDirectory();
+    const { incarnation } = await readIdentity();
+    const genesis = {
+      clusterId: 'a'.repeat(32),
+      clusterName: 'standalone',
+      voters: [{ id: 'n1', incarnation }],
+    };
+    if (when === 'after') await changeIdentity({ genesis });
+    expect(await countOnce()).toMatchObject({ count: 1 });
+    expect((await readIdentity()).genesis?.clusterId === genesis.clusterId).toBe(when === 'after');
+  },
+);
+
+test('a standalone node opens no peer port, and takes no member through any protocol', async () => {
+  expect(await failedStart('--peers', 'n1=127.0.0.1:1')).toMatchObject(
+    refusal('standalone and peers exclude each other'),
+  );
+  const [port = 0] = await freePorts(1);
+  // The image sets this address for every node.
+  await using node = start('--peer', `0.0.0.0:${port}`);
+  const client = await addressOf(node);
+  expect(await isFree(port)).toBe(true);
+  // If standalone nodes listened on the address in their list of members, a second one could not start.
+  await using second = await startNode({ ...EMBEDDED, id: 'n1', data: path.join(folder, 'second') });
+
+  for (const args of [
+    ['n2', '--endpoints', client],
+    ['--peer', '127.0.0.1:1', '--replica', '--endpoints', second.url],
+  ])
+    expect(await quorate(['member', 'add', ...args])).toMatchObject(refusal('in place of --standalone'));
+  const etcd = new Etcd3({ hosts: client });
+  onTestFinished(() => etcd.close());
+  await expect(etcd.cluster.memberAdd({ peerURLs: ['http://127.0.0.1:1'] })).rejects.toThrow(
+    /FAILED_PRECONDITION.*a standalone node takes no members/u,
+  );
+  expect((await etcd.cluster.memberList({})).members).toHaveLength(1);
+});
+
+test('without the flag the node takes members, and from then on the flag is refused', {
+  tags: ['long'],
+}, async () => {
+  {
+    // A zone makes the node write its peer address to the log.
+    await using alone = await startNode({ ...EMBEDDED, id: 'n1', data, zone: 'a' });
+    await using db = await connect(alone.url);
+    await db.put('key', 'kept');
+    await waitFor('a stored membership', async () => (await readIdentity()).membership ?? undefined);
+  }
+  {
+    const [n1 = '', n2 = ''] = await freeAddresses(2);
+    await using first = await startNode({ ...EMBEDDED, id: 'n1', data, peers: { n1 } });
+    await using second = await startNode({
+      ...EMBEDDED,
+      id: 'n2',
+      data: path.join(folder, 'n2'),
+      peers: { n1, n2 },
+    });
+    expect(await quorate(['member', 'add', 'n2', '--endpoints', first.url])).toMatchObject({ code: 0 });
+    await second.ready;
+    expect(second.status()).toMatchObject({ keyCount: 1, members: [{ peer: n1 }, { peer: n2 }] });
+  }
+  expect(await failedStart()).toMatchObject(refusal('belongs to a cluster with n2'));
+  // After a crash, only the log may know of n2.
+  await changeIdentity({ membership: null });
+  expect(await failedStart()).toMatchObject(refusal('belongs to a cluster with n2'));
+});
+
+test('a directory that waits to rejoin, or whose identity is damaged or gone, makes no new cluster', {
+  tags: ['long'],
+}, async () => {
+  await createEmptyDirectory();
+  await changeIdentity({ replaces: { reason: 'damaged', incarnation: null, clusterId: null, roster: [] } });
+  expect(await failedStart()).toMatchObject(refusal('waits to rejoin its cluster'));
+
+  await rm(data, { recursive: true });
+  await countOnce();
+  await writeFile(path.join(data, IDENTITY_FILE), 'damaged');
+  expect(await failedStart()).toMatchObject({ code: 7, out: '' });
+  await rm(path.join(data, IDENTITY_FILE));
+  expect(await failedStart()).toMatchObject({ out: '', err: expect.not.stringMatching(NEW_CLUSTER) });
+});
+
+test('a backup that is restored for one node runs standalone, and one for two nodes does not', {
+  tags: ['long'],
+}, async () => {
+  await countOnce();
+  const backup = path.join(folder, 'backup');
+  expect(await quorate(['snapshot', 'save', backup, '--data', data])).toMatchObject({ code: 0 });
+  const restore = async (name: string, peers: string): Promise<void> => {
+    const flags = ['--cluster', 'standalone', '--peers', peers, '--dir', path.join(folder, name)];
+    expect(await quorate(['snapshot', 'restore', backup, ...flags])).toMatchObject({ code: 0 });
+    data = path.join(folder, name, 'n1');
+  };
+  await restore('one', 'n1=another-host:7401');
+  expect(await countOnce()).toMatchObject({ count: 2 });
+  await restore('two', 'n1=127.0.0.1:1,n2=127.0.0.1:2');
+  expect(await failedStart()).toMatchObject(refusal('belongs to a cluster with n2'));
+});
