@@ -1,0 +1,44 @@
+import { cp, mkdtemp, realpath, rm, symlink } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { placeProgram } from '../../support/engine/base-image.mjs';
+import { run } from '../../support/engine/command.mjs';
+import { findProgram } from '../../support/engine/system-packages.mjs';
+
+/** Makes a stand-in for the official Node image from this machine's programs. Its npm uses this machine's registry. */
+export async function importNpmImage(name: string): Promise<void> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-npm-image-'));
+  try {
+    const root = path.join(folder, 'root');
+    await placeProgram('node', process.execPath, root);
+    for (const program of ['sh', 'env', 'rm', 'chmod'])
+      await placeProgram(program, findProgram(program) ?? program, root);
+    for (const link of ['bin', 'usr/bin']) await symlink('/usr/local/bin', path.join(root, link));
+    const npm = path.resolve(await realpath(findProgram('npm') ?? 'npm'), '../..');
+    await cp(npm, path.join(root, 'npm'), { recursive: true, dereference: true });
+    await symlink('/npm/bin/npm-cli.js', path.join(root, 'usr/local/bin/npm'));
+    const registry = (await run('npm', ['config', 'get', 'registry'])).trim();
+    const env = ['PATH=/usr/local/bin', 'HOME=/root', `npm_config_registry=${registry}`];
+    const authorities = process.env['NODE_EXTRA_CA_CERTS'];
+    if (authorities !== undefined) {
+      await cp(authorities, path.join(root, 'ca.crt'), { dereference: true });
+      env.push('NODE_EXTRA_CA_CERTS=/ca.crt');
+    }
+    const archive = path.join(folder, 'root.tar');
+    await run('tar', [
+      '--create',
+      '--file',
+      archive,
+      '--owner=0',
+      '--group=0',
+      '--mode=a+rX',
+      '--directory',
+      root,
+      '.',
+    ]);
+    await run('docker', ['import', '--change', `ENV ${env.join(' ')}`, archive, name]);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
