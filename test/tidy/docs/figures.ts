@@ -28,19 +28,19 @@ function quotes(): readonly Quote[] {
     'docs/reference/limits.md',
     /\*\*(\d+) million keys\*\* and \*\*(\d+) GiB of values/u,
   );
-  const [single, etcdSingle] = benchmark('one put at a time');
-  const [many, etcdMany] = benchmark('64 puts in flight');
-  const [manyFromGo] = benchmark('64 puts in flight, from etcd’s Go client');
-  const [memory, etcdMemory] = benchmark('idle after the load, with 100,000 keys', 'RSS');
-  const [catchUp, etcdCatchUp] = benchmark('a follower catches up with 100,000 puts');
+  const [, etcdSingle, single] = benchmark('one put at a time');
+  const [, etcdMany, many] = benchmark('64 puts in flight');
+  const [, , manyFromGo] = benchmark('64 puts in flight, from etcd’s Go client');
+  const [, etcdMemory, memory] = benchmark('idle after the load, with 100,000 keys', 'RSS');
+  const [, etcdCatchUp, catchUp] = benchmark('a follower catches up with 100,000 puts');
   return [
     quote`**${killedMs} ms** after the leader's process dies (etcd: ${etcdKilledMs} ms)`,
     quote`**${cutFromS} to ${cutToS} s** after it falls silent`,
     quote`| ${killedMs} ms | ${etcdKilledMs} ms |`,
-    quote`| ${many} with the SDK, ${manyFromGo} with etcd's client | ${etcdMany} |`,
-    quote`one at a time | ${single} | ${etcdSingle} |`,
-    quote`with 100,000 keys | ${memory} MiB | ${etcdMemory} MiB |`,
-    quote`with 100,000 writes | ${catchUp} ms | ${etcdCatchUp} ms |`,
+    quote`| ${many}× etcd with the SDK, ${manyFromGo}× with etcd's client | ${etcdMany} |`,
+    quote`one at a time | ${single}× etcd | ${etcdSingle} |`,
+    quote`with 100,000 keys | ${memory}× etcd | ${etcdMemory} MiB |`,
+    quote`with 100,000 writes | ${catchUp}× etcd's time | ${etcdCatchUp} ms |`,
     quote`medians, measured on ${date} against etcd ${etcd}`,
     quote`on ${sitesDate}, with the leader's whole site cut off and ${tripMs} ms of added delay between the sites`,
     quote`it took up to ${busyS} s`,
@@ -57,10 +57,10 @@ export function withPresentFigures(readme: string): string {
   }, readme);
 }
 
-/** Finds times and sizes that come from no page. */
+/** Finds times, sizes and ratios that come from no page. */
 export function untiedFigures(readme: string): readonly string[] {
   const rest = quotes().reduce((text, each) => text.replace(patternOf(each), ''), readme);
-  return rest.match(new RegExp(`${FIGURE} (?:ms|s|[KMG]iB|million|%)(?!\\w)`, 'gu')) ?? [];
+  return rest.match(new RegExp(`${FIGURE}(?:×| (?:ms|s|[KMG]iB|million|%))(?!\\w)`, 'gu')) ?? [];
 }
 
 function quote(words: readonly string[], ...figures: readonly (string | undefined)[]): Quote {
@@ -77,17 +77,15 @@ function find(page: string, pattern: RegExp): readonly string[] {
   return found.slice(1);
 }
 
-/** Returns the medians of Quorate and etcd in a row of the first table of docs/reference/benchmarks.md. */
+/** Returns the medians of Quorate and etcd, and their paired ratio, in a row of the first table of docs/reference/benchmarks.md. */
 function benchmark(workload: string, unit = ''): readonly string[] {
   const rows = readText('docs/reference/benchmarks.md')
     .split('\n')
     .filter((line) => line.startsWith('|'))
     .map((line) => line.split('|').map((cell) => cell.trim()));
   const row = rows.find(([, name, figure = '']) => name === workload && figure.startsWith(unit));
-  return ['quorate', 'etcd'].map((system) => {
-    const [median] = row?.[rows[0]?.indexOf(system) ?? -1]?.split(' ') ?? [];
-    if (median === undefined)
-      throw new Error(`docs/reference/benchmarks.md lacks "${workload}" for ${system}`);
-    return median;
-  });
+  const cellOf = (system: string): string => row?.[rows[0]?.indexOf(system) ?? -1] ?? '';
+  const [, median, ratio] = /^(\S+) \(([\d.]+)x\)$/u.exec(cellOf('quorate')) ?? [];
+  if (median === undefined) throw new Error(`docs/reference/benchmarks.md lacks a ratio for "${workload}"`);
+  return [median, cellOf('etcd'), Number(ratio).toFixed(2)];
 }

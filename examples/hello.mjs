@@ -1,0 +1,13 @@
+import { connect } from 'quorate';
+
+const db = await connect('quorate://127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420');
+
+await db.put('config/color', 'red');
+console.log((await db.get('config/color'))?.text()); // red
+
+const lock = await db.lock('nightly');
+await db.put('report', 'by the holder', { fence: lock });
+await lock.release();
+await db.put('report', 'too late', { fence: lock }).catch((error) => console.log(error.code)); // FENCED
+
+await db.close();
