@@ -14,17 +14,6 @@ import { writeRequirable } from './requirable.mjs';
 const { dependencies } = JSON.parse(await readFile(path.join(ROOT, 'package.json'), 'utf8'));
 const OUT = 'dist/bin';
 
-// `quorate/server` is not bundled, so the modules that import protobufjs and bcryptjs get copies of them.
-const libraries = await bundle({
-  entryPoints: ['src/etcd/protobuf/wire.ts', 'src/server/access/authentication/bcrypt-worker.ts'],
-  outbase: 'src',
-  outdir: 'dist',
-  bundle: true,
-  format: 'esm',
-  platform: 'node',
-  target: 'node20',
-});
-
 /** @type {import('esbuild').BuildOptions} */
 const COMMAND_LINE = {
   outdir: OUT,
@@ -48,12 +37,14 @@ const programs = await bundle({
 });
 
 // The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would take a
-// third of their time. It contains msgpackr, whose CommonJS entry would load a native addon that the SDK does not use.
+// third of their time. It contains what it uses of three dependencies: the CommonJS entry of msgpackr would load a native
+// addon that the SDK does not use, string-width is an ES module, and little of valibot is needed.
+const IN_ENTRY = new Set(['msgpackr', 'string-width', 'valibot']);
 const entry = await bundle({
   ...COMMAND_LINE,
   entryPoints: { quorate: 'dist/cli/main.js' },
   format: 'cjs',
-  external: Object.keys(dependencies).filter((name) => name !== 'msgpackr'),
+  external: Object.keys(dependencies).filter((name) => !IN_ENTRY.has(name)),
   define: { 'import.meta.url': 'importMetaUrl' },
   banner: { js: "'use strict';\nconst importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
   plugins: [
@@ -79,6 +70,7 @@ await writeFile(path.join(ROOT, OUT, 'package.json'), '{ "type": "commonjs" }\n'
 const PAGE = 'src/console';
 const PAGE_OUT = 'dist/console';
 
+// preact and diff handle values that any client may have written. They are in `dependencies`, so that `npm audit` sees them.
 const page = await bundle({
   entryPoints: { page: `${PAGE}/main.tsx` },
   outdir: PAGE_OUT,
@@ -129,7 +121,7 @@ for (const name of await readdir(path.join(ROOT, 'dist/client'), { recursive: tr
     await writeFile(file, (await readFile(file, 'utf8')).replaceAll(/^ *#private;\n/gmu, ''));
 }
 
-const bundles = [libraries, programs, entry, page, required, requiredInBrowsers];
+const bundles = [programs, entry, page, required, requiredInBrowsers];
 await writeFile(
   path.join(ROOT, 'dist/licenses.txt'),
   await licensesOf(bundles.flatMap(({ inputs }) => inputs)),

@@ -100,7 +100,8 @@ test('the list of packages of a release contains dependencies and bundled packag
   const { dependencies, devDependencies } = record(JSON.parse(readText('package.json')));
   const licenses = await readFile(path.join(ROOT, 'dist/licenses.txt'), 'utf8');
   const bundled = Object.keys(record(devDependencies)).filter((name) => licenses.includes(`${name} `));
-  expect(bundled).toEqual(expect.arrayContaining(['@peculiar/asn1-x509', 'shlex', 'string-width', 'uplot']));
+  // A package that reads the input of clients belongs into `dependencies`, where a user's `npm audit` sees it.
+  expect(bundled).toEqual(['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'shlex', 'uplot']);
   expect([...Object.keys(record(dependencies)), ...bundled].filter((name) => !names.has(name))).toEqual([]);
   expect(['vitest', 'typescript', 'esbuild'].filter((name) => names.has(name))).toEqual([]);
 });

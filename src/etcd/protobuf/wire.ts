@@ -1,7 +1,6 @@
 /**
  * Reads and writes the Protocol Buffers wire format (https://protobuf.dev/programming-guides/encoding) with the package
- * protobufjs. No other file may import protobufjs: the build bundles it into this file, so that users of the SDK do not
- * have to install it.
+ * protobufjs.
  */
 import protobuf from 'protobufjs/minimal.js';
 

@@ -1,4 +1,4 @@
-/** A thread that compares one password with one hash of bcrypt. The build bundles it with the library. */
+/** A thread that compares one password with one hash of bcrypt. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { compareSync } from 'bcryptjs';
 
