@@ -2,7 +2,7 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import path from 'node:path';
 import { callbackify } from 'node:util';
-import { Level } from 'level';
+import { type BatchOperation, Level } from 'level';
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import { corruptError, ioError, lockedError } from '../contract/errors.ts';
@@ -12,14 +12,8 @@ declare module 'level' {
   interface Level<KDefault, VDefault> {
     /** Exists only in Node.js, and is therefore missing from the types of `level`. */
     compactRange(start: KDefault, end: KDefault): Promise<void>;
-    /** The method through which `abstract-level` passes a batch to LevelDB, after it has encoded keys and values. */
-    _batch(operations: readonly EncodedChange[], options: { readonly sync: true }): Promise<void>;
   }
 }
-
-type EncodedChange =
-  | { readonly type: 'del'; readonly key: Uint8Array }
-  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array };
 
 type Database = Level<Uint8Array, Uint8Array>;
 
@@ -157,18 +151,14 @@ function toEngineRecord([key, value]: [Uint8Array, Uint8Array]): EngineRecord {
 }
 
 /**
- * Writes a synced batch. It bypasses the encodings, hooks and events of `abstract-level`, which the log does not use.
- * With them, a small batch costs the event loop 100 µs instead of 55. The chained API also keeps its native copy of a
- * batch until the next garbage collection: 45 MiB after 200 batches of 500 kB (Node 20).
+ * Writes a synced batch as an array. The chained API would keep its native copy of a batch until the next garbage
+ * collection: 45 MiB after 200 batches of 500 kB (Node 20).
  */
 function writeSynced(database: Database, { deletes, puts }: EngineBatch): Promise<void> {
-  // The native code does not check this, and would crash the process.
-  if (database.status !== 'open') return Promise.reject(new Error('the database is not open'));
-  const operations: EncodedChange[] = [];
+  const operations: BatchOperation<Database, Uint8Array, Uint8Array>[] = [];
   for (const key of deletes) operations.push({ type: 'del', key });
   for (const { key, value } of puts) operations.push({ type: 'put', key, value });
-  // oxlint-disable-next-line no-underscore-dangle -- the name is given by `abstract-level`
-  return database._batch(operations, { sync: true });
+  return database.batch(operations, { sync: true });
 }
 
 /**
