@@ -50,9 +50,17 @@ export function moveOptionsAfterCommand(program: Command, words: readonly string
   return [...path, ...rest.slice(0, first), ...early, ...rest.slice(first)];
 }
 
-/** False for a group such as `export`, which has a default command. Commander has no public getter for that. */
+/** Commander has no public getter for the default command of a group. */
+const groupsWithDefault = new WeakSet<Command>();
+
+/** Adds and returns the command that runs if a line names only the group. Use it instead of Commander's `isDefault`. */
+export function addDefaultCommand(group: Command, name: string): Command {
+  groupsWithDefault.add(group);
+  return group.command(name, { isDefault: true });
+}
+
 function needsSubcommand(command: Command): boolean {
-  return command.commands.length > 0 && Reflect.get(command, '_defaultCommandName') === null;
+  return command.commands.length > 0 && !groupsWithDefault.has(command);
 }
 
 export function findCommand({ commands }: Command, word: string): Command | undefined {

@@ -1,5 +1,6 @@
 /** Defines `export keys` and `import keys`. The word `keys` may be left out. */
 import type { Command } from 'commander';
+import { addDefaultCommand } from '../command/command-words.ts';
 import type { RunWithClient } from '../command/context.ts';
 import {
   flagWithoutEnv,
@@ -13,9 +14,8 @@ import type { ExportFlags } from './export-keys.ts';
 import type { ImportFlags } from './import-keys.ts';
 
 export function addExportKeysCommand(parent: Command, run: RunWithClient): Command {
-  return parent
-    .addHelpText('after', EXPORT_EXAMPLES)
-    .command('keys', { isDefault: true })
+  parent.addHelpText('after', EXPORT_EXAMPLES);
+  return addDefaultCommand(parent, 'keys')
     .summary('write keys to a file; the word keys may be left out')
     .description(
       'Write the keys of one revision as lines of JSON, with their values and the time that each has left. A key with ' +
@@ -46,9 +46,8 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
 }
 
 export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient): Command {
-  return parent
-    .addHelpText('after', IMPORT_EXAMPLES)
-    .command('keys', { isDefault: true })
+  parent.addHelpText('after', IMPORT_EXAMPLES);
+  return addDefaultCommand(parent, 'keys')
     .summary('put the keys of a file; the word keys may be left out')
     .description(
       'Put the keys that quorate export has written. The whole input is checked first: if it is invalid or cut off, ' +

@@ -1,5 +1,6 @@
 /** Defines `placement …`, which says how many voters each zone has, and where the leader should be. */
 import { type Command, InvalidArgumentError } from 'commander';
+import { addDefaultCommand } from '../command/command-words.ts';
 import { DEFAULT_REPLACE_AFTER_MS } from '../../wire/names/zones.ts';
 import { flagWithoutEnv } from '../command/flags.ts';
 import type { PlacementContext, PlacementFlags } from './actions.ts';
@@ -25,8 +26,7 @@ export function addPlacementCommands(
     .summary('choose the zones of the voters and of the leader')
     .description('Show or change how many voters each zone has. Without a placement, every member votes.')
     .addHelpText('after', ABOUT);
-  placement
-    .command('show', { isDefault: true })
+  addDefaultCommand(placement, 'show')
     .summary('show the placement, and what the loss of each zone means (the default)')
     .description('Show the placement, the voters and replicas of each zone, and what its loss means.')
     .action(async (_flags: object, command: Command) => {
