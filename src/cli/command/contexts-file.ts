@@ -1,6 +1,7 @@
 /** Reads the file of named contexts. A context is the addresses of a cluster with the credentials for it. */
 import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
+import * as v from 'valibot';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { ConnectionSettings } from '../cluster/http-request.ts';
@@ -14,6 +15,24 @@ export interface Contexts {
   readonly current: string | undefined;
   readonly contexts: ReadonlyMap<string, NamedContext>;
 }
+
+const optionalText = v.exactOptional(v.string());
+const contextSchema = v.strictObject({
+  endpoints: v.string(),
+  tls: optionalText,
+  accessToken: optionalText,
+  user: optionalText,
+} satisfies Record<keyof NamedContext, v.GenericSchema>);
+
+const fileSchema = v.object({
+  current: optionalText,
+  // `v.record` would drop a context with the name `prototype` or `constructor`.
+  contexts: v.pipe(
+    v.instance(Object),
+    v.transform((byName) => new Map(Object.entries(byName))),
+    v.map(v.string(), contextSchema),
+  ),
+});
 
 const NO_CONTEXTS: Contexts = { current: undefined, contexts: new Map() };
 
@@ -64,24 +83,11 @@ function modeOf(file: string): number | null {
 /** Returns null instead of the parser's error, whose message would quote secrets. */
 function parseContexts(file: string): Contexts | null {
   try {
-    const { current, contexts }: { current?: unknown; contexts: Record<string, NamedContext> } = JSON.parse(
-      readFileSync(file, 'utf8'),
-    );
-    if (current !== undefined && typeof current !== 'string') return null;
-    return Object.values(contexts).every(isContext)
-      ? { current, contexts: new Map(Object.entries(contexts)) }
-      : null;
+    const { current, contexts } = v.parse(fileSchema, JSON.parse(readFileSync(file, 'utf8')));
+    return { current, contexts };
   } catch {
     return null;
   }
-}
-
-function isContext(context: NamedContext): boolean {
-  return 'endpoints' in context && Object.entries(context).every(isField);
-}
-
-function isField([name, value]: readonly [string, unknown]): boolean {
-  return CONNECTION_FIELDS.some((field) => field === name) && typeof value === 'string';
 }
 
 function invalidFile(file: string, why: string, hint: string): QuorateError {

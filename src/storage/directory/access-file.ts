@@ -2,6 +2,7 @@
  * A copy of the newest access rules that the node has applied (server/access/authentication/stored-access.ts). The file stays in place
  * when the data moves to `lost/`. Its body is a line of JSON with the version, and then one line for each page.
  */
+import * as v from 'valibot';
 import {
   CHECKSUM_HEADER_BYTES,
   verifyChecksumHeader,
@@ -13,6 +14,7 @@ import type { IdentityRecord } from './identity.ts';
 export const ACCESS_FILE = 'quorate.access';
 const ACCESS_FILE_VERSION = 1;
 const NEWLINE = 0x0a;
+const versionSchema = v.object({ logId: v.string(), term: v.number(), revision: v.number() });
 
 export interface AccessRecord {
   /** The result of `logIdOf` for the log from which the rules were applied. */
@@ -41,12 +43,12 @@ export function decodeAccessRecord(file: Uint8Array): AccessRecord | null {
   if (verifyChecksumHeader(file, ACCESS_FILE_VERSION).kind !== 'valid' || file.at(-1) !== NEWLINE)
     return null;
   let end = file.indexOf(NEWLINE, CHECKSUM_HEADER_BYTES);
-  const { logId, term, revision } = parseChecksummedJson(file.subarray(0, end)) ?? {};
-  if (typeof logId !== 'string' || typeof term !== 'number' || typeof revision !== 'number') return null;
+  const version = parseChecksummedJson(file.subarray(0, end));
+  if (!v.is(versionSchema, version)) return null;
   const pages: Uint8Array[] = [];
   for (let start = end + 1; start < file.length; start = end + 1) {
     end = file.indexOf(NEWLINE, start);
     pages.push(file.subarray(start, end));
   }
-  return { logId, term, revision, pages };
+  return { ...version, pages };
 }

@@ -3,25 +3,14 @@
  * operator can read it. Its format version applies to the whole directory, and is checked before anything is written.
  * The file is written when the directory is created, when the node joins a cluster, and when the members change.
  */
+import * as v from 'valibot';
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import type {
-  Genesis,
-  FoundingVoter,
-  LogTail,
-  NamedAddress,
-  Succession,
-} from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, LogTail, NamedAddress } from '../../wire/messages/peer-protocol.ts';
 import { corruptError, unsupportedFormatError } from '../contract/errors.ts';
-import {
-  isHexId,
-  isObject,
-  type JsonObject,
-  parseChecksummedJson,
-  encodeChecksummedJson,
-} from '../contract/checksummed-json.ts';
+import { parseChecksummedJson, encodeChecksummedJson } from '../contract/checksummed-json.ts';
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
-import { isMembership, isRoster, isTermRun } from '../snapshots/manifest.ts';
+import { count, hexId, memberSchema, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 
 export const IDENTITY_FILE = 'quorate.identity';
 export const DIRECTORY_VERSION = 4;
@@ -102,15 +91,83 @@ export interface ReplacedDirectory {
   readonly successor?: Genesis;
 }
 
+const addressesSchema = v.array(v.object({ id: v.string(), address: v.string() }));
+const logTailSchema = v.object({ lastIndex: count, terms: v.array(termRunSchema) });
+const takenOverSchema = v.object({ ...logTailSchema.entries, revision: count });
+
+const genesisSchema = v.object({
+  clusterId: hexId,
+  clusterName: v.string(),
+  voters: v.array(v.object({ id: v.string(), incarnation: hexId })),
+  succession: v.exactOptional(
+    v.object({
+      ...takenOverSchema.entries,
+      predecessors: v.array(v.string()),
+      earlier: v.array(takenOverSchema),
+      survivors: v.array(v.string()),
+      formerPeers: addressesSchema,
+    }),
+  ),
+  firstRules: v.exactOptional(v.string()),
+});
+
+const retirementSchema = v.variant('kind', [
+  v.object({
+    kind: v.literal('survivor'),
+    clients: v.array(v.string()),
+    founder: v.nullable(memberSchema),
+    completeUntilMs: v.nullable(v.number()),
+    leaderLostAtMs: v.nullable(v.number()),
+    isLogCovered: v.exactOptional(v.literal(true)),
+  }),
+  v.object({
+    kind: v.literal('succeeded'),
+    successor: genesisSchema,
+    roster: v.array(memberSchema),
+    log: v.nullable(logTailSchema),
+  }),
+]);
+
+const replacedSchema = v.object({
+  reason: v.string(),
+  incarnation: v.nullable(hexId),
+  clusterId: v.nullable(hexId),
+  roster: v.array(memberSchema),
+  successor: v.exactOptional(genesisSchema),
+});
+
+const identitySchema: v.GenericSchema<IdentityRecord> = v.object({
+  nodeId: v.string(),
+  incarnation: hexId,
+  genesis: v.nullable(genesisSchema),
+  memberSince: count,
+  replaces: v.nullable(replacedSchema),
+  distrusted: v.nullable(v.string()),
+  forked: v.nullable(v.object({ peer: v.string(), index: count })),
+  retired: v.nullable(retirementSchema),
+  membership: v.nullable(v.object({ index: count, membership: membershipSchema })),
+  lastClients: addressesSchema,
+});
+
+/** The file leaves out the fields that have these values. */
+const DEFAULTS = {
+  memberSince: 0,
+  replaces: null,
+  distrusted: null,
+  forked: null,
+  retired: null,
+  membership: null,
+  lastClients: [],
+} as const;
+
 /** Returns the identity of a new directory. */
 export function newIdentity(
   nodeId: string,
-  randomBytes: (count: number) => Uint8Array,
+  randomBytes: (bytes: number) => Uint8Array,
   replaces: ReplacedDirectory | null = null,
 ): IdentityRecord {
   const incarnation = Buffer.from(randomBytes(INCARNATION_BYTES)).toString('hex');
-  const marks = { replaces, distrusted: null, forked: null, retired: null };
-  return { nodeId, incarnation, genesis: null, membership: null, memberSince: 0, lastClients: [], ...marks };
+  return { nodeId, incarnation, genesis: null, ...DEFAULTS, replaces };
 }
 
 export function encodeIdentity({
@@ -141,97 +198,10 @@ export function encodeIdentity({
 export function decodeIdentity(record: Uint8Array, path: string): IdentityRecord {
   const state = verifyChecksumHeader(record, DIRECTORY_VERSION);
   if (state.kind === 'unsupported') throw unsupportedFormatError(path, state.version, DIRECTORY_VERSION);
-  const identity = state.kind === 'valid' ? parseIdentity(parseChecksummedJson(record)) : null;
-  if (identity === null) throw corruptError(`the identity file of ${path} fails its checks`);
+  const stored = state.kind === 'valid' ? parseChecksummedJson(record) : null;
+  const identity: unknown = { ...DEFAULTS, ...stored };
+  if (!v.is(identitySchema, identity)) throw corruptError(`the identity file of ${path} fails its checks`);
   return identity;
-}
-
-function parseIdentity(parsed: JsonObject | null): IdentityRecord | null {
-  if (parsed === null) return null;
-  const { nodeId, incarnation, genesis, memberSince = 0, membership = null, lastClients = [] } = parsed;
-  if (typeof nodeId !== 'string' || !isHexId(incarnation) || !isIndex(memberSince)) return null;
-  if (membership !== null && !isMembershipAt(membership)) return null;
-  if (genesis !== null && !isGenesis(genesis)) return null;
-  const marks = parseMarks(parsed);
-  return marks === null || !isAddressList(lastClients)
-    ? null
-    : { nodeId, incarnation, genesis, memberSince, membership, lastClients, ...marks };
-}
-
-function parseMarks(
-  parsed: JsonObject,
-): Pick<IdentityRecord, 'replaces' | 'distrusted' | 'forked' | 'retired'> | null {
-  const { replaces = null, distrusted = null, forked = null, retired = null } = parsed;
-  if (distrusted !== null && typeof distrusted !== 'string') return null;
-  if (replaces !== null && !isReplacedDirectory(replaces)) return null;
-  if (forked !== null && !isForkPoint(forked)) return null;
-  if (retired !== null && !isRetirement(retired)) return null;
-  return { replaces, distrusted, forked, retired };
-}
-
-function isRetirement(value: unknown): value is Retirement {
-  if (!isObject(value)) return false;
-  const { kind, successor, roster, clients, founder, completeUntilMs, leaderLostAtMs } = value;
-  if (kind === 'succeeded')
-    return isGenesis(successor) && isRoster(roster) && (value['log'] === null || isLogTail(value['log']));
-  return (
-    kind === 'survivor' &&
-    isTextList(clients) &&
-    (founder === null || isRoster([founder])) &&
-    [completeUntilMs, leaderLostAtMs].every((time) => time === null || typeof time === 'number')
-  );
-}
-
-function isTextList(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.every((each) => typeof each === 'string');
-}
-
-function isAddressList(value: unknown): value is readonly NamedAddress[] {
-  return (
-    Array.isArray(value) && value.every((each) => isObject(each) && isTextList([each['id'], each['address']]))
-  );
-}
-
-function isIndex(value: unknown): value is LogIndex {
-  return Number.isSafeInteger(value) && Number(value) >= 0;
-}
-
-function isMembershipAt(value: unknown): value is MembershipAt {
-  return isObject(value) && isIndex(value['index']) && isMembership(value['membership']);
-}
-
-function isForkPoint(value: unknown): value is ForkPoint {
-  return isObject(value) && typeof value['peer'] === 'string' && isIndex(value['index']);
-}
-
-function isReplacedDirectory(value: unknown): value is ReplacedDirectory {
-  if (!isObject(value)) return false;
-  const { reason, incarnation, clusterId, roster, successor } = value;
-  if (successor !== undefined && !isGenesis(successor)) return false;
-  const ids = [incarnation, clusterId];
-  return typeof reason === 'string' && ids.every((id) => id === null || isHexId(id)) && isRoster(roster);
-}
-
-function isGenesis(value: unknown): value is Genesis {
-  if (!isObject(value)) return false;
-  const { clusterId, clusterName, voters, succession, firstRules } = value;
-  if (firstRules !== undefined && typeof firstRules !== 'string') return false;
-  if (!isHexId(clusterId) || typeof clusterName !== 'string' || !Array.isArray(voters)) return false;
-  return voters.every(isVoter) && (succession === undefined || isSuccession(succession));
-}
-
-function isSuccession(value: unknown): value is Succession {
-  if (!isObject(value)) return false;
-  const { predecessors, earlier, survivors, formerPeers } = value;
-  if (!isAddressList(formerPeers)) return false;
-  if (!isTextList(predecessors) || !isTextList(survivors) || !Array.isArray(earlier)) return false;
-  return [value, ...earlier].every((each: unknown) => isLogTail(each) && isIndex(each['revision']));
-}
-
-function isLogTail(value: unknown): value is JsonObject {
-  if (!isObject(value)) return false;
-  const { lastIndex, terms } = value;
-  return isIndex(lastIndex) && Array.isArray(terms) && terms.every(isTermRun);
 }
 
 /** Copies the cluster's founding record with its fields in a fixed order, so that records can be compared as JSON. */
@@ -250,8 +220,4 @@ export function normalizeGenesis({
     ...(succession === undefined ? {} : { succession }),
     ...(firstRules === undefined ? {} : { firstRules }),
   };
-}
-
-function isVoter(value: unknown): value is FoundingVoter {
-  return isObject(value) && typeof value['id'] === 'string' && isHexId(value['incarnation']);
 }

@@ -3,8 +3,10 @@
  * count, it is running on an older copy of its data directory (server/cluster/divergence/rollback-detector.ts). The file lets this
  * node detect that even after its own restart.
  */
+import * as v from 'valibot';
 import { parseChecksummedJson, encodeChecksummedJson } from '../contract/checksummed-json.ts';
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
+import { count } from '../contract/schemas.ts';
 
 export const PEER_WRITE_COUNTS_FILE = 'quorate.remembered';
 const PEER_WRITE_COUNTS_VERSION = 1;
@@ -23,9 +25,5 @@ export function encodePeerWriteCounts(counts: PeerWriteCounts): Uint8Array {
 export function decodePeerWriteCounts(record: Uint8Array): PeerWriteCounts {
   if (verifyChecksumHeader(record, PEER_WRITE_COUNTS_VERSION).kind !== 'valid') return {};
   const entries = Object.entries(parseChecksummedJson(record) ?? {});
-  return Object.fromEntries(entries.flatMap(([id, writes]) => (isCount(writes) ? [[id, writes]] : [])));
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && Number(value) >= 0;
+  return Object.fromEntries(entries.flatMap(([id, writes]) => (v.is(count, writes) ? [[id, writes]] : [])));
 }

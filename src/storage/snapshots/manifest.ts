@@ -2,11 +2,12 @@
  * Encodes and validates snapshot manifests, which are JSON with a checksum. Also defines the names of snapshot files.
  */
 import { crc32 } from 'node:zlib';
-import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
-import type { LogIndex, LogPosition } from '../../raft/contract/types.ts';
+import * as v from 'valibot';
+import type { LogIndex } from '../../raft/contract/types.ts';
 import { unsupportedFormatError } from '../contract/errors.ts';
-import { isObject, parseChecksummedJson, encodeChecksummedJson } from '../contract/checksummed-json.ts';
+import { parseChecksummedJson, encodeChecksummedJson } from '../contract/checksummed-json.ts';
 import { verifyChecksumHeader } from '../contract/checksum-header.ts';
+import { count, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 import type { SnapshotManifest } from './interfaces.ts';
 
 const SNAPSHOT_VERSION = 1;
@@ -16,6 +17,22 @@ const ID = /^(\d{1,16})-[0-9a-f]{8}$/u;
  * Matches a snapshot's data file and manifest file, and their temporary `.new` files, which a crash may leave behind.
  */
 const FILE = /^snapshots\/(\d{1,16}-[0-9a-f]{8})(?:\.manifest)?(?:\.new)?$/u;
+
+const manifestSchema: v.GenericSchema<SnapshotManifest> = v.object({
+  id: v.string(),
+  clusterId: v.string(),
+  last: v.object({ index: count, term: count }),
+  term: count,
+  terms: v.array(termRunSchema),
+  membership: membershipSchema,
+  membershipIndex: count,
+  clusterTimeMs: count,
+  revision: count,
+  compactRevision: count,
+  digest: v.string(),
+  bytes: v.pipe(count, v.minValue(1)),
+  chunks: v.array(v.pipe(count, v.ltValue(2 ** 32))),
+});
 
 export function snapshotDataPath(id: string): string {
   return `${SNAPSHOT_FOLDER}/${id}`;
@@ -63,21 +80,9 @@ export function decodeManifest(record: Uint8Array, chunkBytes: number): Snapshot
 
 /** Whether `value` is a valid manifest: every field exists, has the right type and is consistent with the others. */
 export function isManifest(value: unknown, chunkBytes: number): value is SnapshotManifest {
-  if (!isObject(value)) return false;
+  if (!v.is(manifestSchema, value)) return false;
   const { id, last, bytes, chunks } = value;
-  if (typeof id !== 'string' || !isPosition(last) || !isCount(bytes) || !Array.isArray(chunks)) return false;
-  return (
-    ID.exec(id)?.[1] === String(last.index) &&
-    bytes > 0 &&
-    chunks.length === Math.ceil(bytes / chunkBytes) &&
-    chunks.every((crc) => isCount(crc) && crc < 2 ** 32) &&
-    isMembership(value['membership']) &&
-    isCount(value['membershipIndex']) &&
-    Array.isArray(value['terms']) &&
-    value['terms'].every(isTermRun) &&
-    [value['clusterId'], value['digest']].every((text) => typeof text === 'string') &&
-    [value['term'], value['clusterTimeMs'], value['revision'], value['compactRevision']].every(isCount)
-  );
+  return ID.exec(id)?.[1] === String(last.index) && chunks.length === Math.ceil(bytes / chunkBytes);
 }
 
 /** Returns a chunk's byte range in the snapshot's data file: start inclusive, end exclusive. */
@@ -98,59 +103,4 @@ export function isValidChunk(
 ): boolean {
   const [from, to] = chunkRange(manifest, position, chunkBytes);
   return chunk.length === to - from && crc32(chunk) === manifest.chunks[position];
-}
-
-function isPosition(value: unknown): value is LogPosition {
-  return isObject(value) && isCount(value['index']) && isCount(value['term']);
-}
-
-export function isTermRun(value: unknown): boolean {
-  return isObject(value) && [value['from'], value['term'], value['id']].every(isCount);
-}
-
-function isMemberRecord(value: unknown): boolean {
-  return (
-    isObject(value) &&
-    [value['id'], value['address']].every(isName) &&
-    (value['zone'] === undefined || isName(value['zone']))
-  );
-}
-
-function isPlacement(value: unknown): boolean {
-  if (!isObject(value)) return false;
-  const { voters, leaderZones, replaceAfterMs } = value;
-  const isZoneCount = (each: unknown): boolean =>
-    isObject(each) && isName(each['zone']) && isCount(each['count']);
-  const hasVoters = Array.isArray(voters) && voters.length > 0 && voters.every(isZoneCount);
-  return hasVoters && Array.isArray(leaderZones) && leaderZones.every(isName) && isCount(replaceAfterMs);
-}
-
-export function isRoster(value: unknown): value is readonly MemberRecord[] {
-  return Array.isArray(value) && value.every(isMemberRecord);
-}
-
-function isRegistration(value: unknown): boolean {
-  if (!isObject(value)) return false;
-  const { number, name, peerUrls, isReplica } = value;
-  const hasUrls = Array.isArray(peerUrls) && peerUrls.every(isName);
-  return isName(number) && (name === null || isName(name)) && hasUrls && typeof isReplica === 'boolean';
-}
-
-function isName(value: unknown): value is string {
-  return typeof value === 'string' && value !== '';
-}
-
-export function isMembership(value: unknown): value is Membership {
-  if (!isObject(value)) return false;
-  const { roster = [], invited = [], level = 0, placement, registrations = [] } = value;
-  if (!Array.isArray(registrations) || !registrations.every(isRegistration)) return false;
-  if (placement !== undefined && !isPlacement(placement)) return false;
-  if (!isRoster(roster) || !Array.isArray(invited) || !invited.every(isName) || !isCount(level)) return false;
-  return [value['voters'], value['outgoing'], value['learners']].every(
-    (ids) => Array.isArray(ids) && ids.every(isName),
-  );
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && Number(value) >= 0;
 }

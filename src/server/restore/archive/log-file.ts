@@ -6,15 +6,12 @@
  *   summary          `LogSummary` as JSON with a checksum; only in a closed file
  *   summary length   4 bytes, big-endian
  */
+import * as v from 'valibot';
 import type { Revision } from '../../../kv/index.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { verifyChecksumHeader } from '../../../storage/contract/checksum-header.ts';
-import {
-  encodeChecksummedJson,
-  isHexId,
-  isObject,
-  parseChecksummedJson,
-} from '../../../storage/contract/checksummed-json.ts';
+import { encodeChecksummedJson, parseChecksummedJson } from '../../../storage/contract/checksummed-json.ts';
+import { hexId, integer } from '../../../storage/contract/schemas.ts';
 import { type ArchiveFolder, archiveFileName, timeOfFile } from './archive-folder.ts';
 import {
   type ArchivePosition,
@@ -45,6 +42,14 @@ export interface LogSummary {
   /** The first and the last mark; empty if no page is current. */
   readonly marks: readonly ArchiveMark[];
 }
+
+const positionSchema = v.object({ clusterId: hexId, index: integer, term: integer, termId: integer });
+const summarySchema: v.GenericSchema<LogSummary> = v.object({
+  after: positionSchema,
+  termStarts: v.array(positionSchema),
+  last: positionSchema,
+  marks: v.array(v.object({ index: integer, revision: integer, timeMs: integer })),
+});
 
 export interface LogFileContent {
   /** The pages before the first damage. */
@@ -143,21 +148,5 @@ function decodeFooter(end: Uint8Array): LogSummary | null {
   const record = end.subarray(end.length - bytes, end.length - LENGTH_BYTES);
   const summary =
     verifyChecksumHeader(record, VERSION).kind === 'valid' ? parseChecksummedJson(record) : null;
-  return isSummary(summary) ? summary : null;
-}
-
-function isSummary(value: unknown): value is LogSummary {
-  if (!isObject(value)) return false;
-  const { after, termStarts, last, marks } = value;
-  if (!Array.isArray(termStarts) || !Array.isArray(marks)) return false;
-  const areMarks = marks.every((mark) => hasIntegers(mark, 'index', 'revision', 'timeMs'));
-  return areMarks && isPosition(after) && isPosition(last) && termStarts.every(isPosition);
-}
-
-function isPosition(value: unknown): boolean {
-  return hasIntegers(value, 'index', 'term', 'termId') && isObject(value) && isHexId(value['clusterId']);
-}
-
-function hasIntegers(value: unknown, ...fields: readonly string[]): boolean {
-  return isObject(value) && fields.every((field) => Number.isSafeInteger(value[field]));
+  return v.is(summarySchema, summary) ? summary : null;
 }

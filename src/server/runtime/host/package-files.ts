@@ -3,6 +3,7 @@
  * code to another depth: from `dist/server/runtime/host/` to `dist/bin/`.
  */
 import { readFileSync } from 'node:fs';
+import * as v from 'valibot';
 
 const [, root = '', code = ''] = /^(.*\/)(src|dist)\//.exec(import.meta.url) ?? [];
 
@@ -14,6 +15,5 @@ export const PACKAGE_VERSION: string = readVersion();
 
 function readVersion(): string {
   const manifest: unknown = JSON.parse(readFileSync(new URL('../package.json', CODE_FOLDER), 'utf8'));
-  const hasVersion = typeof manifest === 'object' && manifest !== null && 'version' in manifest;
-  return hasVersion ? String(manifest.version) : 'unknown';
+  return v.is(v.object({ version: v.string() }), manifest) ? manifest.version : 'unknown';
 }
