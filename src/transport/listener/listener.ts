@@ -19,8 +19,16 @@ import type { HttpRejection } from './header-checks.ts';
 import { type Clock, systemClock } from '../sockets/clock.ts';
 import { bindError } from './bind-error.ts';
 import { serverTlsOptions, type TlsKeys } from '../sockets/tls-keys.ts';
-import { selectAlpnProtocol, detachFromHttpServer, extractHttp2Preface } from './http2-preface.ts';
-import { isChunked, isParseError, stopParserAfterLastRequest } from './parser-stop.ts';
+import {
+  selectAlpnProtocol,
+  detachFromHttpServer,
+  extractHttp2Preface,
+} from '../node-internals/http2-preface.ts';
+import {
+  isChunked,
+  isParseError,
+  stopParserAfterLastRequest,
+} from '../node-internals/http-parser.ts';
 import { LISTENER_LIMITS } from './listener-options.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
 import { resumeAsPlainHttp, isForWebSocket, afterResponse } from './non-websocket-upgrade.ts';

@@ -9,7 +9,7 @@ import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { HttpRejection } from './header-checks.ts';
 import type { Clock } from '../sockets/clock.ts';
-import { parserOf } from './parser-stop.ts';
+import { parserOf } from '../node-internals/http-parser.ts';
 import { formatRawRejection } from './rejections.ts';
 
 /** The most small pieces of a connection in one turn. */
