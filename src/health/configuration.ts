@@ -128,6 +128,18 @@ export function checkNodejsVersion({ responding }: ClusterFacts): readonly Findi
   });
 }
 
+export function checkNodejsHooks({ responding }: ClusterFacts): readonly Finding[] {
+  const affected = responding.filter(({ status }) => status.brokenHooks.length > 0);
+  return [...groupNodesBy(affected, ({ status }) => status.brokenHooks.join(', '))].map(
+    ([broken, nodes]) => ({
+      cause: 'nodejs-unsupported',
+      nodes,
+      what: `the Node.js of ${nodes.join(', ')} does not support ${broken}: upgrade Quorate, or use an earlier LTS release of Node.js`,
+      command: withMachineComment(nodes.join(', '), 'node --version'),
+    }),
+  );
+}
+
 /** Finds certificates that have expired or soon will. Without a valid certificate, a node cannot serve or start. */
 export function checkCertificates(facts: ClusterFacts): readonly Finding[] {
   const dated = facts.responding.flatMap((node) => {

@@ -198,6 +198,10 @@ const TABLE = {
     level: 'note',
     meaning: 'If a zone is lost, the other nodes may not carry the present load.',
   },
+  'nodejs-unsupported': {
+    level: 'warning',
+    meaning: 'A node runs on a Node.js in which some of its hooks, such as guards of its ports, do not work.',
+  },
   'versions-differ': { level: 'note', meaning: 'An upgrade is not finished.' },
   'node-out-of-reach': {
     level: 'note',

@@ -45,6 +45,7 @@ const statusSchema = v.looseObject({
   zone: v.nullish(v.string(), null),
   version: v.optional(v.string()),
   nodejs: v.nullish(v.string(), null),
+  brokenHooks: v.optional(v.array(v.string()), []),
   phase: v.string(),
   waitingFor: v.string(),
   awaitsInit: flag,

@@ -28,6 +28,7 @@ export type {
   ListenerOptions,
   ListenerStats,
 } from './listener/listener-options.ts';
+export { findBrokenHooks } from './node-internals/check-hooks.ts';
 export { PeerLinks } from './peers/peer-links.ts';
 export type {
   KnownMembers,

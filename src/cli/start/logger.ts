@@ -3,6 +3,7 @@ import { write, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { WriteStream as Terminal } from 'node:tty';
+import { makeNonBlocking, waitingChunksOf } from '../../transport/node-internals/streams.ts';
 import type { Io } from '../terminal/io.ts';
 
 const RETRY_MS = 1_000;
@@ -13,8 +14,7 @@ const RETRY_MS = 1_000;
  */
 export function createLogStream({ stdout, stderr }: Pick<Io, 'stdout' | 'stderr'>): Writable {
   for (const stream of [stdout, stderr]) {
-    // Node.js has no public way to make a terminal asynchronous.
-    if (stream instanceof Terminal) Object(Reflect.get(stream, '_handle')).setBlocking?.(false);
+    if (stream instanceof Terminal) makeNonBlocking(stream);
   }
   return stderr instanceof Socket ? stderr : createAsyncStderrStream();
 }
@@ -35,24 +35,17 @@ function createAsyncStderrStream(): Writable {
   const stream = new Writable({
     writev: (lines, done) => {
       begunAtMs = performance.now();
-      writeAll(concatChunks(lines), done);
+      writeAll(Buffer.concat(lines.map(({ chunk }) => chunk)), done);
     },
   });
   process.once('exit', () => {
-    const waiting: readonly BufferedWrite[] = Reflect.get(stream, 'writableBuffer') ?? [];
+    const waiting = waitingChunksOf(stream);
     try {
-      if (waiting.length > 0 && performance.now() - begunAtMs < RETRY_MS) writeSync(2, concatChunks(waiting));
+      if (waiting.length > 0 && performance.now() - begunAtMs < RETRY_MS)
+        writeSync(2, Buffer.concat(waiting));
     } catch {
       // The log is the only place where this failure could be reported.
     }
   });
   return stream;
-}
-
-interface BufferedWrite {
-  readonly chunk: Buffer;
-}
-
-function concatChunks(lines: readonly BufferedWrite[]): Buffer {
-  return Buffer.concat(lines.map(({ chunk }) => chunk));
 }

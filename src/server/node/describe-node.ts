@@ -68,7 +68,7 @@ export interface StatusSources {
 
 /** When the node started, by the monotonic clock (`at`) and by the wall clock (`wallAt`). */
 export interface StartTime {
-  readonly machine: Pick<NodeHost, 'clock' | 'wallNow' | 'nodejs'>;
+  readonly machine: Pick<NodeHost, 'clock' | 'wallNow' | 'nodejs' | 'brokenHooks'>;
   readonly at: Millis;
   readonly wallAt: Millis;
 }
@@ -95,6 +95,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     zone: settings.zone ?? null,
     version: PACKAGE_VERSION,
     nodejs: started.machine.nodejs ?? null,
+    brokenHooks: started.machine.brokenHooks ?? [],
     level: featureLevelOf(sources),
     phase: sources.phase,
     waitingFor: sources.waitingFor,

@@ -1,3 +1,5 @@
+import { findBrokenHooks, systemClock } from '../../transport/index.ts';
+import { messageOf } from '../../wire/thrown.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
 import { openAuditTrail } from '../access/audit/trail.ts';
 import { withFaults } from '../admin/faults.ts';
@@ -40,5 +42,25 @@ export async function openNode(settings: NodeSettings, options: OpenOptions): Pr
 }
 
 async function openMachineHost({ id, tls = null }: NodeSettings, log: Logger): Promise<NodeHost> {
-  return tls === null ? machineHost : createTlsHost(await NodeCertificates.open({ id, tls }, log));
+  const host = tls === null ? machineHost : createTlsHost(await NodeCertificates.open({ id, tls }, log));
+  return { ...host, brokenHooks: await checkHooks(log) };
+}
+
+/** Only warns, because a node serves well-behaved clients without its guards. */
+async function checkHooks(log: Logger): Promise<readonly string[]> {
+  try {
+    const broken = await findBrokenHooks(systemClock);
+    if (broken.length > 0)
+      log.warn(
+        { nodejs: process.versions.node, broken: broken.join(', ') },
+        'some hooks into Node.js do not work in this version: upgrade Quorate, or use an earlier LTS release of Node.js',
+      );
+    return broken;
+  } catch (error) {
+    log.warn(
+      { reason: messageOf(error) },
+      'the hooks into Node.js were not checked: no connection to 127.0.0.1',
+    );
+    return [];
+  }
 }

@@ -24,6 +24,8 @@ export interface NodeStatus {
   readonly version: string;
   /** The version of Node.js, such as `24.11.0`; null on a simulated machine. */
   readonly nodejs: string | null;
+  /** The purposes of the hooks into private parts of Node.js that failed their check at the start. */
+  readonly brokenHooks: readonly string[];
   /**
    * The cluster's feature level: the oldest Quorate version that can run in the cluster (docs/internals/storage.md). null until
    * this node is a member.

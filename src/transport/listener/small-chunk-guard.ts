@@ -1,15 +1,18 @@
 /**
  * Closes connections that send their data in thousands of small pieces: the chunks of an HTTP/1.1 body, or TLS records.
  * Node.js handles all pieces that have arrived in one turn, and a piece of one byte costs as much as one of a kilobyte.
- * Four connections with such pieces blocked a node for 0.4 s. Node.js has no event for either kind of piece, so this
- * wraps callbacks of its HTTP parser.
+ * Four connections with such pieces blocked a node for 0.4 s.
  */
-import { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { HttpRejection } from './header-checks.ts';
 import type { Clock } from '../sockets/clock.ts';
-import { parserOf } from '../node-internals/http-parser.ts';
+import {
+  abortRequestAndSkipBody,
+  observeBodyChunks,
+  observeParserReads,
+} from '../node-internals/http-parser.ts';
+import { observeStreamReads, suspendReads } from '../node-internals/streams.ts';
 import { formatRawRejection } from './rejections.ts';
 
 /** The most small pieces of a connection in one turn. */
@@ -58,21 +61,16 @@ export class SmallChunkGuard {
       this.#dropAbusiveConnection(socket);
       abortRequestAndSkipBody(socket);
     };
-    installBodyChunkCounter(
+    observeBodyChunks(
       socket,
       createSmallChunkCounter(this.#options.clock, () => MAX_PIECES.chunks, reject),
     );
-    if (socket instanceof TLSSocket) installTlsRecordCounter(socket, this.#createTlsRecordCounter(socket));
+    if (socket instanceof TLSSocket) observeParserReads(socket, this.#createTlsRecordCounter(socket));
   }
 
   /** Counts the records that pass through the socket's stream, as those of WebSocket and HTTP/2 do. */
   monitorTlsRecords(socket: TLSSocket): void {
-    const count = this.#createTlsRecordCounter(socket);
-    const push = socket.push.bind(socket);
-    socket.push = (record: unknown, encoding) => {
-      if (Buffer.isBuffer(record)) count(record.length);
-      return !socket.destroyed && push(record, encoding);
-    };
+    observeStreamReads(socket, this.#createTlsRecordCounter(socket));
   }
 
   #createTlsRecordCounter(socket: Duplex): SmallChunkCounter {
@@ -85,7 +83,9 @@ export class SmallChunkGuard {
     if (socket.destroyed) return;
     this.#options.onClose();
     socket.destroy();
-    pauseReadsForOneTurn(this.#options.httpConnections(), this.#options.clock);
+    // A connection costs about 10 ms until it is closed, so hundreds of them must not be handled in one turn.
+    const resume = suspendReads(this.#options.httpConnections());
+    this.#options.clock.schedule(0, resume);
   }
 }
 
@@ -104,86 +104,4 @@ function createSmallChunkCounter(clock: Clock, max: () => number, exceeded: () =
       pieces = 0;
     });
   };
-}
-
-const chunkCounters = new WeakMap<object, SmallChunkCounter>();
-/** Node.js reuses a parser for other connections, together with its callback for chunks. */
-const wrappedParsers = new WeakSet<object>();
-
-function installBodyChunkCounter(socket: Duplex, count: SmallChunkCounter): void {
-  const parser = parserOf(socket);
-  if (parser === null) return;
-  chunkCounters.set(socket, count);
-  if (wrappedParsers.has(parser)) return;
-  wrappedParsers.add(parser);
-  wrapChunkCallback(parser);
-}
-
-/** This is a function of its own, so that the wrapper does not keep the parser's first connection in memory. */
-function wrapChunkCallback(parser: object): void {
-  hookParserCallback(parser, 'kOnBody', (chunk) => {
-    if (Buffer.isBuffer(chunk)) chunkCounters.get(Reflect.get(parser, 'socket'))?.(chunk.length);
-  });
-}
-
-/** Counts the records that the HTTP parser reads. They bypass the socket's stream. */
-function installTlsRecordCounter(socket: Duplex, count: SmallChunkCounter): void {
-  const parser = parserOf(socket);
-  if (parser === null) return;
-  // The parser reports the number of bytes, or an error.
-  hookParserCallback(parser, 'kOnExecute', (result) => count(typeof result === 'number' ? result : 0));
-}
-
-/**
- * Aborts the request whose body is being parsed, and makes the parser skip the other chunks that it has already read.
- * They can be ten thousand. The caller must close the connection, and accept no further request on it.
- */
-function abortRequestAndSkipBody(socket: Duplex): void {
-  const parser = parserOf(socket);
-  if (parser === null) return;
-  const slot: unknown = Reflect.get(parser.constructor, 'kOnBody');
-  const [request, free]: readonly unknown[] = [Reflect.get(parser, 'incoming'), Reflect.get(parser, 'free')];
-  if (typeof slot !== 'number' || typeof free !== 'function' || !(request instanceof IncomingMessage)) return;
-  // Its handler must not take the shortened body for a complete one.
-  request.destroy();
-  const callback: unknown = Reflect.get(parser, slot);
-  Reflect.set(parser, slot, null);
-  // Node.js calls `free` when it puts the parser aside for another connection.
-  Reflect.set(parser, 'free', (): unknown => {
-    Reflect.set(parser, slot, callback);
-    Reflect.deleteProperty(parser, 'free');
-    return Reflect.apply(free, parser, []);
-  });
-}
-
-/**
- * Reads nothing more from these connections in this turn. A connection costs about 10 ms until it is closed, so
- * hundreds of them must not be handled in one turn. `socket.pause` would not do: the HTTP server and the handlers own
- * that state.
- */
-function pauseReadsForOneTurn(sockets: readonly Duplex[], clock: Clock): void {
-  const call = (method: 'readStop' | 'readStart'): void => {
-    for (const socket of sockets) {
-      const handle = Object(Reflect.get(socket, '_handle'));
-      // `reading` says whether Node.js wants data. Neither method changes it.
-      if (handle.reading === true) handle[method]?.();
-    }
-  };
-  call('readStop');
-  clock.schedule(0, () => call('readStart'));
-}
-
-function hookParserCallback(
-  parser: object,
-  name: 'kOnBody' | 'kOnExecute',
-  observe: (first: unknown) => void,
-): void {
-  const slot: unknown = Reflect.get(parser.constructor, name);
-  if (typeof slot !== 'number') return;
-  const callback: unknown = Reflect.get(parser, slot);
-  if (typeof callback !== 'function') return;
-  Reflect.set(parser, slot, (...values: readonly unknown[]): unknown => {
-    observe(values[0]);
-    return Reflect.apply(callback, parser, values);
-  });
 }

@@ -5,7 +5,7 @@
  */
 import type { Socket } from 'node:net';
 
-const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
 /** The events that Node's HTTP server listens to, apart from `close`. */
 const HTTP_EVENTS = ['data', 'end', 'drain', 'timeout', 'error', 'resume', 'pause'] as const;

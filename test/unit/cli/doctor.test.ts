@@ -343,6 +343,12 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
         on('2027-04-30'),
       ),
     ],
+    [
+      'a hook into Node.js that does not work',
+      { n2: { brokenHooks: ['stopping the HTTP parser'] } },
+      ['nodejs-unsupported n2'],
+      {},
+    ],
     ['one machine for all', onHosts('a', 'a', 'a'), ['one-machine n1 n2 n3'], onHosts('a', 'b', 'c')],
     ['one machine for most', onHosts('a', 'b', 'a'), ['one-machine n1 n3'], onHosts('a', 'b', 'c')],
     [

@@ -32,6 +32,8 @@ export interface NodeHost {
   readonly busyMs?: () => Millis;
   /** The version of Node.js that runs the node. */
   readonly nodejs?: string;
+  /** The purposes of the hooks into private parts of Node.js that failed their check at the start. */
+  readonly brokenHooks?: readonly string[];
   /** Returns random bytes. On a real machine they are cryptographically secure. */
   randomBytes(count: number): Uint8Array;
   /** Returns an id for the hello to peers: 32 hex digits that no other process gets, not even after a restart. */
