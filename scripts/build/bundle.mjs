@@ -33,7 +33,7 @@ const programs = await bundle({
   // Dependencies stay separate packages, so that users receive their fixes. Development dependencies become part of the
   // bundle, so that users install nothing for them. The simulator has its own output.
   external: ['./dist/sim/index.js', ...Object.keys(dependencies)],
-  plugins: [loadWithRequire(['commander', 'level', 'pino', 'ws'])],
+  plugins: [loadWithRequire(['@grpc/grpc-js', 'commander', 'level', 'pino', 'ws'])],
 });
 
 // The entry and the commands that read and write data are one CommonJS file: the loader of ES modules would take a
