@@ -21,7 +21,7 @@ import {
 } from '../support/installed-package.ts';
 import { record } from '../tidy/manifest.ts';
 import { paths, ROOT } from '../tidy/repository.ts';
-import { deadLinksIn } from './dead-links.ts';
+import { brokenLinksIn } from '../tidy/references.ts';
 
 const TSC = path.join(ROOT, 'node_modules/.bin/tsc');
 
@@ -51,7 +51,7 @@ test('it installs two packages, no native module, and less than 1.5 MB', async (
 test('publint reports no problem, and no link is dead', async () => {
   const { messages, pkg } = await publint({ pkgDir, pack: false, strict: true });
   expect(messages.map((message) => formatMessage(message, pkg))).toEqual([]);
-  expect(await deadLinksIn(pkgDir, installed.files)).toEqual([]);
+  expect(brokenLinksIn(pkgDir, installed.files)).toEqual([]);
 });
 
 test('the code of msgpackr comes with its license, and the list of packages names it', async () => {

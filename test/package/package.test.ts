@@ -11,7 +11,7 @@ import { startDemo } from '../support/demo.ts';
 import { examplesIn, installPackage, type InstalledPackage } from '../support/installed-package.ts';
 import { record } from '../tidy/manifest.ts';
 import { readText, ROOT } from '../tidy/repository.ts';
-import { deadLinksIn } from './dead-links.ts';
+import { brokenLinksIn } from '../tidy/references.ts';
 
 const SHIPPED = [
   /^(?:package\.json|README\.md|LICENSE|CHANGELOG\.md|SECURITY\.md)$/u,
@@ -60,9 +60,9 @@ test('the package contains no tests, planted bugs or failpoints', async () => {
   expect(texts.filter(([, text = '']) => telling.test(text)).map(([name]) => name)).toEqual([]);
 });
 
-test('the package has no internal documents, and its pages link only to what it has', async () => {
+test('the package has no internal documents, and its pages link only to what it has', () => {
   expect(installed.files.filter((name) => /decisions|architecture|CONTRIBUTING/u.test(name))).toEqual([]);
-  expect(await deadLinksIn(path.join(installed.folder, 'node_modules/quorate'), installed.files)).toEqual([]);
+  expect(brokenLinksIn(path.join(installed.folder, 'node_modules/quorate'), installed.files)).toEqual([]);
 });
 
 test('each bundle ends with the licenses of the packages in it, and names no source map', () => {

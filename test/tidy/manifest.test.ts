@@ -1,9 +1,7 @@
-import path from 'node:path';
-
 import { expect, test } from 'vitest';
 
-import { boundLockEntries, deadLinks, ENTRY_POINTS, loosePins, missingBuilds, record } from './manifest.ts';
-import { readText, ROOT, textFiles } from './repository.ts';
+import { boundLockEntries, ENTRY_POINTS, loosePins, missingBuilds, record } from './manifest.ts';
+import { readText, textFiles } from './repository.ts';
 
 const manifest = record(JSON.parse(readText('package.json')));
 const lock = record(JSON.parse(readText('package-lock.json')));
@@ -65,15 +63,6 @@ test('the changelog has a section for this version', () => {
   expect(readText('CHANGELOG.md')).toContain(`## ${String(manifest['version'])}`);
 });
 
-test('every link from one Markdown file to another leads somewhere', () => {
-  const dead = textFiles()
-    .filter((file) => file.path.endsWith('.md'))
-    .flatMap((file) =>
-      deadLinks(file.text, path.join(ROOT, path.dirname(file.path))).map((to) => `${file.path}: ${to}`),
-    );
-  expect(dead).toEqual([]);
-});
-
 test.each([
   '^1.2.3',
   '~1.2.3',
@@ -107,9 +96,4 @@ test('a build that the lock names and lacks is found', () => {
   expect(missingBuilds({ packages })).toEqual([
     'not-there is missing: run node scripts/build/complete-lock.mjs',
   ]);
-});
-
-test('a dead link is found, one in a code block is not a link', () => {
-  const text = '[a](docs/none.md) [b](https://example.org) [c](package.json#x)\n```\n[d](none)\n```\n';
-  expect(deadLinks(text, ROOT)).toEqual(['docs/none.md']);
 });

@@ -1,6 +1,3 @@
-import { existsSync } from 'node:fs';
-import path from 'node:path';
-
 /** The public entry points of the package. Add a new one here first. */
 export const ENTRY_POINTS: readonly string[] = ['.', './server', './testing', './msgpack', './package.json'];
 
@@ -39,15 +36,6 @@ export function missingBuilds(lock: Readonly<Record<string, unknown>>): readonly
       )
       .map(([name]) => `${name} is missing: run node scripts/build/complete-lock.mjs`),
   );
-}
-
-/** Finds links of a Markdown text to missing files. `at` is the text's folder. */
-export function deadLinks(text: string, at: string): readonly string[] {
-  const prose = text.replaceAll(/```[\s\S]*?```/gu, '');
-  return [...prose.matchAll(/\]\(([^)\s]+)\)/gu)]
-    .map((found) => found[1] ?? '')
-    .filter((target) => !/^(?:https?:|mailto:|#)/u.test(target))
-    .filter((target) => !existsSync(path.join(at, target.replace(/#.*$/u, ''))));
 }
 
 export function record(value: unknown): Readonly<Record<string, unknown>> {

@@ -1,69 +1,45 @@
-import { existsSync } from 'node:fs';
-import path from 'node:path';
-
+/** The linter selects pure files by their paths. What they import has to be pure too, wherever it lies. */
 import { expect, test } from 'vitest';
 
-import { impurities, platformUses, PURE, pureFiles } from './purity.ts';
-import { codeFiles, ROOT } from './repository.ts';
+import { importsOf, reachedFrom } from './imports.ts';
+import { lint } from './lint.ts';
+import { codeFiles, type SourceFile } from './repository.ts';
 
-test('pure rooms, and all that the loop is made of, know no clock, timer, promise, chance or process', () => {
-  const files = pureFiles(codeFiles('src'));
-  expect(files.flatMap(impurities)).toEqual([]);
+const LOOP = 'src/server/loop/node-loop.ts';
+const ENGINE = 'src/client/engine/';
+const PURE_FOLDER = 'src/raft/';
+const PURITY_RULES = /no-restricted-(?:globals|properties|types)|no-async-await|no-top-level-await/u;
+
+/** Lints all that the files below `start` load, as if it lay in a pure folder. */
+function impurities(files: readonly SourceFile[], start: string): readonly string[] {
+  const loads = new Map(
+    files.map((file) => [
+      file.path,
+      importsOf(file).flatMap(({ target, isTypeOnly }) => (isTypeOnly ? [] : target)),
+    ]),
+  );
+  const starts = [...loads.keys()].filter((name) => name.startsWith(start));
+  if (starts.length === 0) return [`${start} does not exist`];
+  const reached = reachedFrom(starts, (name) => loads.get(name) ?? []);
+  return lint(
+    files
+      .filter(({ path }) => reached.has(path))
+      .map(({ path, text }) => ({ path: PURE_FOLDER + path, text })),
+  )
+    .filter(({ code }) => PURITY_RULES.test(code))
+    .map(({ filename, message }) => `${filename.slice(PURE_FOLDER.length)}: ${message}`);
+}
+
+test.each([LOOP, ENGINE])('%s loads nothing with a clock, a timer, a promise or randomness', (start) => {
+  expect(impurities(codeFiles('src'), start)).toEqual([]);
 });
 
-test('every file and folder that is promised to be pure exists', () => {
-  expect(PURE.filter((name) => !existsSync(path.join(ROOT, name)))).toEqual([]);
-});
-
-test('the SDK names nothing of Node or the DOM outside its two index files', () => {
-  expect(codeFiles('src/client').flatMap(platformUses)).toEqual([]);
-});
-
-test.each([
-  ['const now = Date.now();', 'a pure file may not use Date'],
-  ['const now = new Date();', 'a pure file may not use Date'],
-  ['const x = Math.random();', 'a pure file may not use Math.random'],
-  ['setTimeout(go, 5);', 'a pure file may not use setTimeout'],
-  ['let timer: ReturnType<typeof setInterval>;', 'a pure file may not use setInterval'],
-  ['queueMicrotask(go);', 'a pure file may not use queueMicrotask'],
-  ['declare function f(): Promise<void>;', 'a pure file may not use Promise'],
-  ['const late = async () => 1;', 'a pure file does not wait'],
-  ['class A { async go() {} }', 'a pure file does not wait'],
-  ['console.log(1);', 'a pure file may not use console'],
-  ['const { env } = process;', 'a pure file may not use process'],
-  ['const o = { process };', 'a pure file may not use process'],
-  ['const t = performance.now();', 'a pure file may not use performance'],
-  ["const f = globalThis['Date'];", 'a pure file may not use globalThis'],
-])('in a pure file %s is refused', (text, complaint) => {
-  expect(impurities({ path: 'src/raft/a.ts', text })).toEqual([`src/raft/a.ts:1: ${complaint}`]);
-});
-
-test.each([
-  'loop.process(input);',
-  'const o = { process: 1, Date: 2 };',
-  'interface A { process(x: number): void }',
-  'const x = Math.max(1, 2);',
-  "const text = 'new Date()'; // Date.now() in a comment",
-])('in a pure file %s is allowed', (text) => {
-  expect(impurities({ path: 'src/raft/a.ts', text })).toEqual([]);
-});
-
-test('what a pure file imports has to be pure as well, unless only its types are used', () => {
-  const all = [
-    { path: 'src/server/loop.ts', text: `import { a } from './a.ts'; import type { T } from './types.ts';` },
-    { path: 'src/server/a.ts', text: `export { b } from '../wire/b.ts';` },
-    { path: 'src/wire/b.ts', text: '' },
-    { path: 'src/server/types.ts', text: '' },
-    { path: 'src/server/other.ts', text: '' },
+test('a clock is found through other files, unless only types are imported', () => {
+  const files = [
+    { path: LOOP, text: `import { a } from './a.ts';\nimport type { T } from './types.ts';` },
+    { path: 'src/server/loop/a.ts', text: `export { a } from '../b.ts';` },
+    { path: 'src/server/b.ts', text: 'export const a = Date.now();' },
+    { path: 'src/server/loop/types.ts', text: 'Date.now();' },
   ];
-  const covered = pureFiles(all, ['src/server/loop.ts']).map((file) => file.path);
-  expect(covered).toEqual(['src/server/loop.ts', 'src/server/a.ts', 'src/wire/b.ts']);
-});
-
-test('in a shared file of the SDK Buffer is refused, in its Node entry it is allowed', () => {
-  const text = 'const b = Buffer.alloc(1);';
-  expect(platformUses({ path: 'src/client/engine.ts', text })).toEqual([
-    'src/client/engine.ts:1: only the two index files may use Buffer',
-  ]);
-  expect(platformUses({ path: 'src/client/index.ts', text })).toEqual([]);
+  expect(impurities(files, LOOP)).toEqual([expect.stringMatching(/^src\/server\/b\.ts: .*Date/u)]);
 });

@@ -1,14 +1,13 @@
 import { expect, test } from 'vitest';
 
-import { brokenLinks, missingReferences } from './references.ts';
-import { textFiles } from './repository.ts';
+import { brokenLinks, brokenLinksIn, missingReferences } from './references.ts';
+import { paths, ROOT, textFiles } from './repository.ts';
 
 /** The tests of these files contain names of documents that do not exist. */
 const THESE_RULES = 'test/tidy/';
 
 test('every link in a Markdown file leads to a file and a heading that exist', () => {
-  const pages = textFiles().filter(({ path }) => path.endsWith('.md'));
-  expect(pages.flatMap(brokenLinks)).toEqual([]);
+  expect(brokenLinksIn(ROOT, paths())).toEqual([]);
 });
 
 test.each([

@@ -1,26 +1,40 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
-import { paths, readText, ROOT, type SourceFile } from './repository.ts';
+import { paths, ROOT, type SourceFile } from './repository.ts';
 
 /** A Markdown link to a file of the repository, to a heading in it, or to a heading of the same page. */
 const LINK = /\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)/gu;
 
+/** Checks the pages among `files`, which are the paths below `root`: the repository, or an installed package. */
+export function brokenLinksIn(root: string, files: readonly string[]): readonly string[] {
+  return files
+    .filter((name) => name.endsWith('.md'))
+    .flatMap((name) => brokenLinks({ path: name, text: readFileSync(path.join(root, name), 'utf8') }, root));
+}
+
 /** Finds links to missing files or headings. */
-export function brokenLinks(file: SourceFile): readonly string[] {
+export function brokenLinks(file: SourceFile, root = ROOT): readonly string[] {
   return file.text
     .split('\n')
     .flatMap((line, index) =>
       [...line.matchAll(LINK)]
-        .filter(([, target = '', heading]) => !leadsSomewhere(file, target, heading))
+        .filter(([, target = '', heading]) => !leadsSomewhere(root, file, target, heading))
         .map(([link]) => `${file.path}:${index + 1}: ${link.slice(2, -1)}`),
     );
 }
 
-function leadsSomewhere(file: SourceFile, target: string, heading: string | undefined): boolean {
-  const name = path.posix.join(path.posix.dirname(file.path), target);
-  if (target !== '' && !existsSync(path.join(ROOT, name))) return false;
-  return heading === undefined || anchorsOf(target === '' ? file.text : readText(name)).has(heading);
+function leadsSomewhere(
+  root: string,
+  file: SourceFile,
+  target: string,
+  heading: string | undefined,
+): boolean {
+  const name = path.join(root, path.dirname(file.path), target);
+  if (target !== '' && !existsSync(name)) return false;
+  return (
+    heading === undefined || anchorsOf(target === '' ? file.text : readFileSync(name, 'utf8')).has(heading)
+  );
 }
 
 /** The anchors that GitHub generates for headings. */

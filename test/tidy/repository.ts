@@ -11,7 +11,7 @@ export const ROOT = path.resolve(import.meta.dirname, '../..');
 
 const SKIPPED_FOLDERS = new Set(['.git', 'node_modules', 'dist', 'tmp']);
 const TEXT_EXTENSIONS = new Set(
-  '.ts .mjs .js .json .md .yml .yaml .toml .sh .html .css .conf .cfg'.split(' '),
+  '.ts .tsx .mjs .js .json .md .yml .yaml .toml .sh .html .css .conf .cfg'.split(' '),
 );
 const TEXT_NAMES = /^(?:Dockerfile.*|\.npmrc|\.gitignore|run)$/u;
 

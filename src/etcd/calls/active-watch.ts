@@ -1,7 +1,7 @@
 import type { DecodedWatchEvents } from '../../api/connection.ts';
 import type { LocalWatchMessage } from '../../api/local-client.ts';
 import type { KeyRange } from '../../kv/contract/operation-and-query-types.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import type { QuorateError } from '../../wire/errors.ts';
 import { errorFromFailedMessage } from '../../wire/failure-to-error.ts';
 import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';

@@ -2,7 +2,7 @@
  * Decides which certificates come from one of our CAs and have not expired. OpenSSL checks a certificate only during the
  * handshake. This module can check an open connection again after the CA file has changed.
  */
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { normalizeSerial } from '../../../kv/access/credentials.ts';

@@ -1,0 +1,36 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { readText, ROOT, type SourceFile } from './repository.ts';
+
+interface Diagnostic {
+  readonly filename: string;
+  /** The plugin and the rule, as `eslint(no-console)`. */
+  readonly code: string;
+  readonly message: string;
+}
+
+/** Returns what the linter would report if the repository consisted of these files. */
+export function lint(files: readonly SourceFile[]): readonly Diagnostic[] {
+  const folder = mkdtempSync(path.join(tmpdir(), 'quorate-lint-'));
+  try {
+    for (const { path: name, text } of [
+      ...files,
+      { path: '.oxlintrc.json', text: readText('.oxlintrc.json') },
+    ]) {
+      mkdirSync(path.dirname(path.join(folder, name)), { recursive: true });
+      writeFileSync(path.join(folder, name), text);
+    }
+    const args = [path.join(ROOT, 'node_modules/oxlint/bin/oxlint'), '--format=json'];
+    const { stdout } = spawnSync(process.execPath, args, {
+      cwd: folder,
+      encoding: 'utf8',
+      maxBuffer: Infinity,
+    });
+    return JSON.parse(stdout).diagnostics;
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
