@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
 import { etcdToCompareAccess } from '../support/programs/newest-etcd.mjs';
+import { freePorts } from '../support/harness/free-ports.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
 import { type Ended, quorate, Running } from '../process/cli/cli-process.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
@@ -251,4 +252,49 @@ test('the way back keeps keys, leases and the order of waiters, and no revision 
   expect(await target('get kept -w fields')).toContain('"Lease" : 0');
   expect((await run(cluster, `export etcd --to ${etcd.client}`)).err).toContain('etcd is not empty');
   await waitFor('the event expires', async () => (await target('get event')) === '' || undefined);
+});
+
+test('both ways work with TLS and passwords, and a certificate must fit the address and the CA', async () => {
+  await using cluster = await startCluster({ nodes: 1, tls: true });
+  const certs = path.join(cluster.backend.folder, 'certs');
+  const [from = '', to = ''] = (await freePorts(2)).map((port) => `https://127.0.0.1:${port}`);
+  const unnamed = from.replace('127.0.0.1', '127.0.0.2');
+  const tls = {
+    'cert-file': `${certs}/n1/tls.crt`,
+    'key-file': `${certs}/n1/tls.key`,
+    'trusted-ca-file': `${certs}/n1/ca.crt`,
+  };
+  await using source = await EtcdProcess.start(await etcdToCompareAccess(), tls, [from, unnamed]);
+  await using target = await EtcdProcess.start(await etcdToCompareAccess(), tls, [to]);
+  await enableAuth(await fill(source));
+  await enableAuth(ctlOf(target.client));
+  const own = `--tls ${certs}/root`;
+  const login = (side: string, password = 'pw'): string =>
+    `${own} --${side}-ca ${certs}/client/ca.crt --${side}-cert ${certs}/client/tls.crt --${side}-key ${certs}/client/tls.key --${side}-user root:${password}`;
+  const importFrom = (words: string): Promise<Ended> =>
+    run(cluster, `import etcd --when-quiet 1s --from ${words}`);
+
+  expect((await importFrom(`${from} ${own}`)).err).toMatch(/unable to verify|self-signed/u);
+  expect((await importFrom(`${unnamed} ${login('from')}`)).err).toContain('IP: 127.0.0.2 is not in');
+  expect((await importFrom(`${from} ${login('from', 'wrong')}`)).err).toContain('UNAUTHENTICATED');
+  const success = { code: 0, err: expect.not.stringContaining('DeprecationWarning') };
+  expect(await importFrom(`${unnamed},${from} ${login('from')}`)).toMatchObject(success);
+  expect(await run(cluster, `export etcd --to ${to} ${login('to')}`)).toMatchObject(success);
+  const [before, after] = await Promise.all(
+    [source, target].map(({ client }) => ctlOf(client, '--user=root:pw')('get  --from-key')),
+  );
+  expect(after).toBe(before);
+});
+
+test('an import passes over a silent endpoint, and reads a page of more than 4 MiB', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1 });
+  await using other = await startCluster({ nodes: 1 });
+  const [silent = expect.unreachable('one node')] = other.nodes;
+  silent.pause();
+  for (const key of 'abcdefgh')
+    await post(etcd, 'kv/put', { key: btoa(key), value: btoa('x'.repeat(700_000)) });
+  expect(
+    await run(cluster, `import etcd --from ${silent.client},${etcd.client} --when-quiet 1s`),
+  ).toMatchObject({ code: 0, out: expect.stringContaining('8 keys') });
 });

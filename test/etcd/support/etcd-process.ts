@@ -13,14 +13,18 @@ export class EtcdProcess implements AsyncDisposable {
     this.#group = group;
   }
 
-  /** Starts the installed etcd, unless `program` names another one. */
-  static async start(program = 'etcd', flags: Readonly<Record<string, string>> = {}): Promise<EtcdProcess> {
+  /** Starts the installed etcd, unless `program` names another one. `urls` are further URLs for clients. */
+  static async start(
+    program = 'etcd',
+    flags: Readonly<Record<string, string>> = {},
+    urls: readonly string[] = [],
+  ): Promise<EtcdProcess> {
     const group = await ProcessGroup.create();
     const [client = '', peer = ''] = (await freeAddresses(2)).map(String);
     const args = Object.entries({
       name: 'one',
       'data-dir': group.folder,
-      'listen-client-urls': `http://${client}`,
+      'listen-client-urls': [`http://${client}`, ...urls].join(),
       'advertise-client-urls': `http://${client}`,
       'listen-peer-urls': `http://${peer}`,
       'initial-advertise-peer-urls': `http://${peer}`,
