@@ -106,6 +106,8 @@ function hookParserCallback(
   const callback: unknown = Reflect.get(parser, slot);
   if (typeof callback !== 'function') return;
   Reflect.set(parser, slot, (...values: readonly unknown[]): unknown => {
+    // Node.js 24 goes on calling a callback that was removed during a read.
+    if (Reflect.get(parser, slot) === null) return undefined;
     observe(values[0]);
     return Reflect.apply(callback, parser, values);
   });

@@ -8,8 +8,8 @@ import { quorate } from '../cli/cli-process.ts';
 const PRELUDE = `
   import http from 'node:http';
   import net from 'node:net';
-  const { HTTPParser } = process.binding('http_parser');
-  const { LibuvStreamWrap } = process.binding('stream_wrap');
+  const handlePrototypeWith = (name, object = process.stdout._handle) =>
+    Object.hasOwn(object, name) ? object : handlePrototypeWith(name, Object.getPrototypeOf(object));
   const afterEvent = (name, change) => {
     http.Server.prototype.emit = function (event, value, ...rest) {
       const result = net.Server.prototype.emit.call(this, event, value, ...rest);
@@ -23,7 +23,7 @@ const ignoreWrites = (object: string, name: string): string =>
   `{ const kept = ${object}.${name}; Object.defineProperty(${object}, '${name}', { get: () => kept, set() {}, configurable: true }); }`;
 
 const renumber = (slot: string): string =>
-  `HTTPParser.prototype.constructor = { ...HTTPParser, ${slot}: HTTPParser.kOnHeaders };`;
+  `afterEvent('connection', ({ parser }) => { parser.constructor = { ...parser.constructor, ${slot}: parser.constructor.kOnHeaders }; });`;
 
 test('all hooks work in this Node.js', async () => {
   expect(await findBrokenHooks(systemClock)).toEqual([]);
@@ -37,9 +37,9 @@ test.for([
   ['limiting small HTTP chunks', renumber('kOnBody')],
   ['limiting small TLS records of HTTP/1.1', renumber('kOnExecute')],
   ['limiting small TLS records of WebSocket and gRPC', ignoreWrites('net.Socket.prototype', 'push')],
-  ['suspending reads during an attack', 'LibuvStreamWrap.prototype.readStop = () => 0;'],
+  ['suspending reads during an attack', `handlePrototypeWith('readStop').readStop = () => 0;`],
   ['accepting gRPC without TLS', ignoreWrites('Error.prototype', 'rawPacket')],
-  ['logging to a halted terminal', 'delete LibuvStreamWrap.prototype.setBlocking;'],
+  ['logging to a halted terminal', `delete handlePrototypeWith('setBlocking').setBlocking;`],
 ] as const)(
   'the log and the doctor report a Node.js that breaks %s',
   { tags: ['long'] },
@@ -47,10 +47,10 @@ test.for([
     const preload = `data:text/javascript;base64,${btoa(PRELUDE + change)}`;
     await using cluster = await startCluster({
       nodes: 1,
-      env: { NODE_OPTIONS: `--no-deprecation --import=${preload}` },
+      env: { NODE_OPTIONS: `--import=${preload}` },
     });
     const [node = expect.unreachable('one node')] = cluster.nodes;
-    expect(node.lines.join('\n')).toContain(`"broken":"${purpose}"`);
+    expect(node.tail(100)).toContain(`"broken":"${purpose}"`);
     const { code, out } = await quorate(['doctor', '-o', 'json', '--endpoints', node.client]);
     expect(out).toContain(`does not support ${purpose}:`);
     expect(code).toBe(7);
