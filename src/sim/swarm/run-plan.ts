@@ -1,7 +1,7 @@
 /** Runs a plan: first its cluster with all ordinary faults, then each scenario whose fault it has. */
 import { AccessRun } from '../access/access-run.ts';
 import { ImportRun } from '../import/import-run.ts';
-import { QueueRun } from '../queue/queue-run.ts';
+import { QueueRun } from './queue/queue-run.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
 import { NOT_HEAVY } from './plan/heavy-load.ts';
 import { nodeSettingsOf } from './plan/node-settings.ts';

@@ -29,7 +29,7 @@ export type FaultSpec =
   | { readonly kind: 'other rules' }
   /** An import, in a run of its own (sim/import). */
   | { readonly kind: 'import' }
-  /** A queue and its workers, in a run of their own (sim/queue). */
+  /** A queue and its workers, in a run of their own (sim/swarm/queue). */
   | { readonly kind: 'queue' }
   | { readonly kind: 'crash'; readonly target: FaultTarget; readonly crashKind: CrashKind }
   /**

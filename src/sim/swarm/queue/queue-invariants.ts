@@ -1,5 +1,5 @@
 /** The invariants of a queue, judged by what its producer and its workers see. Times are the simulator's true time. */
-import { InvariantViolation } from '../invariants/model/invariant.ts';
+import { InvariantViolation } from '../../invariants/model/invariant.ts';
 
 export const MAX_ATTEMPTS = 3;
 export const BACKOFF_MS = 150;

@@ -2,19 +2,19 @@
  * One run with the SDK's queue. Some jobs are delayed, some throw, and some kill their worker. Meanwhile workers die and
  * stall, nodes crash, sleep, are cut off and lose their directory, and the cluster is restored from a backup.
  */
-import type { Job } from '../../client/coordination/queue-job.ts';
-import { Db } from '../../client/db.ts';
-import type { EngineDriver } from '../../client/requests/driver.ts';
-import { STATE_LIMITS } from '../../kv/cost/limits.ts';
-import type { Entry } from '../../raft/index.ts';
-import { QuorateError } from '../../wire/errors.ts';
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import type { Observation } from '../invariants/model/invariant.ts';
-import type { ScenarioPlan } from '../node/scenario.ts';
-import { BackupRestorer } from '../swarm/faults/backup-restorer.ts';
-import { NOT_HEAVY } from '../swarm/plan/heavy-load.ts';
-import { OperatedRun } from '../workload/operated-run.ts';
-import { simulatedDriver } from '../workload/recording/simulated-client.ts';
+import type { Job } from '../../../client/coordination/queue-job.ts';
+import { Db } from '../../../client/db.ts';
+import type { EngineDriver } from '../../../client/requests/driver.ts';
+import { STATE_LIMITS } from '../../../kv/cost/limits.ts';
+import type { Entry } from '../../../raft/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { formatEndpoint } from '../../../wire/names/endpoints.ts';
+import type { Observation } from '../../invariants/model/invariant.ts';
+import type { ScenarioPlan } from '../../node/scenario.ts';
+import { BackupRestorer } from '../faults/backup-restorer.ts';
+import { NOT_HEAVY } from '../plan/heavy-load.ts';
+import { OperatedRun } from '../../workload/operated-run.ts';
+import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
 import { BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
 import { WorkerMachine } from './worker-machine.ts';
 

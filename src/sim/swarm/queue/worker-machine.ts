@@ -1,5 +1,5 @@
-import type { Kernel } from '../kernel/kernel.ts';
-import { ClientMachine } from '../workload/recording/simulated-client.ts';
+import type { Kernel } from '../../kernel/kernel.ts';
+import { ClientMachine } from '../../workload/recording/simulated-client.ts';
 
 /** A client machine that can die or stall. */
 export class WorkerMachine extends ClientMachine {
