@@ -182,6 +182,10 @@ const TABLE = {
     level: 'warning',
     meaning: 'So many nodes run on one machine that the cluster stops when it fails.',
   },
+  'nodejs-unsupported': {
+    level: 'warning',
+    meaning: 'A node runs on a Node.js in which some of its hooks, such as guards of its ports, do not work.',
+  },
   'node-joining': {
     level: 'note',
     check: 'fails if the node answers',
@@ -197,10 +201,6 @@ const TABLE = {
   'capacity-low': {
     level: 'note',
     meaning: 'If a zone is lost, the other nodes may not carry the present load.',
-  },
-  'nodejs-unsupported': {
-    level: 'warning',
-    meaning: 'A node runs on a Node.js in which some of its hooks, such as guards of its ports, do not work.',
   },
   'versions-differ': { level: 'note', meaning: 'An upgrade is not finished.' },
   'node-out-of-reach': {

@@ -267,6 +267,9 @@ test('both ways work with TLS and passwords, and a certificate must fit the addr
   await using source = await EtcdProcess.start(await etcdToCompareAccess(), tls, [from, unnamed]);
   await using target = await EtcdProcess.start(await etcdToCompareAccess(), tls, [to]);
   await enableAuth(await fill(source));
+  // An export needs an empty etcd whose revision is higher.
+  for (let count = 0; count < 20; count += 1) await post(target, 'kv/put', { key: btoa('a') });
+  await post(target, 'kv/deleterange', { key: btoa('a') });
   await enableAuth(ctlOf(target.client));
   const own = `--tls ${certs}/root`;
   const login = (side: string, password = 'pw'): string =>

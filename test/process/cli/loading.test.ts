@@ -51,7 +51,7 @@ test('that file contains no code of a node or of the other commands', async () =
   const sources = (await readFile(MAIN, 'utf8')).split('\n').filter((line) => line.startsWith('// dist/'));
   const folders = sources.flatMap((source) => /dist\/((?:cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? []);
   const needed =
-    /^(?:cli|cli\/(?:cluster|command|data|fence|keys|lease|session|terminal|txn|watch)|client|ops|server|server\/host|wire)$/u;
+    /^(?:cli|cli\/(?:cluster|command|data|fence|keys|lease|session|terminal|txn|watch)|client|ops|server|server\/runtime|wire)$/u;
   expect(folders).toContain('client');
   expect(folders.filter((folder) => !needed.test(folder))).toEqual([]);
 });
@@ -67,6 +67,12 @@ test('the other commands require their CommonJS packages instead of importing th
   const { code, urls } = await scriptsOf('locks', '--name', 'free');
   expect({ code, hasWs: urls.some((url) => url.includes('/ws/')) }).toEqual({ code: 0, hasWs: true });
   expect(urls.filter((url) => url.includes(SCANNER))).toEqual([]);
+});
+
+test('only the commands of the migration load the library for gRPC', async () => {
+  const lines = ['status', 'import etcd --from 127.0.0.1:1 --when-quiet 1s'];
+  const runs = await Promise.all(lines.map((line) => scriptsOf(...line.split(' '))));
+  expect(runs.map(({ urls }) => urls.some((url) => url.includes('/@grpc/')))).toEqual([false, true]);
 });
 
 test('help succeeds, also for a group of commands', async () => {
