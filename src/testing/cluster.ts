@@ -1,69 +1,47 @@
 /** Starts the nodes of a test cluster, finds their leader, and applies faults. */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { inspect } from 'node:util';
-import { resolveForMachine } from '../server/config/machine-memory.ts';
-import { foundAndAwaitReady } from '../server/node/founding.ts';
-import type { RunningNode } from '../server/node/node.ts';
 import { systemClock } from '../transport/index.ts';
 import { QuorateError } from '../wire/errors.ts';
-import type { TestCluster, TestClusterOptions, TestNode } from './contract.ts';
-import { Member } from './member.ts';
-import { checkOptions, type CheckedOptions } from './options.ts';
+import type { Backend, Hears, Member, NodeState } from './backend.ts';
+import type { TestCluster, TestNode } from './contract.ts';
+import { settleAll } from './settle-all.ts';
+import { sleep } from './sleep.ts';
 
-const POLL_INTERVAL_MS = 5;
 /** An election takes less than a second. The limit is far higher, because tests often run on overloaded machines. */
 const ELECTION_LIMIT_MS = 30_000;
 
-/**
- * Starts real nodes in this process, on free ports and with their data in a temporary folder. Resolves when all serve.
- * Rejects with CONFIG_INVALID for an unknown or invalid option. Close the cluster with `await using` or `close()`.
- */
-export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const checked = checkOptions(options);
-  const cluster = new LocalCluster(checked, await mkdtemp(path.join(tmpdir(), 'quorate-test-')));
-  try {
-    return await cluster.start();
-  } catch (error) {
-    // The error of the start says more than one of the close.
-    await cluster.close().catch(() => {});
-    throw error;
-  }
-}
-
-class LocalCluster {
-  readonly #options: CheckedOptions;
-  readonly #folder: string;
-  readonly #members: readonly Member[];
-  readonly #nodes = new Map<Member, TestNode>();
+export class Cluster<M extends Member> {
+  readonly #backend: Backend<M>;
+  readonly #members: readonly M[];
+  readonly #nodes: ReadonlyMap<M, TestNode>;
   /** One side of the partition; empty if there is none. */
-  #cutOff: readonly Member[] = [];
+  #cutOff: readonly M[] = [];
+  #cutLinks: readonly { readonly from: string; readonly to: string }[] = [];
   /** Resolves when the latest call has ended. */
   #lastCall: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
-  constructor(options: CheckedOptions, folder: string) {
-    this.#options = options;
-    this.#folder = folder;
-    this.#members = Array.from({ length: options.nodes }, (_, index) => new Member(`n${index + 1}`));
+  constructor(backend: Backend<M>) {
+    this.#backend = backend;
+    this.#members = backend.members;
+    this.#nodes = new Map(backend.members.map((member) => [member, testNodeOf(member)]));
   }
 
+  /** If this rejects, the caller must close the back end. */
   async start(): Promise<TestCluster> {
     const members = this.#members;
-    await settleAll(members.map(async (member) => this.#nodes.set(member, await member.openPorts())));
-    const [founder] = await settleAll(members.map((member) => this.#startMember(member)));
-    if (founder !== undefined) await foundAndAwaitReady(founder);
+    await settleAll(members.map((member) => member.start()));
+    await this.#poll('founded a cluster', async () => (await this.#backend.found()) || undefined);
     await this.#leader();
     return {
-      url: `quorate://${members.map(({ clientPort }) => clientPort.address).join(',')}`,
+      url: `quorate://${members.map(({ clientAddress }) => clientAddress).join(',')}`,
       nodes: members.map((member) => this.#nodeOf(member)),
-      leader: () => this.#inTurn(async () => this.#nodeOf(await this.#leader())),
-      killLeader: () => this.#inTurn(() => this.#killLeader()),
-      kill: (node) => this.#inTurn(() => this.#memberOf(node).kill()),
-      restart: (node) => this.#inTurn(() => this.#restart([this.#memberOf(node)])),
-      partition: (nodes) => this.#inTurn(() => this.#partition(nodes)),
-      heal: () => this.#inTurn(() => this.#heal()),
+      leader: () => this.inTurn(async () => this.#nodeOf(await this.#leader())),
+      killLeader: () => this.inTurn(() => this.#killLeader()),
+      kill: (node) => this.inTurn(() => this.memberOf(node).kill()),
+      restart: (node) => this.inTurn(() => this.#restart([this.memberOf(node)])),
+      partition: (nodes) => this.inTurn(() => this.#partition(nodes)),
+      heal: () => this.inTurn(() => this.#heal()),
       close: () => this.close(),
       [Symbol.asyncDispose]: () => this.close(),
     };
@@ -77,16 +55,12 @@ class LocalCluster {
 
   async #closeAfterCalls(): Promise<void> {
     await this.#lastCall;
-    try {
-      await settleAll(this.#members.map((member) => member.close()));
-    } finally {
-      await rm(this.#folder, { recursive: true, force: true });
-    }
+    await this.#backend.close();
     this.#throwIfFailed();
   }
 
   /** Runs a call after the earlier ones, so that a node is never started twice, or started during the close. */
-  #inTurn<T>(call: () => Promise<T>): Promise<T> {
+  inTurn<T>(call: () => Promise<T>): Promise<T> {
     const result = this.#lastCall.then(() => {
       this.#throwIfUnusable();
       return call();
@@ -111,52 +85,68 @@ class LocalCluster {
     }
   }
 
-  async #startMember(member: Member): Promise<RunningNode> {
-    const values = {
-      ...this.#options.settings,
-      id: member.id,
-      data: path.join(this.#folder, member.id),
-      cluster: 'test',
-      peers: Object.fromEntries(this.#members.map(({ id, peerPort }) => [id, peerPort.address])),
-      client: member.clientPort.address,
-      drills: true,
-    };
-    return await member.start(
-      resolveForMachine({ options: { name: 'the settings of startTestCluster', values } }),
+  readonly #hears: Hears = (to, from) => {
+    const isCutOff = (id: string): boolean => this.#cutOff.some((member) => member.id === id);
+    return (
+      isCutOff(to) === isCutOff(from) && !this.#cutLinks.some((cut) => cut.from === from && cut.to === to)
     );
+  };
+
+  /** The nodes that can lead. Each is connected in both directions with a majority of running nodes, itself included. */
+  get #candidates(): readonly { readonly candidate: M; readonly majority: readonly M[] }[] {
+    const running = this.#inState('running');
+    return running
+      .map((candidate) => ({
+        candidate,
+        majority: running.filter(({ id }) => this.#hears(id, candidate.id) && this.#hears(candidate.id, id)),
+      }))
+      .filter(({ majority }) => majority.length > this.#members.length / 2);
   }
 
-  /** The running nodes on the side of the partition that can elect a leader; null if neither side can. */
-  get #majority(): readonly Member[] | null {
-    const sides = [this.#cutOff, this.#members.filter((member) => !this.#cutOff.includes(member))];
-    const running = sides.map((side) => side.filter(({ isRunning }) => isRunning));
-    return running.find(({ length }) => length > this.#members.length / 2) ?? null;
+  #inState(state: NodeState): readonly M[] {
+    return this.#members.filter((member) => member.state === state);
   }
 
-  /** Waits until all nodes of the majority are ready and follow one of them. A leader that is cut off does not count. */
-  async #leader(): Promise<Member> {
-    const majority = this.#majority;
-    if (majority === null) throw this.#noMajorityError();
+  /** Waits until all nodes of a majority are ready and follow one of them. A leader that is cut off does not count. */
+  async #leader(): Promise<M> {
+    this.#throwIfFailed();
+    const candidates = this.#candidates;
+    if (candidates.length === 0) throw this.#noMajorityError();
+    return await this.#poll('agreed on a leader', async () => {
+      const asked = this.#inState('running').map(
+        async (member) => [member, await member.leaderId()] as const,
+      );
+      const leaderIds = new Map(await Promise.all(asked));
+      return candidates.find(({ candidate, majority }) =>
+        majority.every((member) => leaderIds.get(member) === candidate.id),
+      )?.candidate;
+    });
+  }
+
+  /** Repeats `probe` until it returns a value. `goal` completes the sentence "the nodes have not". */
+  async #poll<T>(goal: string, probe: () => Promise<T | undefined>): Promise<T> {
     const deadline = systemClock.now() + ELECTION_LIMIT_MS;
     for (;;) {
-      const leader = majority.find(({ id }) => majority.every(({ leaderId }) => leaderId === id));
-      if (leader !== undefined) return leader;
+      const found = await probe();
+      if (found !== undefined) return found;
       if (systemClock.now() >= deadline) {
-        const message = `${idsOf(majority)} have not agreed on a leader within ${ELECTION_LIMIT_MS} ms`;
+        const message = `${idsOf(this.#inState('running'))} have not ${goal} within ${ELECTION_LIMIT_MS} ms`;
         const hint = "settings: { logLevel: 'info' } shows what the nodes do";
         throw new QuorateError('TIMEOUT', message, { details: { hint } });
       }
-      await new Promise<void>((resolve) => {
-        systemClock.schedule(POLL_INTERVAL_MS, resolve);
-      });
+      await sleep(this.#backend.pollIntervalMs);
       this.#throwIfUnusable();
     }
   }
 
   #noMajorityError(): QuorateError {
-    const dead = this.#members.filter(({ isRunning }) => !isRunning);
-    const cut = this.#cutOff.length === 0 ? '' : `; cut off: ${idsOf(this.#cutOff)}`;
-    const message = `the test cluster has no majority that could elect a leader; killed: ${idsOf(dead)}${cut}`;
+    const faults = Object.entries({
+      killed: idsOf(this.#inState('down')),
+      paused: idsOf(this.#inState('paused')),
+      'cut off': idsOf(this.#cutOff),
+      'cut links': this.#cutLinks.map(({ from, to }) => `${from} to ${to}`).join(', '),
+    }).flatMap(([fault, ids]) => (ids === '' ? [] : [`${fault}: ${ids}`]));
+    const message = `the test cluster has no majority that could elect a leader; ${faults.join('; ')}`;
     return new QuorateError('NO_QUORUM', message, {
       details: { hint: 'call heal() or restart(node) first' },
     });
@@ -169,37 +159,40 @@ class LocalCluster {
     return this.#nodeOf(leader);
   }
 
-  async #restart(members: readonly Member[]): Promise<void> {
-    await settleAll(members.map((member) => member.kill().then(() => this.#startMember(member))));
-    if (this.#majority !== null) await this.#leader();
+  async #restart(members: readonly M[]): Promise<void> {
+    await settleAll(members.map((member) => member.kill().then(() => member.start())));
+    if (this.#candidates.length > 0) await this.#leader();
   }
 
   async #partition(nodes: unknown): Promise<readonly TestNode[]> {
     this.#requireSeveralNodes('partition');
-    const side =
-      nodes === undefined
-        ? [await this.#leader()]
-        : [...new Set([nodes].flat().map((node) => this.#memberOf(node)))];
+    const side = nodes === undefined ? [await this.#leader()] : this.membersOf(nodes);
     if (side.length === 0 || side.length === this.#members.length) {
       const message = `a partition needs nodes on both sides, but it was given ${side.length === 0 ? 'none' : 'all'}`;
       const hint = "name one side: partition('n1'); heal() ends a partition";
       throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
     }
-    this.#separate(side);
+    this.#cutOff = side;
+    await this.#backend.setLinks(this.#hears);
     return side.map((member) => this.#nodeOf(member));
   }
 
-  async #heal(): Promise<void> {
-    this.#separate([]);
-    await this.#restart(this.#members.filter(({ isRunning }) => !isRunning));
+  /** Only for a back end that can cut one direction of a link. */
+  async cutLink(from: M, to: M): Promise<void> {
+    if (from === to) {
+      const hint = "name the sender and the receiver: cutLink('n1', 'n2')";
+      throw new QuorateError('INVALID_ARGUMENT', `${from.id} has no link to itself`, { details: { hint } });
+    }
+    this.#cutLinks = [...this.#cutLinks, { from: from.id, to: to.id }];
+    await this.#backend.setLinks(this.#hears);
   }
 
-  #separate(side: readonly Member[]): void {
-    this.#cutOff = side;
-    for (const member of this.#members) {
-      const across = this.#members.filter((other) => side.includes(other) !== side.includes(member));
-      member.cutOff(across.map(({ id }) => id));
-    }
+  async #heal(): Promise<void> {
+    this.#cutOff = [];
+    this.#cutLinks = [];
+    await this.#backend.setLinks(this.#hears);
+    await this.#backend.heal?.();
+    await this.#restart(this.#inState('down'));
   }
 
   #requireSeveralNodes(method: string): void {
@@ -214,7 +207,12 @@ class LocalCluster {
     );
   }
 
-  #memberOf(node: unknown): Member {
+  /** Takes one node or a list of nodes. */
+  membersOf(nodes: unknown): readonly M[] {
+    return [...new Set([nodes].flat().map((node) => this.memberOf(node)))];
+  }
+
+  memberOf(node: unknown): M {
     const member = this.#members.find((each) => each.id === node || this.#nodeOf(each) === node);
     if (member !== undefined) return member;
     const message = `${inspect(node, { depth: 0, breakLength: Infinity })} is not a node of this test cluster`;
@@ -222,17 +220,22 @@ class LocalCluster {
     throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
   }
 
-  #nodeOf(member: Member): TestNode {
+  #nodeOf(member: M): TestNode {
     const node = this.#nodes.get(member);
-    if (node === undefined) throw new Error(`the ports of ${member.id} are not open`);
+    if (node === undefined) throw new Error(`${member.id} is not a member`);
     return node;
   }
 }
 
-/** Like `Promise.all`, but rejects only when all have settled, so that nothing is still starting during a cleanup. */
-async function settleAll<T>(promises: readonly Promise<T>[]): Promise<readonly T[]> {
-  await Promise.allSettled(promises);
-  return await Promise.all(promises);
+function testNodeOf(member: Member): TestNode {
+  return {
+    id: member.id,
+    url: `quorate://${member.clientAddress}`,
+    consoleUrl: `http://${member.clientAddress}/`,
+    get isRunning() {
+      return member.state !== 'down';
+    },
+  };
 }
 
 function idsOf(members: readonly Member[]): string {

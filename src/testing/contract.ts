@@ -62,3 +62,27 @@ export interface TestCluster extends AsyncDisposable {
   /** Stops all nodes and removes their data. It may be called more than once. `await using` calls it. */
   close(): Promise<void>;
 }
+
+export interface ContainerClusterOptions {
+  /** The number of nodes. @default 3 */
+  readonly nodes?: 3 | 5 | undefined;
+  /** Settings for every node, as for `startTestCluster`. A path in a setting is a path in the container. */
+  readonly settings?: TestSettings | undefined;
+  /** An image whose entry point is the command `quorate`. @default an image built from the installed package */
+  readonly image?: string | undefined;
+}
+
+/** A cluster whose faults drop packets: connections stay open and fall silent. `heal` ends all of these faults too. */
+export interface ContainerCluster extends TestCluster {
+  /** Drops the packets that `from` sends to `to`. Packets in the other direction still arrive. */
+  cutLink(from: TestNode | string, to: TestNode | string): Promise<void>;
+  /**
+   * Drops the packets between your program and these nodes, by default all nodes. The nodes still reach each other. It
+   * replaces an earlier call, so an empty list ends the fault.
+   */
+  cutOffClients(nodes?: TestNode | string | readonly (TestNode | string)[]): Promise<void>;
+  /** Freezes the process of a node, as a suspended machine does. */
+  pause(node: TestNode | string): Promise<void>;
+  /** Lets a paused node continue. Does nothing to another node. */
+  resume(node: TestNode | string): Promise<void>;
+}

@@ -1,4 +1,12 @@
-/** `quorate/testing`: a cluster of real nodes in the process of a test (docs/guide/testing.md). */
+/** `quorate/testing`: a cluster of real nodes for a test, in its process or in containers (docs/guide/testing.md). */
 /// <reference lib="esnext.disposable" preserve="true" />
-export { startTestCluster } from './cluster.ts';
-export type { TestCluster, TestClusterOptions, TestNode, TestSettings } from './contract.ts';
+export { startContainerCluster } from './containers/start.ts';
+export type {
+  ContainerCluster,
+  ContainerClusterOptions,
+  TestCluster,
+  TestClusterOptions,
+  TestNode,
+  TestSettings,
+} from './contract.ts';
+export { startTestCluster } from './in-process/start.ts';

@@ -1,27 +1,48 @@
-/** Checks the options of `startTestCluster`. The table of settings checks the values in `settings`. */
+/** Checks the options of a test cluster. The table of settings checks the values in `settings`. */
 import { inspect } from 'node:util';
 import { QuorateError } from '../wire/errors.ts';
-import { RESERVED_SETTINGS, type TestClusterOptions, type TestSettings } from './contract.ts';
+import {
+  type ContainerClusterOptions,
+  RESERVED_SETTINGS,
+  type TestClusterOptions,
+  type TestSettings,
+} from './contract.ts';
 
-const SIZES = [1, 3, 5];
+/** What each function accepts. The first size is the default. */
+const ALLOWED = {
+  startTestCluster: { sizes: [1, 3, 5], keys: ['nodes', 'settings'] },
+  startContainerCluster: { sizes: [3, 5], keys: ['nodes', 'settings', 'image'] },
+} as const;
 /** The pages that jsdom and happy-dom pretend to be, in Jest and in vitest. */
 const TEST_ORIGINS = ['http://localhost', 'http://localhost:3000'];
-const EXAMPLE = 'for example startTestCluster({ nodes: 3, settings: { maxValueBytes: 1024 } })';
 
 export interface CheckedOptions {
-  readonly nodes: number;
+  /** The names of the nodes. */
+  readonly ids: readonly string[];
   readonly settings: TestSettings;
+  readonly image: string | undefined;
 }
 
-/** Returns the options with their defaults. Throws CONFIG_INVALID. */
-export function checkOptions(options: TestClusterOptions): CheckedOptions {
-  requireObject('the argument of startTestCluster', options);
-  const { nodes = 1, settings = {}, ...others } = options;
-  const [unknown] = Object.keys(others);
+/** Returns the options of the function `caller` with their defaults. Throws CONFIG_INVALID. */
+export function checkOptions(
+  caller: keyof typeof ALLOWED,
+  options: TestClusterOptions & Pick<ContainerClusterOptions, 'image'>,
+): CheckedOptions {
+  const { sizes, keys } = ALLOWED[caller];
+  const example = `for example ${caller}({ nodes: 3, settings: { maxValueBytes: 1024 } })`;
+  requireObject(`the argument of ${caller}`, options, example);
+  const { nodes = sizes[0], settings = {}, image } = options;
+  const unknown = Object.keys(options).find((key) => !keys.some((known) => known === key));
   if (unknown !== undefined)
-    throw optionError(`"${unknown}" is not an option of startTestCluster; allowed: nodes, settings`);
-  if (!SIZES.includes(nodes)) throw optionError(`nodes is ${inspect(nodes)}; allowed: ${SIZES.join(', ')}`);
-  requireObject('settings', settings);
+    throw optionError(`"${unknown}" is not an option of ${caller}; allowed: ${keys.join(', ')}`, example);
+  if (!sizes.some((size) => size === nodes))
+    throw optionError(`nodes is ${inspect(nodes)}; allowed: ${sizes.join(', ')}`, example);
+  if (image !== undefined && (typeof image !== 'string' || image === ''))
+    throw optionError(
+      `image is ${inspect(image)}; allowed: the name of an image`,
+      "for example 'quorate:latest'",
+    );
+  requireObject('settings', settings, example);
   const reserved = [...RESERVED_SETTINGS, 'port'].find((key) => key in settings);
   if (reserved !== undefined) {
     const hint = 'startNode of quorate/server takes every setting';
@@ -29,14 +50,15 @@ export function checkOptions(options: TestClusterOptions): CheckedOptions {
   }
   // A test needs little disk space, so it must not wait for the reserve that protects a real node.
   const { logLevel = 'silent', diskReserveBytes = 0, allowedOrigins = TEST_ORIGINS } = settings;
-  return { nodes, settings: { ...settings, logLevel, diskReserveBytes, allowedOrigins } };
+  const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}`);
+  return { ids, image, settings: { ...settings, logLevel, diskReserveBytes, allowedOrigins } };
 }
 
-function requireObject(name: string, value: unknown): void {
+function requireObject(name: string, value: unknown, hint: string): void {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw optionError(`${name} is ${inspect(value)}; allowed: an object`);
+    throw optionError(`${name} is ${inspect(value)}; allowed: an object`, hint);
 }
 
-function optionError(message: string, hint = EXAMPLE): QuorateError {
+function optionError(message: string, hint: string): QuorateError {
   return new QuorateError('CONFIG_INVALID', message, { details: { hint } });
 }

@@ -10,7 +10,7 @@ import type { FaultNode, Proof } from '../support/faults/vocabulary.ts';
 import { link } from '../support/faults/vocabulary.ts';
 import { report } from '../support/report.ts';
 import { Containers } from './support/cluster.ts';
-import { BURST_BYTES } from './support/packet-filter.ts';
+import { BURST_BYTES } from '../../src/testing/containers/packet-filter.ts';
 
 /** No process listens there. The filter counts a packet before the network reports that. */
 const DISCARD_PORT = 9;
@@ -97,9 +97,11 @@ test('a lossy link loses its share at random, and a throttled one delivers at it
   const passed = packets - (await slowedOf(cluster, n2, n3, packets));
   const seconds = (performance.now() - since) / 1_000;
   const allowed = (bytesPerSecond * (seconds + 1) + BURST_BYTES) / PACKET_BYTES;
-  report(`${passed} of ${packets} packets within ${seconds.toFixed(1)} s, ${Math.round(allowed)} allowed`);
+  report(
+    `${passed} of ${packets} packets passed the throttled link in ${Math.round(seconds * 1_000)} ms (at most ${Math.round(allowed)})`,
+  );
   expect(passed).toBeGreaterThan(0);
-  expect(passed).toBeLessThan(allowed);
+  expect(passed).toBeLessThan(Math.min(allowed, packets));
 });
 
 /** A cluster without running nodes. Hosts do not report closed ports either, so only the test's packets are counted. */

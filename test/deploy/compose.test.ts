@@ -13,7 +13,7 @@ import { expect, onTestFailed, test } from 'vitest';
 import { linesOf, run } from '../support/engine/command.mjs';
 import { findProgram } from '../support/engine/system-packages.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { LABEL, nodeImage } from '../containers/support/engine.ts';
+import { LABEL, nodeImage } from '../support/engine/provided.ts';
 import { readText } from '../tidy/repository.ts';
 
 test('the compose file starts three healthy nodes with TLS, each of which has only its own key', async () => {

@@ -3,9 +3,12 @@ export const ENTRY_POINTS: readonly string[] = ['.', './server', './testing', '.
 
 const EXACT = /^\d+\.\d+\.\d+(?:-[\w.]+)?$/u;
 
-/** The lock file determines what is installed here, but exact versions in package.json also show it to readers. */
+/**
+ * The lock file determines what is installed here, but exact versions in package.json also show it to readers. A peer
+ * dependency has a range, because the user chooses its version.
+ */
 export function loosePins(manifest: Readonly<Record<string, unknown>>): readonly string[] {
-  return ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'].flatMap((group) =>
+  return ['dependencies', 'devDependencies', 'optionalDependencies'].flatMap((group) =>
     Object.entries(record(manifest[group]))
       .filter(([, version]) => typeof version !== 'string' || !EXACT.test(version))
       .map(([name, version]) => `${group}: ${name} is ${String(version)}, not an exact version`),

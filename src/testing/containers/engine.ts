@@ -1,66 +1,104 @@
-/** The engine and the image of a node, as prepared by test/support/engine. */
-import { getContainerRuntimeClient } from 'testcontainers';
-import type { ContainerRuntimeClient, GenericContainer } from 'testcontainers';
+/** The Docker Engine as one cluster uses it. What is created here is removed by `close`, or when this process ends. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { GenericContainer } from 'testcontainers';
+import { CODE_FOLDER } from '../../server/runtime/host/package-files.ts';
+import { connectToDocker, type Docker, type DockerConnection, LABEL, removeScope } from './docker.ts';
 
-import { LABEL } from '../../support/engine/remains.mjs';
+export type EngineContainer = ReturnType<Docker['getContainer']>;
+export type Mount = Parameters<GenericContainer['withBindMounts']>[0][number];
 
-/** The label by which `test/support/engine` finds leftovers. Its value is the cluster's name. */
-export { LABEL };
+const REAPER = new URL('../dist/testing/containers/reaper.js', CODE_FOLDER);
+const DAY_MS = 86_400_000;
 
-type HealthCheck = Parameters<GenericContainer['withHealthCheck']>[0];
-export type EngineContainer = ReturnType<ContainerRuntimeClient['container']['getById']>;
+export class Engine {
+  /** A unique name: that of the network, and the beginning of the names of containers and volumes. */
+  readonly scope = `quorate-${randomBytes(6).toString('hex')}`;
+  /** A temporary folder that only this user can enter. */
+  readonly folder = path.join(tmpdir(), this.scope);
+  readonly library: DockerConnection['library'];
+  readonly client: DockerConnection['client'];
+  readonly docker: Docker;
+  /** The address of published ports. It is 127.0.0.1, unless the engine is remote or this process is in a container. */
+  readonly host: string;
+  readonly #reaper: ChildProcess;
+  readonly #reaperEnded: Promise<unknown>;
 
-/** Replaces the image's health check, which would start a process in every container every few seconds. */
-export const HARDLY_EVER_CHECKED: HealthCheck = { test: ['CMD', 'node', '--version'], interval: 86_400_000 };
+  private constructor({ library, client }: DockerConnection) {
+    this.library = library;
+    this.client = client;
+    this.docker = client.container.dockerode;
+    this.host =
+      client.info.containerRuntime.hostIps.find(({ family }) => family === 4)?.address ?? '127.0.0.1';
+    // Detached, so that a signal to this process group does not reach it.
+    this.#reaper = spawn(process.execPath, [fileURLToPath(REAPER), this.scope, this.folder], {
+      detached: true,
+      stdio: ['pipe', 'ignore', 'ignore'],
+      env: { ...process.env, NODE_OPTIONS: '' },
+    });
+    this.#reaperEnded = new Promise((resolve) => {
+      this.#reaper.once('close', resolve);
+    });
+  }
 
-export function nodeImage(): string {
-  return provided('QUORATE_TEST_IMAGE');
-}
+  /** Rejects with RESOURCE_UNAVAILABLE if testcontainers or Docker is missing. */
+  static async open(): Promise<Engine> {
+    const engine = new Engine(await connectToDocker());
+    try {
+      await once(engine.#reaper, 'spawn');
+      await mkdir(engine.folder, { mode: 0o700 });
+      return engine;
+    } catch (error) {
+      engine.#reaper.kill('SIGKILL');
+      throw error;
+    }
+  }
 
-/** Returns the image with Node and the programs for faults. */
-export function toolsImage(): string {
-  return provided('QUORATE_TEST_TOOLS_IMAGE');
-}
+  async createNetwork(): Promise<void> {
+    await this.docker.createNetwork({
+      Name: this.scope,
+      Driver: 'bridge',
+      Labels: { [LABEL]: this.scope },
+      Options: {
+        // The nodes have no TLS, so their ports are open only on the address that this process uses.
+        'com.docker.network.bridge.host_binding_ipv4': this.host,
+        // Peers must see each other's real addresses, and containers need no other network.
+        'com.docker.network.bridge.enable_ip_masquerade': 'false',
+      },
+    });
+  }
 
-/** Returns the folder for files that tests share with containers. It is removed after the run. */
-export function sharedFolder(): string {
-  return provided('QUORATE_TEST_SHARED');
-}
+  async createVolume(name: string, options: Readonly<Record<string, string>>): Promise<void> {
+    await this.docker.createVolume({ Name: name, Labels: { [LABEL]: this.scope }, DriverOpts: options });
+  }
 
-function provided(variable: string): string {
-  const value = process.env[variable];
-  if (value === undefined)
-    throw new Error(`${variable} is not set: run container tests by npm run test:containers`);
-  return value;
-}
+  /** Returns a container whose start waits for nothing, even if its process ends at once. */
+  newContainer(image: string): GenericContainer {
+    const { GenericContainer: Container, Wait } = this.library;
+    return (
+      new Container(image)
+        .withAutoCleanup(false)
+        .withLabels({ [LABEL]: this.scope })
+        .withWaitStrategy(Wait.forAll([]))
+        // The image's own health check would start a process in every container every few seconds.
+        .withHealthCheck({ test: ['CMD', 'node', '--version'], interval: DAY_MS })
+    );
+  }
 
-export async function engine(): Promise<ContainerRuntimeClient> {
-  return await getContainerRuntimeClient();
-}
-
-export async function makeNetwork(name: string): Promise<void> {
-  const client = await engine();
-  await client.network.create({
-    Name: name,
-    Driver: 'bridge',
-    Labels: { [LABEL]: name },
-    Options: {
-      // Nodes without TLS must not be reached from outside this machine.
-      'com.docker.network.bridge.host_binding_ipv4': '127.0.0.1',
-      // Peers must see each other's real addresses, and containers need no other network.
-      'com.docker.network.bridge.enable_ip_masquerade': 'false',
-    },
-  });
-}
-
-/** Removes the containers first, and then their network and volumes. */
-export async function removeAll(name: string): Promise<void> {
-  const { dockerode: docker } = (await engine()).container;
-  const filters = { label: [`${LABEL}=${name}`] };
-  const containers = await docker.listContainers({ all: true, filters });
-  await Promise.all(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
-  const networks = await docker.listNetworks({ filters });
-  await Promise.all(networks.map(({ Id }) => docker.getNetwork(Id).remove()));
-  const { Volumes: volumes } = await docker.listVolumes({ filters });
-  await Promise.all(volumes.map(({ Name }) => docker.getVolume(Name).remove()));
+  /** If the removal fails, the reaper tries it again. */
+  async close(): Promise<void> {
+    try {
+      await removeScope(this.docker, this.scope);
+      await rm(this.folder, { recursive: true, force: true });
+      this.#reaper.kill('SIGKILL');
+    } finally {
+      this.#reaper.stdin?.destroy();
+      await this.#reaperEnded;
+    }
+  }
 }

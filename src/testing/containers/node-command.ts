@@ -1,12 +1,14 @@
-import { startArgs } from '../../support/harness/local-node.mjs';
-
+/** The ports, paths and arguments of a node in its container. */
 export const CLIENT_PORT = 7400;
 export const PEER_PORT = 7401;
+/** Forwards to the client port from inside the host, so it still works when clients are cut off. */
+export const CONTROL_PORT = 7402;
 /** The user of cluster/Dockerfile. */
 export const NODE_UID = 10_001;
 /** The mount point of a host's volume. */
 export const DISK = '/data';
 export const DATA_DIRECTORY = `${DISK}/node`;
+export const SETTINGS_FILE = '/settings.json';
 
 export interface NodePlan {
   readonly id: string;
@@ -21,6 +23,11 @@ export interface NodePlan {
 /** The arguments for the image's entry point. */
 export function nodeCommand({ id, cluster, peers, advertise, args }: NodePlan): string[] {
   const listening = { client: `0.0.0.0:${CLIENT_PORT}`, peer: `0.0.0.0:${PEER_PORT}` };
-  const basic = startArgs({ id, dataDir: DATA_DIRECTORY, ...listening }, cluster, peers);
-  return ['start', ...basic, '--advertise', advertise, '--insecure', ...args];
+  const flags = { id, data: DATA_DIRECTORY, cluster, peers, ...listening, advertise };
+  return [
+    'start',
+    ...Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]),
+    '--insecure',
+    ...args,
+  ];
 }

@@ -2,30 +2,31 @@
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 
-import { GenericContainer, Wait } from 'testcontainers';
-import type { WaitStrategy } from 'testcontainers';
+import type { GenericContainer } from 'testcontainers';
 
-import { waitFor } from '../../support/harness/wait-for.mjs';
-import { engine, HARDLY_EVER_CHECKED, LABEL, nodeImage } from './engine.ts';
-import type { EngineContainer } from './engine.ts';
-import type { NodeProof } from '../../support/faults/vocabulary.ts';
-import { DISK } from './node-command.ts';
-import { Started } from './started.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import type { NodeState } from '../backend.ts';
+import { sleep } from '../sleep.ts';
+import type { Engine, EngineContainer, Mount } from './engine.ts';
+import { DISK, NODE_UID } from './node-command.ts';
+import type { Pod } from './pod.ts';
 
-export interface NodeContainerPlan {
+export interface NodeContainerOptions {
+  readonly env?: Readonly<Record<string, string>>;
+  readonly mounts?: readonly Mount[];
+  /** Files to create in the container. */
+  readonly files?: readonly { readonly target: string; readonly content: string }[];
+  readonly beforeStart?: () => void;
+  /** Receives each line that the node prints. */
+  readonly onLine?: (line: string) => void;
+}
+
+export interface NodeContainerPlan extends NodeContainerOptions {
   readonly id: string;
-  /** The name of the cluster's network. */
-  readonly network: string;
-  /** The name of the host, from which the names of the node's containers are derived. */
-  readonly name: string;
-  readonly podContainerId: string;
+  readonly engine: Engine;
+  readonly image: string;
+  readonly pod: Pod;
   readonly command: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-  /** The name of the host's volume. */
-  readonly volume: string;
-  /** A folder with the same path inside the container. `env` refers to it. */
-  readonly sharedFolder: string;
-  readonly beforeStart: () => void;
 }
 
 interface Life {
@@ -38,13 +39,15 @@ const MAX_LOG_LINES = 4_000;
 /** With many clusters on one machine, nodes start slowly. If a node ends instead, that is reported at once. */
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_S = 15;
+const PAUSE_ATTEMPTS = 100;
+const PAUSE_AGAIN_MS = 50;
 
 export class NodeContainer {
   readonly #plan: NodeContainerPlan;
   readonly #log: string[] = [];
   readonly #count = { starts: 0, kills: 0, pauses: 0, faulted: 0 };
   #life: Life | null = null;
-  #state: NodeProof['state'] = 'down';
+  #state: NodeState = 'down';
   #exitCode: number | null = null;
 
   constructor(plan: NodeContainerPlan) {
@@ -63,18 +66,20 @@ export class NodeContainer {
     return this.#state !== 'down';
   }
 
-  get proof(): NodeProof {
+  get proof() {
     return { id: this.id, state: this.#state, ...this.#count, exitCode: this.#exitCode };
   }
 
   /** Resolves when the node is ready, and rejects if it ends. */
   async start(): Promise<void> {
-    await this.#begin(Wait.forLogMessage(READY));
+    await this.#begin((container) =>
+      container.withWaitStrategy(this.#plan.engine.library.Wait.forLogMessage(READY)),
+    );
   }
 
   /** Starts the container without waiting for any output. */
   async launch(): Promise<void> {
-    await this.#begin(new Started());
+    await this.#begin((container) => container);
   }
 
   async kill9(): Promise<void> {
@@ -99,10 +104,15 @@ export class NodeContainer {
    */
   async pause(): Promise<void> {
     const { container } = this.#living();
-    await waitFor(`${this.id} is frozen`, async () => {
-      await container.pause();
-      return true;
-    });
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        await container.pause();
+        break;
+      } catch (error) {
+        if (attempt === PAUSE_ATTEMPTS) throw error;
+        await sleep(PAUSE_AGAIN_MS);
+      }
+    }
     this.#count.pauses += 1;
     this.#state = 'paused';
   }
@@ -121,41 +131,44 @@ export class NodeContainer {
     this.#count.faulted += 1;
   }
 
-  async #begin(strategy: WaitStrategy): Promise<void> {
+  async #begin(withWait: (container: GenericContainer) => GenericContainer): Promise<void> {
     if (this.alive) throw new Error(`${this.id} is already running`);
-    this.#plan.beforeStart();
+    this.#plan.beforeStart?.();
     this.#count.starts += 1;
     this.#exitCode = null;
     this.#state = 'running';
-    const name = `${this.#plan.name}-life-${this.#count.starts}`;
+    const name = `${this.#plan.pod.name}-life-${this.#count.starts}`;
     this.#note(`-- starts as ${name}`);
-    const container = (await engine()).container.getById(name);
+    const container = this.#plan.engine.docker.getContainer(name);
     try {
-      await this.#container(name).withWaitStrategy(strategy).start();
+      await withWait(this.#container(name)).start();
       this.#life = { container, ended: this.#untilEnd(container) };
     } catch (error) {
       await container.kill().catch(() => {});
       await this.#untilEnd(container);
-      throw new Error(`${this.id} does not start:\n${this.#log.slice(-40).join('\n')}`, { cause: error });
+      throw new Error(`${this.id} does not start: ${messageOf(error)}\n${this.#log.slice(-40).join('\n')}`, {
+        cause: error,
+      });
     }
   }
 
   #container(name: string): GenericContainer {
-    const { podContainerId, network, command, env, volume, sharedFolder } = this.#plan;
-    return new GenericContainer(nodeImage())
+    const { engine, image, pod, command, env = {}, mounts = [], files = [], onLine } = this.#plan;
+    return engine
+      .newContainer(image)
       .withName(name)
-      .withNetworkMode(`container:${podContainerId}`)
-      .withLabels({ [LABEL]: network })
+      .withNetworkMode(`container:${pod.containerId}`)
+      .withUser(`${NODE_UID}:${NODE_UID}`)
       .withEnvironment({ ...env })
-      .withBindMounts([
-        { source: volume, target: DISK, mode: 'rw' },
-        { source: sharedFolder, target: sharedFolder, mode: 'rw' },
-      ])
+      .withBindMounts([{ source: pod.name, target: DISK, mode: 'rw' }, ...mounts])
+      .withCopyContentToContainer([...files])
       .withCommand([...command])
-      .withHealthCheck(HARDLY_EVER_CHECKED)
       .withStartupTimeout(START_TIMEOUT_MS)
       .withLogConsumer((stream: Readable) => {
-        createInterface({ input: stream }).on('line', (line) => this.#note(line));
+        createInterface({ input: stream }).on('line', (line) => {
+          this.#note(line);
+          onLine?.(line);
+        });
       });
   }
 

@@ -24,6 +24,9 @@ export type Condition =
 export const PASS: Condition = { kind: 'pass' };
 export const DROP: Condition = { kind: 'drop' };
 
+/** What is dropped between a node and its clients. */
+export type ClientLoss = 'nothing' | 'responses' | 'everything';
+
 export interface Counted {
   readonly passedBytes: number;
   readonly stoppedBytes: number;
@@ -60,8 +63,8 @@ export class PacketFilter {
   }
 
   /** Replaces all rules at once. */
-  async hear(from: readonly HeardFrom[], responsesLost: boolean): Promise<void> {
-    await this.#pod.run('nft', ['-f', '-'], rulesOf(from, responsesLost));
+  async hear(from: readonly HeardFrom[], clientLoss: ClientLoss): Promise<void> {
+    await this.#pod.run('nft', ['-f', '-'], rulesOf(from, clientLoss));
   }
 
   /** Returns the counters by the name of the peer. */
@@ -100,15 +103,20 @@ function tableOf(peers: readonly string[]): string {
   ]);
 }
 
-function rulesOf(from: readonly HeardFrom[], responsesLost: boolean): string {
+function rulesOf(from: readonly HeardFrom[], clientLoss: ClientLoss): string {
   return lines([
     `flush chain ${TABLE} hears`,
     `flush chain ${TABLE} answers`,
     ...from.flatMap(rulesFor),
-    ...(responsesLost
-      ? [`add rule ${TABLE} answers tcp sport ${CLIENT_PORT} counter name stopped_${RESPONSES} drop`]
-      : []),
+    ...clientRules(clientLoss),
   ]);
+}
+
+/** Leaves the loopback interface open, through which the control port reaches the node. */
+function clientRules(loss: ClientLoss): readonly string[] {
+  const requests = `add rule ${TABLE} hears iif != lo tcp dport ${CLIENT_PORT} drop`;
+  const responses = `add rule ${TABLE} answers oif != lo tcp sport ${CLIENT_PORT} counter name stopped_${RESPONSES} drop`;
+  return { nothing: [], responses: [responses], everything: [requests, responses] }[loss];
 }
 
 function lines(commands: readonly string[]): string {

@@ -1,9 +1,22 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
-import type { Hears } from '../../support/harness/shapes.mjs';
-import type { FaultNode, FlapTimes, Link, LinkProof } from '../../support/faults/vocabulary.ts';
+import { systemClock } from '../../transport/index.ts';
+import type { Hears } from '../backend.ts';
 import { DROP, NOTHING_COUNTED, PacketFilter, PASS, RESPONSES } from './packet-filter.ts';
-import type { Condition } from './packet-filter.ts';
+import type { ClientLoss, Condition, Counted } from './packet-filter.ts';
 import type { Pod } from './pod.ts';
+
+interface NodeName {
+  readonly id: string;
+}
+
+/** Both directions between two nodes. */
+interface Link {
+  readonly one: NodeName;
+  readonly other: NodeName;
+}
+
+/** The counters of one direction of a link. `cuts` is the number of reset connections. */
+type LinkProof = Counted & { readonly from: string; readonly to: string; readonly cuts: number };
 
 interface Host {
   readonly id: string;
@@ -16,12 +29,13 @@ interface Host {
   readonly halfOpen: Set<string>;
   /** The number of reset connections by peer. */
   readonly cuts: Map<string, number>;
-  responsesLost: boolean;
+  clientLoss: ClientLoss;
 }
 
 export class PacketNetwork {
   readonly #hosts: ReadonlyMap<string, Host>;
-  readonly #flapping = new Set<NodeJS.Timeout>();
+  /** The functions that cancel the next change of each flapping link. */
+  readonly #flapping = new Set<() => void>();
   /** Rules are changed one after the other, so that the last change wins. A failure is reported by the next change. */
   #turn: Promise<void> = Promise.resolve();
 
@@ -44,7 +58,7 @@ export class PacketNetwork {
     await this.#apply([...this.#hosts.values()]);
   }
 
-  async isolate(node: FaultNode): Promise<void> {
+  async isolate(node: NodeName): Promise<void> {
     const alone = this.#host(node);
     for (const other of this.#peersOf(alone)) {
       alone.conditions.set(other.id, DROP);
@@ -53,7 +67,7 @@ export class PacketNetwork {
     await this.#apply([...this.#hosts.values()]);
   }
 
-  async deafen(listener: FaultNode, to: FaultNode): Promise<void> {
+  async deafen(listener: NodeName, to: NodeName): Promise<void> {
     const host = this.#host(listener);
     host.conditions.set(to.id, DROP);
     await this.#apply([host]);
@@ -66,17 +80,17 @@ export class PacketNetwork {
     await this.#apply([one, other]);
   }
 
-  async flap(link: Link, { downMs, upMs }: FlapTimes): Promise<void> {
+  async flap(
+    link: Link,
+    { downMs, upMs }: { readonly downMs: number; readonly upMs: number },
+  ): Promise<void> {
     const next = (down: boolean): void => {
-      const timer = setTimeout(
-        () => {
-          this.#flapping.delete(timer);
-          next(!down);
-          void this.set(link, down ? PASS : DROP).catch(() => {});
-        },
-        down ? downMs : upMs,
-      );
-      this.#flapping.add(timer);
+      const cancel = systemClock.schedule(down ? downMs : upMs, () => {
+        this.#flapping.delete(cancel);
+        next(!down);
+        void this.set(link, down ? PASS : DROP).catch(() => {});
+      });
+      this.#flapping.add(cancel);
     };
     next(true);
     await this.set(link, DROP);
@@ -95,10 +109,17 @@ export class PacketNetwork {
     await Promise.all([this.#reset(one, other), this.#reset(other, one)]);
   }
 
-  async loseResponses(node: FaultNode): Promise<void> {
+  async loseResponses(node: NodeName): Promise<void> {
     const host = this.#host(node);
-    host.responsesLost = true;
+    host.clientLoss = 'responses';
     await this.#apply([host]);
+  }
+
+  /** Cuts clients off from exactly these nodes. */
+  async cutOffClients(nodes: readonly NodeName[]): Promise<void> {
+    for (const host of this.#hosts.values())
+      host.clientLoss = nodes.some(({ id }) => id === host.id) ? 'everything' : 'nothing';
+    await this.#apply([...this.#hosts.values()]);
   }
 
   async heal(): Promise<void> {
@@ -106,7 +127,7 @@ export class PacketNetwork {
     const hosts = [...this.#hosts.values()];
     for (const host of hosts) {
       host.conditions.clear();
-      host.responsesLost = false;
+      host.clientLoss = 'nothing';
       for (const id of host.halfOpen) await this.#reset(host, this.#host({ id }));
       host.halfOpen.clear();
     }
@@ -145,7 +166,7 @@ export class PacketNetwork {
     const from = this.#peersOf(host).map(({ id, mac }) => {
       return { peer: id, mac, condition: host.conditions.get(id) ?? PASS };
     });
-    await host.filter.hear(from, host.responsesLost);
+    await host.filter.hear(from, host.clientLoss);
   }
 
   async #reset(host: Host, peer: Host): Promise<void> {
@@ -154,7 +175,7 @@ export class PacketNetwork {
   }
 
   #endFlapping(): void {
-    for (const timer of this.#flapping) clearTimeout(timer);
+    for (const cancel of this.#flapping) cancel();
     this.#flapping.clear();
   }
 
@@ -166,7 +187,7 @@ export class PacketNetwork {
     return [this.#host(one), this.#host(other)];
   }
 
-  #host({ id }: Pick<FaultNode, 'id'>): Host {
+  #host({ id }: NodeName): Host {
     const found = this.#hosts.get(id);
     if (found === undefined) throw new Error(`no node ${id}`);
     return found;
@@ -184,6 +205,6 @@ function hostOf(id: string, pod: Pod): Host {
     conditions: new Map(),
     halfOpen: new Set(),
     cuts: new Map(),
-    responsesLost: false,
+    clientLoss: 'nothing',
   };
 }

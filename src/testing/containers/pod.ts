@@ -2,22 +2,24 @@
  * The host of a node: a container with the network namespace and the volume, which stay when the node restarts. The
  * programs that make faults run in it.
  */
-import { fileURLToPath } from 'node:url';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import type { Engine, Mount } from './engine.ts';
+import { CLIENT_PORT, CONTROL_PORT, DATA_DIRECTORY, DISK, NODE_UID } from './node-command.ts';
+import { type Run, startRunner } from './runner.ts';
 
-import { GenericContainer } from 'testcontainers';
-
-import { CLIENT_PORT, DISK } from './node-command.ts';
-import { engine, LABEL, toolsImage } from './engine.ts';
-import { startRunner } from './runner.ts';
-import type { Run } from './runner.ts';
-import { Started } from './started.ts';
-
-/** The mount point of the repository's test folder in a host. */
-const TESTS = '/test';
-/** This folder in a host. */
-export const SUPPORT = `${TESTS}/containers/support`;
+export interface PodOptions {
+  readonly mounts?: readonly Mount[];
+  /** Options of the engine's volume driver. */
+  readonly volume?: Readonly<Record<string, string>>;
+}
 
 export interface Pod {
+  /** The host name that other nodes connect to, and the name of the volume. */
+  readonly name: string;
+  /** HOST:PORT of the client port, for this process. The host never restarts, so the port stays. */
+  readonly clientAddress: string;
+  /** HOST:PORT of the control port, for this process. */
+  readonly controlAddress: string;
   /** The id for Docker's `container:` network mode. */
   readonly containerId: string;
   /** The address in the cluster's network. It does not change when the node restarts. */
@@ -27,35 +29,51 @@ export interface Pod {
    * it.
    */
   readonly mac: string;
-  /** Runs a program of the tools image in the host, as its root. */
+  /** Runs a program of the base image in the host, as its root. */
   readonly run: Run;
 }
 
-const HOLD = 'process.on("SIGTERM", () => process.exit(0)); setInterval(() => {}, 2 ** 30)';
+/** The first process of a host. It creates the data directory, and serves the control port. */
+const HOST_PROGRAM = `
+fs.mkdirSync('${DATA_DIRECTORY}', { mode: 0o700 });
+fs.chownSync('${DATA_DIRECTORY}', ${NODE_UID}, ${NODE_UID});
+process.on('SIGTERM', () => process.exit(0));
+net
+  .createServer((outer) => stream.pipeline(outer, net.connect(${CLIENT_PORT}, '127.0.0.1'), outer, () => {}))
+  .listen(${CONTROL_PORT}, '0.0.0.0', () => console.log('listening'));`;
 
-/** `name` is the host name that other nodes connect to, so it must be unique on this engine. Its volume has the same name. */
-export async function startPod(name: string, network: string, hostPort: number): Promise<Pod> {
+/** `name` must begin with the engine's `scope`. `image` has Node.js and nft. */
+export async function startPod(
+  engine: Engine,
+  image: string,
+  name: string,
+  { mounts = [], volume = {} }: PodOptions,
+): Promise<Pod> {
+  await engine.createVolume(name, volume);
   // Without a network alias, because testcontainers would then also join the default bridge, which bypasses the
   // packet filter.
-  const started = await new GenericContainer(toolsImage())
+  const started = await engine
+    .newContainer(image)
     .withName(name)
-    .withNetworkMode(network)
-    .withExposedPorts({ container: CLIENT_PORT, host: hostPort })
-    .withEntrypoint(['node', '-e', HOLD])
-    .withLabels({ [LABEL]: network })
+    .withNetworkMode(engine.scope)
+    .withExposedPorts(CLIENT_PORT, CONTROL_PORT)
+    .withEntrypoint(['node', '--eval', HOST_PROGRAM])
     .withAddedCapabilities('NET_ADMIN')
-    .withBindMounts([
-      { source: name, target: DISK, mode: 'rw' },
-      { source: fileURLToPath(new URL('../..', import.meta.url)), target: TESTS, mode: 'ro' },
-    ])
-    .withWaitStrategy(new Started())
+    .withBindMounts([{ source: name, target: DISK, mode: 'rw' }, ...mounts])
+    .withWaitStrategy(engine.library.Wait.forLogMessage(/^listening/u))
     .start();
-  const client = await engine();
-  const container = client.container.getById(started.getId());
-  const { NetworkSettings } = await client.container.inspect(container);
-  const place = NetworkSettings.Networks[network];
-  if (place === undefined) throw new Error(`${name} is not on ${network}`);
-  const { IPAddress: address, MacAddress: mac } = place;
-  const run = await startRunner(container, `${SUPPORT}/in-pod/runner.mjs`);
-  return { containerId: started.getId(), address, mac, run };
+  const container = engine.docker.getContainer(started.getId());
+  const place = (await container.inspect()).NetworkSettings.Networks[engine.scope];
+  if (place === undefined) throw new Error(`${name} is not on ${engine.scope}`);
+  const published = (port: number): string =>
+    formatEndpoint({ host: engine.host, port: started.getMappedPort(port) });
+  return {
+    name,
+    clientAddress: published(CLIENT_PORT),
+    controlAddress: published(CONTROL_PORT),
+    containerId: started.getId(),
+    address: place.IPAddress,
+    mac: place.MacAddress,
+    run: await startRunner(container),
+  };
 }

@@ -1,5 +1,5 @@
 /**
- * Runs programs in a container through one process that stays there (in-pod/runner.mjs). The engine's own `exec` for
+ * Runs programs in a container through one process that stays there. The engine's own `exec` for
  * each program would delay every fault, and scenarios measure from the moment at which they ask for it.
  */
 import { createInterface } from 'node:readline';
@@ -10,10 +10,18 @@ import type { EngineContainer } from './engine.ts';
 /** Returns the program's standard output. Rejects with its standard error if it fails. */
 export type Run = (program: string, args: readonly string[], input?: string) => Promise<string>;
 
-/** The process ends with the container. `script` is a path in the container. */
-export async function startRunner(container: EngineContainer, script: string): Promise<Run> {
+/** Runs one program at a time. Each request and each response is a line of JSON. */
+const RUNNER = `
+readline.createInterface({ input: process.stdin }).on('line', (line) => {
+  const { program, args, input } = JSON.parse(line);
+  const { status, stdout, stderr, error } = child_process.spawnSync(program, args, { input, encoding: 'utf8' });
+  console.log(JSON.stringify(status === 0 ? { ok: true, text: stdout } : { ok: false, text: stderr ?? error?.message }));
+});`;
+
+/** The process ends with the container. */
+export async function startRunner(container: EngineContainer): Promise<Run> {
   const streams = { AttachStdin: true, AttachStdout: true, AttachStderr: true };
-  const exec = await container.exec({ Cmd: ['node', script], ...streams });
+  const exec = await container.exec({ Cmd: ['node', '--eval', RUNNER], ...streams });
   const stream = await exec.start({ hijack: true, stdin: true });
   const output = new PassThrough();
   container.modem.demuxStream(stream, output, process.stderr);

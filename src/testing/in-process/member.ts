@@ -1,66 +1,62 @@
 /** One node of a test cluster, through its kills and restarts. */
-import { FREE_PORT } from '../server/config/bound-ports.ts';
-import type { NodeSettings } from '../server/config/settings.ts';
-import { openStderrLog } from '../server/node/embedded-log.ts';
-import type { NodeHost } from '../server/runtime/host/node-host.ts';
-import { isCoreReady } from '../server/node/describe-node.ts';
-import { machineHost } from '../server/node/machine-host.ts';
-import type { RunningNode } from '../server/node/node.ts';
-import { openNode } from '../server/node/open-node.ts';
-import type { QuorateError } from '../wire/errors.ts';
-import { nodeNameOf } from '../wire/names/member-id.ts';
-import type { TestNode } from './contract.ts';
+import { FREE_PORT } from '../../server/config/bound-ports.ts';
+import type { NodeSettings } from '../../server/config/settings.ts';
+import { openStderrLog } from '../../server/node/embedded-log.ts';
+import type { NodeHost } from '../../server/runtime/host/node-host.ts';
+import { isCoreReady } from '../../server/node/describe-node.ts';
+import { foundAndAwaitReady } from '../../server/node/founding.ts';
+import { machineHost } from '../../server/node/machine-host.ts';
+import type { RunningNode } from '../../server/node/node.ts';
+import { openNode } from '../../server/node/open-node.ts';
+import type { QuorateError } from '../../wire/errors.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
+import type { Member, NodeState } from '../backend.ts';
 import { Relay } from './relay.ts';
 
 /** The heap belongs to the test, so the nodes do not watch it. The heap meter would also set flags of V8. */
 const { openHeap: _openHeap, ...HOST }: NodeHost = machineHost;
 
-export class Member {
+export class LocalMember implements Member {
   readonly id: string;
   readonly clientPort = new Relay();
   readonly peerPort = new Relay();
+  readonly #settingsOf: (member: LocalMember) => NodeSettings;
   #node: RunningNode | null = null;
   #peerIds: readonly string[] = [];
   #cutOffFrom: readonly string[] = [];
   #failure: QuorateError | null = null;
 
-  constructor(id: string) {
+  /** `settingsOf` is called at each start, when the ports of all nodes are open. */
+  constructor(id: string, settingsOf: (member: LocalMember) => NodeSettings) {
     this.id = id;
+    this.#settingsOf = settingsOf;
   }
 
-  get isRunning(): boolean {
-    return this.#node !== null;
+  get clientAddress(): string {
+    return this.clientPort.address;
   }
 
-  /** The error with which the node has stopped by itself; null if it has not. */
+  get state(): NodeState {
+    return this.#node === null ? 'down' : 'running';
+  }
+
   get failure(): QuorateError | null {
     return this.#failure;
   }
 
-  /** The name of the leader that this node follows or is; null unless the node is ready. */
-  get leaderId(): string | null {
+  async leaderId(): Promise<string | null> {
     const core = this.#node?.core ?? null;
     const leader = isCoreReady(core) ? (core?.loop.view.leader ?? null) : null;
     return leader === null ? null : nodeNameOf(leader);
   }
 
-  /** Opens the ports, and returns the node as a test sees it. */
-  async openPorts(): Promise<TestNode> {
+  async openPorts(): Promise<void> {
     await this.clientPort.open();
     await this.peerPort.open();
-    const { address } = this.clientPort;
-    const isRunning = (): boolean => this.isRunning;
-    return {
-      id: this.id,
-      url: `quorate://${address}`,
-      consoleUrl: `http://${address}/`,
-      get isRunning() {
-        return isRunning();
-      },
-    };
   }
 
-  async start(settings: NodeSettings): Promise<RunningNode> {
+  async start(): Promise<void> {
+    const settings = this.#settingsOf(this);
     const behindRelays = { ...settings, clientListen: FREE_PORT, peerListen: FREE_PORT };
     const node = await openNode(behindRelays, { log: await openStderrLog(settings), host: HOST });
     this.#node = node;
@@ -69,7 +65,10 @@ export class Member {
     node.cutOff(this.#cutOffFrom);
     this.clientPort.forwardTo(node.clientAddress);
     this.peerPort.forwardTo(node.peerAddress);
-    return node;
+  }
+
+  async found(): Promise<void> {
+    if (this.#node !== null) await foundAndAwaitReady(this.#node);
   }
 
   /** Keeps this node from dialling these peers, also after a restart. */

@@ -4,8 +4,8 @@
  */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
-import { FREE_PORT } from '../server/config/bound-ports.ts';
-import { type Endpoint, formatEndpoint } from '../wire/names/endpoints.ts';
+import { FREE_PORT } from '../../server/config/bound-ports.ts';
+import { type Endpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
 
 const SOCKET_OPTIONS = { noDelay: true, allowHalfOpen: true };
 

@@ -1,21 +1,31 @@
-/** The back end of a `Cluster` whose nodes are containers, with the faults of packet filters and machine-faults.c. */
-import { randomBytes } from 'node:crypto';
+/** Runs the fault matrix on the containers of `quorate/testing`, and adds the faults of disks and clocks to them. */
+import { chmod, mkdtemp } from 'node:fs/promises';
+import path from 'node:path';
 
+import { Deployment } from '../../../src/testing/containers/deployment.ts';
+import type { Pod } from '../../../src/testing/containers/pod.ts';
+import { nodeImage } from '../../support/engine/provided.ts';
+import { buildMachineFaults } from '../../support/faults/machine-faults.mjs';
 import type { Backend, Faults } from '../../support/harness/backend.ts';
 import { Cluster } from '../../support/harness/cluster.mjs';
 import { initWhile, readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../support/harness/status.mjs';
 import { clusterOfTest, type Status } from '../../support/cluster.ts';
-import type { FaultNode } from '../../support/faults/vocabulary.ts';
-import { buildHosts, tearDown } from './build.ts';
-import type { BuiltHosts, HostOptions } from './build.ts';
-import type { ContainerHost } from './host.ts';
-import { PacketNetwork } from './packet-network.ts';
+import { able, type FaultNode, unable } from '../../support/faults/vocabulary.ts';
+import { containerCapabilities } from './capabilities.ts';
+import { diskOptions } from './disk.ts';
+import { ContainerHost } from './host.ts';
 
-export interface ContainerOptions extends HostOptions {
+type MakeHost = (id: string, pod: Pod) => Promise<ContainerHost>;
+
+export interface ContainerOptions {
   /** @default 3 */
   readonly nodes?: number;
   /** Additional arguments for each `quorate start`. */
   readonly args?: readonly string[];
+  /** Gives each host a small disk in memory, which `fillDisk` needs. @default false */
+  readonly ownDisks?: boolean;
+  /** The zone of each node, from n1 on. @default none */
+  readonly zones?: readonly string[];
 }
 
 /** For one test. Call it inside the test, so that a failure can print the nodes' logs. */
@@ -30,31 +40,46 @@ export async function startInContainers(options?: ContainerOptions): Promise<Clu
 
 export class Containers implements Backend {
   readonly faults: Faults;
-  readonly #name: string;
-  readonly #hosts: Map<string, ContainerHost>;
-  readonly #nodes: Map<string, FaultNode>;
-  readonly #newMachine: BuiltHosts['newMachine'];
+  readonly #deployment: Deployment;
+  readonly #makeHost: MakeHost;
+  readonly #hosts = new Map<string, ContainerHost>();
+  readonly #nodes = new Map<string, FaultNode>();
 
-  private constructor({ name, hosts, capabilities, newMachine }: BuiltHosts, network: PacketNetwork) {
-    this.#newMachine = newMachine;
-    this.#name = name;
-    this.#hosts = new Map(hosts.map((host) => [host.id, host]));
-    this.#nodes = new Map(hosts.map(({ id, client }) => [id, { id, client }]));
-    this.faults = { capabilities, network };
+  private constructor(deployment: Deployment, capabilities: Faults['capabilities'], makeHost: MakeHost) {
+    this.#deployment = deployment;
+    this.#makeHost = makeHost;
+    this.faults = { capabilities, network: deployment.network };
   }
 
   /** Creates the network, hosts and disks. Does not start the nodes. */
-  static async plan({ nodes = 3, args = [], ...options }: ContainerOptions = {}): Promise<Containers> {
-    const name = `quorate-${randomBytes(4).toString('hex')}`;
-    try {
-      const built = await buildHosts(name, nodes, args, options);
-      const network = new PacketNetwork(new Map(built.hosts.map(({ id, pod }) => [id, pod])));
-      await network.open();
-      return new Containers(built, network);
-    } catch (error) {
-      await tearDown(name);
-      throw error;
-    }
+  static async plan({
+    nodes = 3,
+    args = [],
+    ownDisks = false,
+    zones = [],
+  }: ContainerOptions = {}): Promise<Containers> {
+    const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}`);
+    return await Deployment.open(
+      { ids, image: nodeImage(), ...diskOptions({ small: ownDisks }) },
+      async (deployment) => {
+        const folder = await mkdtemp(path.join(deployment.engine.folder, 'shared-'));
+        // The user of the nodes must reach the files.
+        await chmod(folder, 0o755);
+        const built = buildMachineFaults(folder);
+        const library = 'library' in built ? built.library : null;
+        const capabilities = containerCapabilities(
+          'library' in built ? able : unable(built.why),
+          ownDisks ? able : unable('the cluster was started without `ownDisks`'),
+        );
+        const containers = new Containers(deployment, capabilities, (id, pod) => {
+          const zone = zones[ids.indexOf(id)];
+          const all = zone === undefined ? args : [...args, '--zone', zone];
+          return ContainerHost.make({ id, deployment, pod, args: all, folder, library });
+        });
+        for (const [id, pod] of deployment.pods) await containers.#place(id, pod);
+        return containers;
+      },
+    );
   }
 
   get nodes(): readonly FaultNode[] {
@@ -82,16 +107,19 @@ export class Containers implements Backend {
    */
   async replaceMachine(node: FaultNode): Promise<FaultNode> {
     await this.host(node).node.kill9();
-    const host = await this.#newMachine(node.id);
-    const replaced = { id: host.id, client: host.client };
-    this.#hosts.set(node.id, host);
-    this.#nodes.set(node.id, replaced);
-    await host.node.start();
+    const replaced = await this.#place(node.id, await this.#deployment.addPod(`${node.id}-new`));
+    await this.host(replaced).node.start();
     return replaced;
   }
 
   async close(): Promise<void> {
-    await this.faults.network.close();
-    await tearDown(this.#name);
+    await this.#deployment.close();
+  }
+
+  async #place(id: string, pod: Pod): Promise<FaultNode> {
+    const node = { id, client: pod.clientAddress };
+    this.#hosts.set(id, await this.#makeHost(id, pod));
+    this.#nodes.set(id, node);
+    return node;
   }
 }

@@ -1,24 +1,21 @@
 /** The disk of one host: a volume of the engine. Its files are changed from inside the host (in-pod/disk.mjs). */
 import { mkdtemp } from 'node:fs/promises';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 
+import { DATA_DIRECTORY } from '../../../src/testing/containers/node-command.ts';
+import type { Pod, PodOptions } from '../../../src/testing/containers/pod.ts';
 import { run } from '../../support/engine/command.mjs';
-import { engine, LABEL } from './engine.ts';
-import { DATA_DIRECTORY, NODE_UID } from './node-command.ts';
-import { SUPPORT } from './pod.ts';
-import type { Pod } from './pod.ts';
 
+/** The mount point of the repository's test folder in a host. */
+const TESTS = '/test';
 /** Its files last as long as a container has it mounted, which the host does. */
 const SMALL = { type: 'tmpfs', device: 'tmpfs', o: 'size=512m' };
 
-/** An ordinary volume really syncs. A small one is in memory, and can become full. */
-export async function makeVolume(
-  name: string,
-  cluster: string,
-  { small }: { readonly small: boolean },
-): Promise<void> {
-  const { dockerode: docker } = (await engine()).container;
-  await docker.createVolume({ Name: name, Labels: { [LABEL]: cluster }, DriverOpts: small ? SMALL : {} });
+/** Returns what a host needs for a `Disk`. An ordinary volume really syncs. A small one is in memory, and can become full. */
+export function diskOptions({ small }: { readonly small: boolean }): PodOptions {
+  const source = fileURLToPath(new URL('../..', import.meta.url));
+  return { mounts: [{ source, target: TESTS, mode: 'ro' }], volume: small ? SMALL : {} };
 }
 
 export class Disk {
@@ -26,16 +23,10 @@ export class Disk {
   readonly #folder: string;
   #filled = false;
 
-  private constructor(pod: Pod, folder: string) {
+  /** Copies are put into `folder`. */
+  constructor(pod: Pod, folder: string) {
     this.#pod = pod;
     this.#folder = folder;
-  }
-
-  /** Creates the data directory on the host's empty volume. Copies are put into `folder`. */
-  static async make(pod: Pod, folder: string): Promise<Disk> {
-    const disk = new Disk(pod, folder);
-    await disk.#change('prepare', [NODE_UID]);
-    return disk;
   }
 
   /** Copies the data directory to this machine, and returns the path. The files belong to this user. */
@@ -69,7 +60,7 @@ export class Disk {
   async #change(action: string, numbers: readonly number[] = [], input = ''): Promise<void> {
     await this.#pod.run(
       'node',
-      [`${SUPPORT}/in-pod/disk.mjs`, action, DATA_DIRECTORY, ...numbers.map(String)],
+      [`${TESTS}/containers/support/in-pod/disk.mjs`, action, DATA_DIRECTORY, ...numbers.map(String)],
       input,
     );
   }

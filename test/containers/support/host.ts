@@ -3,23 +3,18 @@ import { chmod, copyFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import type { Deployment } from '../../../src/testing/containers/deployment.ts';
+import type { NodeContainer } from '../../../src/testing/containers/node-container.ts';
+import type { Pod } from '../../../src/testing/containers/pod.ts';
 import { Machine } from '../../support/faults/machine.ts';
 import { Disk } from './disk.ts';
-import { nodeCommand } from './node-command.ts';
-import { NodeContainer } from './node-container.ts';
-import type { Pod } from './pod.ts';
 
 const BUSY_LOOP = fileURLToPath(new URL('../../support/faults/busy-loop.mjs', import.meta.url));
 
 export interface HostPlan {
   readonly id: string;
-  /** The name of the cluster and of its network. */
-  readonly cluster: string;
+  readonly deployment: Deployment;
   readonly pod: Pod;
-  readonly podName: string;
-  /** HOST:PORT for clients outside the containers. */
-  readonly client: string;
-  readonly peers: string;
   readonly args: readonly string[];
   /** The cluster's folder on this machine, which its nodes can use under the same path. */
   readonly folder: string;
@@ -37,7 +32,6 @@ interface HostParts {
 
 export class ContainerHost {
   readonly id: string;
-  readonly client: string;
   readonly pod: Pod;
   readonly node: NodeContainer;
   readonly #disk: Disk;
@@ -46,7 +40,6 @@ export class ContainerHost {
 
   private constructor(plan: HostPlan, parts: HostParts) {
     this.id = plan.id;
-    this.client = plan.client;
     this.pod = plan.pod;
     this.node = parts.node;
     this.#disk = parts.disk;
@@ -56,22 +49,16 @@ export class ContainerHost {
 
   static async make(plan: HostPlan): Promise<ContainerHost> {
     const shared = plan.folder;
-    const disk = await Disk.make(plan.pod, shared);
+    const disk = new Disk(plan.pod, shared);
     const machine = plan.library === null ? null : await machineFor(plan.id, plan.library, shared);
     const busyFile = path.join(shared, `${plan.id}.busy`);
     const script = path.join(shared, `${plan.id}.mjs`);
     await copyFile(BUSY_LOOP, script);
     for (const file of [script, busyFile]) await share(file);
-    const node = new NodeContainer({
-      id: plan.id,
-      network: plan.cluster,
-      name: plan.podName,
-      podContainerId: plan.pod.containerId,
-      command: nodeCommand({ ...plan, advertise: plan.client }),
+    const node = plan.deployment.newNode(plan.id, plan.pod, plan.args, {
       env: { ...machine?.env, NODE_OPTIONS: `--import=${script}`, QUORATE_TEST_BUSY: busyFile },
       beforeStart: () => machine?.clearCrash(),
-      volume: plan.podName,
-      sharedFolder: shared,
+      mounts: [{ source: shared, target: shared, mode: 'rw' }],
     });
     return new ContainerHost(plan, { node, disk, machine, busyFile });
   }

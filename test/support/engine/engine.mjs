@@ -1,12 +1,7 @@
 /** Provides the Docker Engine, the image and the tools for tests in containers while a function runs. */
-import { mkdtemp } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-
-import { Leftovers } from '../harness/leftovers.mjs';
 import { findEngine, startEngine } from './daemon.mjs';
 import { holdLock } from './lock.mjs';
-import { provideImages } from './node-image.mjs';
+import { provideImage } from './node-image.mjs';
 import { removeRemains } from './remains.mjs';
 import { FAULT_TOOLS, provide } from './system-packages.mjs';
 
@@ -44,27 +39,16 @@ export async function withEngine(use, print = (line) => process.stdout.write(`en
 async function withImage(host, use, print) {
   const env = {
     DOCKER_HOST: host,
-    // Testcontainers would have to pull its cleanup container (Ryuk). removeRemains does its work.
-    TESTCONTAINERS_RYUK_DISABLED: 'true',
     // Ports are open on this machine. Otherwise testcontainers looks for the default bridge, which our engine does not
     // have.
     TESTCONTAINERS_HOST_OVERRIDE: '127.0.0.1',
   };
   const found = await removeRemains(env);
   if (found > 0) print(`removed ${found} leftovers of a run that crashed`);
-  const { node, tools } = await provideImages(env, print);
-  // For files that tests share with containers. Only this user can reach them.
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-containers-'));
-  const leftovers = new Leftovers();
-  leftovers.folder(folder);
+  const image = await provideImage(env, print);
   try {
-    return await use({
-      ...env,
-      QUORATE_TEST_IMAGE: node,
-      QUORATE_TEST_TOOLS_IMAGE: tools,
-      QUORATE_TEST_SHARED: folder,
-    });
+    return await use({ ...env, QUORATE_TEST_IMAGE: image });
   } finally {
-    await Promise.all([removeRemains(env), leftovers.close()]);
+    await removeRemains(env);
   }
 }

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { imageId, provideBaseImages } from './base-image.mjs';
+import { imageId, provideBaseImage } from './base-image.mjs';
 import { linesOf, run } from './command.mjs';
 
 /** @typedef {Readonly<Record<string, string>>} Env */
@@ -20,14 +20,10 @@ const HASH_CHARS = 16;
 
 /**
  * @param {Env} env @param {(line: string) => void} print
- * @returns {Promise<{ readonly node: string, readonly tools: string }>} the names of the images
+ * @returns {Promise<string>} the name of the image
  */
-export async function provideImages(env, print) {
-  const { base, tools } = await provideBaseImages(
-    readFileSync(path.join(ROOT, DOCKERFILE), 'utf8'),
-    env,
-    print,
-  );
+export async function provideImage(env, print) {
+  const base = await provideBaseImage(env);
   const files = filesOfImage();
   const node = `${REPOSITORY}:${digestOf(String(await imageId(base, env)), files)}`;
   if ((await imageId(node, env)) === null) {
@@ -35,7 +31,7 @@ export async function provideImages(env, print) {
     await build(node, base, files, env);
     print(`built ${node} on ${base}`);
   }
-  return { node, tools };
+  return node;
 }
 
 /** Returns the files that the Dockerfile copies, relative to the root of the repository. */

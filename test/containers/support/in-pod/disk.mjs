@@ -1,6 +1,6 @@
 /** `node disk.mjs ACTION DATA_DIRECTORY [NUMBER]` changes the volume of a host for ../disk.ts. */
 import { execFileSync } from 'node:child_process';
-import { chown, mkdir, open, readdir, rm, statfs } from 'node:fs/promises';
+import { open, readdir, rm, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
@@ -16,10 +16,6 @@ const [action, data = '', number] = process.argv.slice(2);
 const filler = path.join(data, '../filler');
 
 switch (action) {
-  case 'prepare':
-    await mkdir(data, { mode: 0o700 });
-    await chown(data, Number(number), Number(number));
-    break;
   case 'wipe':
     for (const name of await readdir(data)) await rm(path.join(data, name), { recursive: true });
     break;

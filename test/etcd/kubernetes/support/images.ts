@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-import { placeProgram } from '../../../support/engine/base-image.mjs';
+import { copyFiles, programFiles } from '../../../../src/testing/containers/image-files.ts';
 import { run } from '../../../support/engine/command.mjs';
 import { filesOfImage } from '../../../support/engine/node-image.mjs';
 import { findProgram } from '../../../support/engine/system-packages.mjs';
@@ -17,12 +17,12 @@ const ROOT = path.resolve(import.meta.dirname, '../../../..');
 /** Writes `quorate.tar` and `sandbox.tar` into the folder. */
 export async function writeImages(folder: string): Promise<void> {
   const sandbox = path.join(folder, 'sandbox');
-  await placeProgram('sleep', findProgram('sleep') ?? 'sleep', path.join(sandbox, 'root'));
+  await copyFiles(await programFiles('sleep', findProgram('sleep') ?? 'sleep'), path.join(sandbox, 'root'));
   await writeArchive(sandbox, SANDBOX_IMAGE, { Entrypoint: ['/usr/local/bin/sleep', 'infinity'] });
 
   const quorate = path.join(folder, 'quorate');
   const app = path.join(quorate, 'root/app');
-  await placeProgram('node', process.execPath, path.join(quorate, 'root'));
+  await copyFiles(await programFiles('node', process.execPath), path.join(quorate, 'root'));
   await mkdir(app);
   await run('cp', ['--parents', '--target-directory', app, ...filesOfImage()], { cwd: ROOT });
   await writeArchive(quorate, QUORATE_IMAGE, await configOfDockerfile());

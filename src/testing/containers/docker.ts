@@ -1,0 +1,48 @@
+/** Finds the Docker Engine through testcontainers, and removes what a cluster has created on it. */
+import type * as Testcontainers from 'testcontainers';
+import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import { settleAll } from '../settle-all.ts';
+
+/** The label of every container, network and volume. Its value is the scope of the cluster. */
+export const LABEL = 'dev.quorate.test';
+
+export type Docker = Testcontainers.ContainerRuntimeClient['container']['dockerode'];
+
+export interface DockerConnection {
+  readonly library: typeof Testcontainers;
+  readonly client: Testcontainers.ContainerRuntimeClient;
+}
+
+/** Rejects with RESOURCE_UNAVAILABLE, and says what to install. */
+export async function connectToDocker(): Promise<DockerConnection> {
+  // An optional peer dependency: programs that use only `startTestCluster` do not have it.
+  const library = await import('testcontainers').catch((cause: unknown) => {
+    const problem = `the package testcontainers cannot be loaded (${messageOf(cause)})`;
+    throw unavailableError(problem, 'run npm install --save-dev testcontainers@11', cause);
+  });
+  const client = await library.getContainerRuntimeClient().catch((cause: unknown) => {
+    const advice =
+      'install and start Docker Engine or Docker Desktop. On Linux, this user must be root or in the group docker. If `docker info` works, set DOCKER_HOST to the address in `docker context ls`';
+    throw unavailableError('no Docker Engine answers', advice, cause);
+  });
+  return { library, client };
+}
+
+/** Puts the advice into the message, because test runners do not print the hint of an error. */
+export function unavailableError(problem: string, advice: string, cause?: unknown): QuorateError {
+  return new QuorateError('RESOURCE_UNAVAILABLE', `${problem}: ${advice}`, { cause });
+}
+
+/** Removes the containers first, and then their network and volumes. Returns how many things there were. */
+export async function removeScope(docker: Docker, scope: string): Promise<number> {
+  const filters = { label: [`${LABEL}=${scope}`] };
+  const containers = await docker.listContainers({ all: true, filters });
+  await settleAll(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
+  const networks = await docker.listNetworks({ filters });
+  await settleAll(networks.map(({ Id }) => docker.getNetwork(Id).remove()));
+  // By name: if a container is created after its volume was removed, the engine makes the volume again without a label.
+  const volumes = (await docker.listVolumes({ filters: { name: [scope] } })).Volumes ?? [];
+  await settleAll(volumes.map(({ Name }) => docker.getVolume(Name).remove()));
+  return containers.length + networks.length + volumes.length;
+}

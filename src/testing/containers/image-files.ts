@@ -1,0 +1,77 @@
+/** Finds the files of this machine that go into images. */
+import { execFile } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { chmod, copyFile, mkdir } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { CODE_FOLDER } from '../../server/runtime/host/package-files.ts';
+
+/** Pairs of a path in the image and the path of its content on this machine. */
+export type ImageFiles = readonly (readonly [target: string, source: string])[];
+
+/** Types, documents and C++ sources are most of the files of a package, and a node does not load them. */
+const LOADED = /\.(?:[cm]?js|json|node|html|css|svg)$/u;
+
+/** Returns this package and its dependencies, below /app. The only native module, LevelDB, has builds for all platforms. */
+export function packageFiles(): ImageFiles {
+  const root = fileURLToPath(new URL('..', CODE_FOLDER));
+  return [
+    ['/app/package.json', path.join(root, 'package.json')],
+    ...folderFiles('/app/dist', path.join(root, 'dist')),
+    ...dependencyFiles('/app', root, []),
+  ];
+}
+
+/** Puts each dependency below the package that needs it, which is right for the layouts of npm and of pnpm. */
+function dependencyFiles(target: string, folder: string, dependents: readonly string[]): ImageFiles {
+  const manifest = path.join(folder, 'package.json');
+  const { dependencies = {} }: { dependencies?: object } = JSON.parse(readFileSync(manifest, 'utf8'));
+  // The same folders for every name. A real name could be that of a built-in module, such as `buffer`.
+  const searched = createRequire(manifest).resolve.paths('any-package') ?? [];
+  return Object.keys(dependencies).flatMap((name) => {
+    const found = searched.map((each) => path.join(each, name)).find((each) => existsSync(each));
+    if (found === undefined)
+      throw new Error(`${name}, which ${folder} needs, is not in a node_modules folder`);
+    const [below, source] = [`${target}/node_modules/${name}`, realpathSync(found)];
+    if (dependents.includes(source)) return [];
+    return [...folderFiles(below, source), ...dependencyFiles(below, source, [...dependents, folder])];
+  });
+}
+
+function folderFiles(target: string, folder: string): ImageFiles {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry): ImageFiles => {
+    const paths = [`${target}/${entry.name}`, path.join(folder, entry.name)] as const;
+    if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : folderFiles(...paths);
+    return LOADED.test(entry.name) ? [paths] : [];
+  });
+}
+
+/** Also looks in the folders for administrators, which the PATH of other users lacks on Debian. */
+export function findProgram(name: string): string | undefined {
+  const folders = [...(process.env['PATH'] ?? '').split(path.delimiter), '/usr/sbin', '/sbin'];
+  return folders.map((folder) => path.join(folder, name)).find((file) => existsSync(file));
+}
+
+/** Returns a program for /usr/local/bin, and its shared libraries at their original paths. Linux only. */
+export async function programFiles(name: string, file: string): Promise<ImageFiles> {
+  return [[`/usr/local/bin/${name}`, file], ...(await libraryFiles(file))];
+}
+
+async function libraryFiles(program: string): Promise<ImageFiles> {
+  // `ldd` fails for a program that is linked statically.
+  const { stdout } = await promisify(execFile)('ldd', [program]).catch(() => ({ stdout: '' }));
+  return [...stdout.matchAll(/(\/\S+) \(0x/gu)].map(([, library = '']) => [library, library]);
+}
+
+/** Copies the files below `root`. Every user may read and execute the copies, whatever the umask is. */
+export async function copyFiles(files: ImageFiles, root: string): Promise<void> {
+  await mkdir(root, { recursive: true });
+  for (const [target, source] of new Map(files)) {
+    await mkdir(path.dirname(path.join(root, target)), { recursive: true });
+    await copyFile(source, path.join(root, target));
+  }
+  const names = readdirSync(root, { recursive: true, encoding: 'utf8' });
+  await Promise.all(['.', ...names].map((name) => chmod(path.join(root, name), 0o755)));
+}

@@ -1,0 +1,100 @@
+/**
+ * Provides the two images of a cluster. They stay on the engine for later runs.
+ *
+ *   image   contains                             made from
+ *   base    Node.js and the programs for faults  the official Node.js image; without a registry, this machine's programs
+ *   node    the base and the installed package   the files of the package. The tag is a hash of them
+ */
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { text } from 'node:stream/consumers';
+import { messageOf } from '../../wire/thrown.ts';
+import { unavailableError } from './docker.ts';
+import type { Engine } from './engine.ts';
+import { copyFiles, findProgram, type ImageFiles, packageFiles, programFiles } from './image-files.ts';
+
+/** The base of cluster/Dockerfile. */
+const OFFICIAL_TAG = '24-bookworm-slim';
+/** A cluster needs only nft. The fault matrix also resets connections with ss, and fills disks with fallocate. */
+const TOOLS = { nft: 'nftables', ss: 'iproute2', fallocate: 'util-linux' };
+const HASH_CHARS = 16;
+
+/** Returns the name of the base image. Rejects with RESOURCE_UNAVAILABLE if neither way to make it is open. */
+export async function provideBaseImage(engine: Engine): Promise<string> {
+  const tools = Object.keys(TOOLS).flatMap((name) => {
+    const file = findProgram(name);
+    return file === undefined ? [] : [{ name, file }];
+  });
+  const official = `quorate-test-base:${OFFICIAL_TAG}`;
+  const local = `quorate-test-base:local-${process.versions.node}-${tools.map(({ name }) => name).join('-')}`;
+  for (const image of [official, local]) if ((await imageId(engine, image)) !== null) return image;
+  try {
+    const from = await pullImage(engine, `node:${OFFICIAL_TAG}`);
+    const install = `apt-get install -y --no-install-recommends ${Object.values(TOOLS).join(' ')}`;
+    return await build(engine, official, [`FROM ${from}`, `RUN apt-get update && ${install}`], []);
+  } catch (cause) {
+    if (process.platform !== 'linux' || !tools.some(({ name }) => name === 'nft')) {
+      const advice =
+        "let Docker reach Docker Hub and Debian's packages, or on Linux install nftables on this machine";
+      throw unavailableError(`the base image cannot be made (${messageOf(cause)})`, advice, cause);
+    }
+  }
+  const programs = [{ name: 'node', file: process.execPath }, ...tools];
+  const files = await Promise.all(programs.map(({ name, file }) => programFiles(name, file)));
+  // The last step also shows that Node.js runs without other files of this machine.
+  const prepare = `fs.mkdirSync('/tmp', { recursive: true }); fs.chmodSync('/tmp', 0o1777); fs.writeFileSync('/etc/passwd', 'root:x:0:0:root:/:/bin/false\\n')`;
+  const steps = ['FROM scratch', 'COPY root /', `RUN ${JSON.stringify(['node', '--eval', prepare])}`];
+  return await build(engine, local, steps, files.flat());
+}
+
+/** Returns the name of an image with the installed package. */
+export async function provideNodeImage(engine: Engine, base: string): Promise<string> {
+  const files = packageFiles();
+  const hash = createHash('sha256').update(String(await imageId(engine, base)));
+  for (const [target, source] of files) hash.update(`\0${target}\0`).update(readFileSync(source));
+  const image = `quorate-test:${hash.digest('hex').slice(0, HASH_CHARS)}`;
+  if ((await imageId(engine, image)) !== null) return image;
+  const steps = [`FROM ${base}`, 'COPY root /', 'ENTRYPOINT ["node", "/app/dist/bin/quorate.js"]'];
+  return await build(engine, image, steps, files);
+}
+
+/** Pulls an image unless the engine has it. Returns its name, to which testcontainers may have added a registry. */
+export async function pullImage({ client, library }: Engine, image: string): Promise<string> {
+  const name = library.ImageName.fromString(image);
+  await client.image.pull(name).catch((cause: unknown) => {
+    throw new Error(`the image ${image} cannot be pulled: ${messageOf(cause).trim()}`, { cause });
+  });
+  return name.string;
+}
+
+async function imageId({ docker }: Engine, image: string): Promise<string | null> {
+  return await docker
+    .getImage(image)
+    .inspect()
+    .then(
+      ({ Id }) => Id,
+      () => null,
+    );
+}
+
+/** The files are in the folder `root` of the context. The builder of testcontainers would not say why a build failed. */
+async function build(
+  engine: Engine,
+  image: string,
+  steps: readonly string[],
+  files: ImageFiles,
+): Promise<string> {
+  const context = await mkdtemp(path.join(engine.folder, 'image-'));
+  await copyFiles(files, path.join(context, 'root'));
+  await writeFile(path.join(context, 'Dockerfile'), steps.join('\n'));
+  // `forcerm` removes the container of a step that is interrupted. An engine may have no default network.
+  const options = { t: image, forcerm: true, networkmode: 'host' };
+  const output = await text(
+    await engine.docker.buildImage({ context, src: ['Dockerfile', 'root'] }, options),
+  );
+  await rm(context, { recursive: true });
+  if ((await imageId(engine, image)) !== null) return image;
+  throw new Error(`the build of ${image} failed:\n${output.split('\n').slice(-8).join('\n')}`);
+}

@@ -1,0 +1,102 @@
+/** One node of a container cluster. It is asked through the control port of its host. */
+import { request } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { QuorateError } from '../../wire/errors.ts';
+import type { Member, NodeState } from '../backend.ts';
+import type { NodeContainer } from './node-container.ts';
+import type { Pod } from './pod.ts';
+
+const RESPONSE_TIMEOUT_MS = 5_000;
+const FAILURE_LOG_LINES = 10;
+
+export class ContainerMember implements Member {
+  readonly id: string;
+  readonly clientAddress: string;
+  readonly #controlAddress: string;
+  readonly #node: NodeContainer;
+  #shouldRun = false;
+  #failure: QuorateError | null = null;
+
+  constructor(node: NodeContainer, pod: Pod) {
+    this.id = node.id;
+    this.clientAddress = pod.clientAddress;
+    this.#controlAddress = pod.controlAddress;
+    this.#node = node;
+  }
+
+  get state(): NodeState {
+    return this.#node.proof.state;
+  }
+
+  get failure(): QuorateError | null {
+    if (!this.#shouldRun || this.#node.alive) return this.#failure;
+    const log = this.#node.log.slice(-FAILURE_LOG_LINES).join('\n');
+    return new QuorateError('UNAVAILABLE', `its container has ended:\n${log}`);
+  }
+
+  async leaderId(): Promise<string | null> {
+    if ((await this.#ask('GET', '/readyz')) === null) return null;
+    const status = await this.#ask('GET', '/v1/status');
+    const { leader = null }: { leader?: string | null } = JSON.parse(status ?? '{}');
+    return leader;
+  }
+
+  /** The nodes are known to be new, so they need not wait for the greeting of an older cluster. */
+  async found(): Promise<boolean> {
+    return (await this.#ask('POST', '/v1/init?minUptimeMs=0')) !== null;
+  }
+
+  async start(): Promise<void> {
+    await this.#node.launch();
+    this.#shouldRun = true;
+  }
+
+  async kill(): Promise<void> {
+    this.expectEnd();
+    if (this.#node.alive) await this.#node.kill9();
+  }
+
+  /** From now on, the end of the container is not a failure. An earlier failure is kept. */
+  expectEnd(): void {
+    this.#failure = this.failure;
+    this.#shouldRun = false;
+  }
+
+  async pause(): Promise<void> {
+    if (this.state === 'down') {
+      const hint = 'call restart(node) or heal() first';
+      throw new QuorateError('INVALID_ARGUMENT', `${this.id} was killed, so it cannot be paused`, {
+        details: { hint },
+      });
+    }
+    if (this.state === 'running') await this.#node.pause();
+  }
+
+  async resume(): Promise<void> {
+    await this.#node.resume();
+  }
+
+  /** Returns the body of a successful response, or null. Does not use `fetch`, which tests often replace. */
+  #ask(method: 'GET' | 'POST', target: string): Promise<string | null> {
+    const options = {
+      method,
+      agent: false,
+      timeout: RESPONSE_TIMEOUT_MS,
+      headers: { 'quorate-request': '1' },
+    };
+    return new Promise((resolve) => {
+      const sent = request(`http://${this.#controlAddress}${target}`, options, (response) => {
+        resolve(
+          text(response).then(
+            (body) => (response.statusCode === 200 ? body : null),
+            () => null,
+          ),
+        );
+      });
+      sent
+        .on('timeout', () => sent.destroy())
+        .on('error', () => resolve(null))
+        .end();
+    });
+  }
+}

@@ -1,0 +1,73 @@
+/** Starts a test cluster whose nodes run in this process. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { resolveForMachine } from '../../server/config/machine-memory.ts';
+import type { NodeSettings } from '../../server/config/settings.ts';
+import type { Backend, Hears } from '../backend.ts';
+import { Cluster } from '../cluster.ts';
+import type { TestCluster, TestClusterOptions, TestSettings } from '../contract.ts';
+import { checkOptions, type CheckedOptions } from '../options.ts';
+import { settleAll } from '../settle-all.ts';
+import { LocalMember } from './member.ts';
+
+/**
+ * Starts real nodes in this process, on free ports and with their data in a temporary folder. Resolves when all serve.
+ * Rejects with CONFIG_INVALID for an unknown or invalid option. Close the cluster with `await using` or `close()`.
+ */
+export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  const checked = checkOptions('startTestCluster', options);
+  const backend = new LocalBackend(checked, await mkdtemp(path.join(tmpdir(), 'quorate-test-')));
+  try {
+    await settleAll(backend.members.map((member) => member.openPorts()));
+    return await new Cluster(backend).start();
+  } catch (error) {
+    // The error of the start says more than one of the close.
+    await backend.close().catch(() => {});
+    throw error;
+  }
+}
+
+class LocalBackend implements Backend<LocalMember> {
+  readonly members: readonly LocalMember[];
+  readonly pollIntervalMs = 5;
+  readonly #settings: TestSettings;
+  readonly #folder: string;
+
+  constructor({ ids, settings }: CheckedOptions, folder: string) {
+    this.#settings = settings;
+    this.#folder = folder;
+    this.members = ids.map((id) => new LocalMember(id, (member) => this.#settingsOf(member)));
+  }
+
+  async found(): Promise<boolean> {
+    await this.members[0]?.found();
+    return true;
+  }
+
+  async setLinks(hears: Hears): Promise<void> {
+    const ids = this.members.map(({ id }) => id);
+    for (const member of this.members) member.cutOff(ids.filter((id) => !hears(member.id, id)));
+  }
+
+  async close(): Promise<void> {
+    try {
+      await settleAll(this.members.map((member) => member.close()));
+    } finally {
+      await rm(this.#folder, { recursive: true, force: true });
+    }
+  }
+
+  #settingsOf(member: LocalMember): NodeSettings {
+    const values = {
+      ...this.#settings,
+      id: member.id,
+      data: path.join(this.#folder, member.id),
+      cluster: 'test',
+      peers: Object.fromEntries(this.members.map(({ id, peerPort }) => [id, peerPort.address])),
+      client: member.clientAddress,
+      drills: true,
+    };
+    return resolveForMachine({ options: { name: 'the settings of startTestCluster', values } });
+  }
+}
