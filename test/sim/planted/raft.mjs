@@ -179,6 +179,15 @@ export const RAFT = [
     finder: { simulator: { snapshots: 'never' } },
   },
   {
+    name: 'raft-minority-commits',
+    effect:
+      'A leader counts one node too few as a majority. Cut off with one of four followers, it acknowledges writes that are then lost.',
+    file: 'src/raft/members/quorum.ts',
+    find: 'const reached = values[majoritySize(ids.length) - 1];',
+    replace: 'const reached = values[Math.max(0, majoritySize(ids.length) - 2)];',
+    finder: { simulator: { snapshots: 'never', load: 'light' } },
+  },
+  {
     name: 'raft-no-check-quorum',
     effect:
       'A leader without connections stays leader. It accepts reads and writes that it cannot answer until it is connected again.',

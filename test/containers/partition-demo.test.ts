@@ -1,0 +1,86 @@
+/** Runs examples/partition, which is `npm run demo:partition`, with short phases. */
+import { execFile } from 'node:child_process';
+import { cp, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+
+import { editsOf } from '../sim/planted/bug.mjs';
+import { BUGS } from '../sim/planted/bugs.mjs';
+import { Build } from '../support/planted/build.mjs';
+import { report } from '../support/report.ts';
+import { readText, ROOT } from '../tidy/repository.ts';
+
+const EXAMPLE = 'examples/partition/main.mjs';
+const FALLBACK = 'The five nodes run in this process instead.';
+const MINORITY_SERVED =
+  /FAILED: the minority acknowledged [1-9].*FAILED: \d+ of \d+ acknowledged writes are lost/su;
+/** With this address, testcontainers fails with every engine that it finds. */
+const WITHOUT_DOCKER = { TESTCONTAINERS_HOST_OVERRIDE: 'no..host' };
+const timeout = 240_000;
+
+test('the leader and a follower of five are cut off: they acknowledge nothing, a stale lock holder is refused, and no write is lost', {
+  tags: ['docker'],
+  timeout,
+}, async () => {
+  const { code, out } = await runDemo(ROOT);
+  report(out.replaceAll('\n', '\n    '));
+  expect(out).not.toContain(FALLBACK);
+  expectWholeStory(out);
+  expect(code).toBe(0);
+});
+
+test('without Docker, the demo says what to install, and tells the same story in its process', async () => {
+  const { code, out } = await runDemo(ROOT, WITHOUT_DOCKER);
+  expect(out).toContain('install and start Docker');
+  expect(out).toContain(FALLBACK);
+  expectWholeStory(out);
+  expect(code).toBe(0);
+});
+
+test('the demo fails if a planted bug lets the minority acknowledge writes', async () => {
+  const { code, out } = await runDemo(await packageWithBug(), WITHOUT_DOCKER);
+  expect(out).toMatch(MINORITY_SERVED);
+  expect(code).toBe(1);
+});
+
+test('the demo also fails with that bug in containers', { tags: ['docker', 'long'], timeout }, async () => {
+  const { code, out } = await runDemo(await packageWithBug());
+  expect(out).not.toContain(FALLBACK);
+  expect(out).toMatch(MINORITY_SERVED);
+  expect(code).toBe(1);
+});
+
+test('the demo has at most 150 lines, and imports only public entry points', () => {
+  const text = readText(EXAMPLE);
+  expect(text.trimEnd().split('\n').length).toBeLessThanOrEqual(150);
+  expect(text.match(/(?<= from ')(?!node:)[^']+/gu)).toEqual(['quorate', 'quorate/testing']);
+});
+
+function expectWholeStory(out: string): void {
+  expect(out).toMatch(/console: http:.*CUT: .*has elected.*FENCED.*HEALED: .*every guarantee held/su);
+  expect(out.match(/ ok: /gu)).toHaveLength(5);
+  expect(out.match(/^n\d {2}[L=.]+$/gmu)).toHaveLength(5);
+}
+
+function runDemo(root: string, env = {}): Promise<{ readonly code: number | null; readonly out: string }> {
+  return new Promise((resolve) => {
+    const options = { cwd: root, env: { ...process.env, ...env } };
+    const child = execFile(process.execPath, [EXAMPLE, '1'], options, (_, stdout, stderr) =>
+      resolve({ code: child.exitCode, out: stdout + stderr }),
+    );
+    onTestFinished(() => void child.kill('SIGKILL'));
+  });
+}
+
+/** Returns the folder of a copy of the package. */
+async function packageWithBug(): Promise<string> {
+  const build = await Build.edited(
+    BUGS.filter(({ name }) => name === 'raft-minority-commits').flatMap(editsOf),
+  );
+  onTestFinished(() => build.dispose());
+  const root = path.resolve(build.main, '../../..');
+  await cp(path.join(ROOT, EXAMPLE), path.join(root, EXAMPLE));
+  // The bundled command does not contain the edit.
+  await writeFile(path.join(root, 'dist/bin/quorate.js'), "import('../cli/main.js');");
+  return root;
+}
