@@ -13,7 +13,7 @@ const DEADLINE_MS = 2_000;
 const SLACK_MS = 300;
 
 testOverTrials(
-  'all nodes serve one store; an isolated leader is replaced, refuses in time, and rejoins',
+  'a leader that is cut off is replaced, refuses reads and writes within 2300 ms, and catches up after the repair',
   { tags: ['long'] },
   async (bound) => {
     await using cluster = await startCluster({ nodes: 3 });
@@ -30,7 +30,7 @@ testOverTrials(
     // Requests that had already reached the old leader may or may not take effect. Requests from now on must.
     await waitFor('another leader', async () => ((await cluster.leader()) === old ? undefined : true));
     await db.put('during', 'two');
-    report(`the others went on after ${milliseconds(performance.now() - since)}`);
+    report(`the majority accepted a write after ${milliseconds(performance.now() - since)}`);
     await expectRejection(bound, () => alone.put('lost', 'never', { timeoutMs: DEADLINE_MS }));
     await expectRejection(bound, () => alone.get('before', { timeoutMs: DEADLINE_MS }));
 
@@ -43,6 +43,7 @@ testOverTrials(
       return mine.revision === theirs.revision && mine.digest === theirs.digest ? true : undefined;
     });
     expect((await alone.get('during'))?.text()).toBe('two');
+    expect(await alone.get('lost')).toBeUndefined();
     const last = await cluster.leader();
     const { term: lastTerm } = await cluster.status(last);
     bound(() => expect([last.id, lastTerm], 'leader and term after the repair').toEqual([leader.id, term]));
@@ -80,7 +81,8 @@ async function expectRejection(bound: Bound, call: () => Promise<unknown>): Prom
     (thrown: unknown) => thrown,
   );
   const elapsedMs = performance.now() - since;
-  if (!QuorateError.is(error)) throw new Error('a minority decided', { cause: error });
-  report(`the one cut off: ${error.code} (${error.outcome}) after ${milliseconds(elapsedMs)}`);
+  if (!QuorateError.is(error)) throw new Error('the old leader served a request', { cause: error });
+  expect(['NO_QUORUM', 'TIMEOUT']).toContain(error.code);
+  report(`the old leader refused with ${error.code} (${error.outcome}) after ${milliseconds(elapsedMs)}`);
   bound(() => expect(elapsedMs).toBeLessThan(DEADLINE_MS + SLACK_MS));
 }

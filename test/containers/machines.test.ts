@@ -40,8 +40,9 @@ test('a node with a full disk ends and restarts when there is space, and a wiped
   const direct = await cluster.connect({ only: [victim], discover: false });
   expect((await direct.get('during'))?.text()).toBe('two');
 
+  await cluster.kill9(victim);
+  expect(await readdir(await cluster.dataDirectory(victim))).not.toEqual([]);
   await cluster.wipe(victim);
-  expect((await proofOf(cluster, victim)).state).toBe('down');
   expect(await readdir(await cluster.dataDirectory(victim))).toEqual([]);
   await waitFor('the others go on', async () => await db.put('after', 'three'));
 });

@@ -8,7 +8,7 @@ import { lostPuts, PutLoad } from '../support/put-load.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { startCluster } from './support/cluster.ts';
 
-test('two of four nodes recover without a loss; the other two stop when the network heals, and rejoin', {
+test('four nodes are split in halves: `quorate recover` on one half loses no write, and the other half rejoins', {
   tags: ['long'],
   timeout: 240_000,
 }, async () => {

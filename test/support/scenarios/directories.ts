@@ -35,7 +35,7 @@ export const lyingDisk: Scenario = {
     stage.proveFaults(2);
     const sinceMs = stage.now;
     await stage.cluster.restart(follower);
-    stage.measureMs('it served again after', stage.now - sinceMs, { atMost: BACK_WITHIN_MS });
+    stage.measureMs('the node served again after', stage.now - sinceMs, { atMost: BACK_WITHIN_MS });
   },
 };
 
@@ -94,7 +94,7 @@ export const directoryDeleted: Scenario = {
     stage.proveFaults(1);
     const sinceMs = stage.now;
     await node.start();
-    stage.measureMs('it served again after', stage.now - sinceMs, { atMost: BACK_WITHIN_MS });
+    stage.measureMs('the node served again after', stage.now - sinceMs, { atMost: BACK_WITHIN_MS });
   },
 };
 
@@ -146,7 +146,7 @@ export const compactionUnderReads: Scenario = {
   ...usual,
   row: 54,
   name: 'a follower compacts its log again and again while clients read from it',
-  promise: 'every read is correct, and no write takes longer than E',
+  promise: 'every read is correct, and no write takes longer than 600 ms',
   needs,
   load,
   async play(stage) {
@@ -164,7 +164,7 @@ export const compactionUnderReads: Scenario = {
     );
     stage.prove('the log was compacted', () => compactedTo > before);
     await stage.pass(1_000);
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
   },
 };
 
@@ -190,8 +190,8 @@ async function damageAndRestart(
   stage.proveFaults(1);
   const startedMs = stage.now;
   await node.start();
-  stage.measureMs('it served again after', stage.now - startedMs, { atMost: BACK_WITHIN_MS });
-  stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
+  stage.measureMs('the node served again after', stage.now - startedMs, { atMost: BACK_WITHIN_MS });
+  stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
   if (sentence !== undefined) stage.prove(`it said: ${sentence}`, () => says(node, sentence));
 }
 

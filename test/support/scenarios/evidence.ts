@@ -29,7 +29,7 @@ export async function keepEvidence(
     await writeFile(path.join(folder, `${node.id}.log`), (await cluster.said(node)).join('\n'));
   }
   await writeFile(path.join(folder, 'complaints.txt'), faultsIn(report).join('\n'));
-  process.stderr.write(`evidence of row ${report.scenario.row}: ${folder}\n`);
+  process.stderr.write(`the logs and the history of this run: ${folder}\n`);
   return folder;
 }
 

@@ -17,7 +17,7 @@ const APART_MS = 50;
 export const tooMuch: Scenario = {
   row: 59,
   name: 'values, keys and pages beyond the limits, beside one hot key',
-  promise: 'refused with an error code, and other requests take no longer than E',
+  promise: 'refused with an error code, and other requests take no longer than 600 ms',
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -35,7 +35,7 @@ export const tooMuch: Scenario = {
         (code) => rejections.filter((each) => each === code).length === ROUNDS,
       ),
     );
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };
@@ -73,7 +73,7 @@ export const nonsense: Scenario = {
     });
     // The attacker runs in this process, and so do the proxies between the nodes. So an election does not have to be
     // the nodes' fault.
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: 3 * E_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: 3 * E_MS });
     await stage.pass(500);
   },
 };
@@ -81,7 +81,7 @@ export const nonsense: Scenario = {
 export const atOnce: Scenario = {
   row: 62,
   name: 'at once: a node killed, one paused, clocks jumping, links lossy, and a one-way cut',
-  promise: 'no violation; service within 30 s of the repair',
+  promise: 'no write is lost and no read is stale; service within 30000 ms of the repair',
   nodes: 5,
   needs: ['kill9', 'restart', 'pause', 'clockJump', 'lose', 'oneWay'],
   minOperations: 60,
@@ -106,7 +106,9 @@ export const atOnce: Scenario = {
     await stage.pass(800);
     const sinceMs = stage.now;
     await cluster.heal();
-    stage.measureMs('served after the heal in', await stage.servedAfter(sinceMs), { atMost: 30_000 });
+    stage.measureMs('every node served after the repair in', await stage.allServedAfter(sinceMs), {
+      atMost: 30_000,
+    });
     await stage.pass(1_000);
   },
 };

@@ -87,8 +87,8 @@ export class LeaseAudit {
   async end(minEnds: number): Promise<void> {
     this.#open = false;
     await Promise.all(this.#holding);
-    this.#stage.measure('leases that ended', this.#ends, { atLeast: minEnds });
-    this.#stage.measureMs('latest end, after its time', this.#latestMs, { atMost: MAX_LATE_MS });
+    this.#stage.measure('leases that expired', this.#ends, { atLeast: minEnds });
+    this.#stage.measureMs('longest delay of an expiry', this.#latestMs, { atMost: MAX_LATE_MS });
   }
 
   async #hold(place: number): Promise<void> {

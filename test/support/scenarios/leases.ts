@@ -19,7 +19,7 @@ const DRIFT_MS = 6_000;
 export const clockDrifts: Scenario = {
   row: 27,
   name: "the leader's clocks run at two thirds, then a follower's one and a half times as fast, monotonic ones too",
-  promise: 'no lease ends early; late by at most half its time, a failover and 1 s; no change of leader',
+  promise: 'no lease ends early; none is later than half its TTL and 2200 ms; no change of leader',
   nodes: 3,
   needs: ['clockDrift'],
   minOperations: 100,
@@ -42,14 +42,16 @@ export const clockDrifts: Scenario = {
 export const leasesAcrossFailover: Scenario = {
   row: 29,
   name: `kill -9 of the leader ${EPSILON_MS} ms before ${TOGETHER} leases end, ${KILLS} times, beside one that is kept alive`,
-  promise:
-    'none ends early, and all within a failover and 1 s of their time; the one that is kept alive is not lost',
+  promise: 'no lease expires early or more than 2200 ms late; the one that is kept alive keeps its key',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 100,
   async play(stage) {
     const db = await stage.cluster.connect({ timeoutMs: 3_000 });
     const kept = await db.lease({ ttlMs: 2 * TTL_MS });
+    const keeper = stage.client({ name: 'keeper', timeoutMs: 3_000, sessions: true });
+    await keeper.ask({ type: 'write', operation: putWith(kept.id, 'audit/kept') });
+    await keeper.close();
     const audit = await LeaseAudit.begin(stage, { holders: 0 });
     for (let kill = 0; kill < KILLS; kill += 1) {
       const leader = await stage.cluster.leader();
@@ -64,8 +66,8 @@ export const leasesAcrossFailover: Scenario = {
     stage.proveKills(KILLS);
     if (kept.lost.aborted)
       stage.complain(`the lease that was kept alive is lost: ${String(kept.lost.reason)}`);
-    stage.require('keys of the lease that is kept alive', (await db.leases.get(kept.id))?.keyCount ?? -1, {
-      atLeast: 0,
+    stage.require('keys of the lease that is kept alive', (await db.leases.get(kept.id))?.keyCount ?? 0, {
+      atLeast: 1,
     });
     await kept.revoke();
   },
@@ -73,8 +75,8 @@ export const leasesAcrossFailover: Scenario = {
 
 export const leasesUnderAll: Scenario = {
   row: 64,
-  name: 'leases while leaders are killed, stopped for 1.5 s, and moved by an hour, in turns',
-  promise: 'none ends early, and all within their time, the failovers in it and 1 s',
+  name: 'leases while leaders are killed, stopped for 1500 ms, and moved by an hour, in turns',
+  promise: 'no lease expires early or more than 2200 ms late, plus 1200 ms for each further failover',
   nodes: 3,
   needs: ['kill9', 'restart', 'pause', 'resume', 'clockJump'],
   minOperations: 200,
@@ -124,7 +126,7 @@ const KEY_EVERY = 10;
 export const leasesTogether: Scenario = {
   row: 65,
   name: `${CROWD} leases, each tenth with a key, that end in the same moment`,
-  promise: 'no write waits longer than E, and all are gone within a failover and 1 s',
+  promise: 'no write waits longer than 600 ms, and all expire within 2200 ms',
   nodes: 3,
   needs: [],
   minOperations: 100,
@@ -155,8 +157,8 @@ export const leasesTogether: Scenario = {
     const sinceMs = endMs - 100;
     await stage.pass(endMs - stage.now);
     while (await someLease(db)) await stage.pass(20);
-    stage.measureMs('all gone after', stage.now - endMs, { atMost: MAX_LATE_MS });
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
+    stage.measureMs('all leases expired after', stage.now - endMs, { atMost: MAX_LATE_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
     stage.require('keys after', await keysOfCrowd(db), { atMost: 0 });
   },
 };

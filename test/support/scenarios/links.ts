@@ -16,7 +16,7 @@ const SILENCE_MS = 1_000;
 
 export const flapping: Scenario = {
   row: 21,
-  name: 'the link between leader and one follower flaps, 0.7 s down and 0.7 s up',
+  name: 'the link between leader and one follower flaps, 700 ms down and 700 ms up',
   promise: 'at least 90 % of the seconds have acknowledged writes',
   nodes: 3,
   needs: ['flap'],
@@ -34,8 +34,8 @@ export const flapping: Scenario = {
 
 export const lossy: Scenario = {
   row: 22,
-  name: '20 % loss on all links',
-  promise: 'no violation; at least 20 % of the throughput; at most one election',
+  name: 'all links lose 20 % of their packets',
+  promise: 'no write is lost and no read is stale; at least 20 % of the throughput; at most one election',
   nodes: 3,
   needs: ['lose'],
   minOperations: 60,
@@ -48,14 +48,17 @@ export const lossy: Scenario = {
     stage.measurePercent('throughput', (lossyRate / usual) * 100, { atLeast: 20 });
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 1 });
     await stage.cluster.heal();
-    stage.measureMs('served after the heal in', await stage.servedAfter(stage.now), { atMost: 2 * E_MS });
+    stage.measureMs('every node served after the repair in', await stage.allServedAfter(stage.now), {
+      atMost: 2 * E_MS,
+    });
   },
 };
 
 export const slow: Scenario = {
   row: 23,
   name: 'a round trip of 200 ± 100 ms',
-  promise: 'no violation; a write takes at most a few round trips; no election after the first seconds',
+  promise:
+    'no write is lost and no read is stale; a write takes at most a few round trips; no election after the first seconds',
   nodes: 3,
   needs: ['delay'],
   minOperations: 30,
@@ -73,7 +76,7 @@ export const slow: Scenario = {
 export const narrow: Scenario = {
   row: 23,
   name: '1 Mbit/s on all links',
-  promise: 'no violation; writes continue without an election',
+  promise: 'no write is lost and no read is stale; writes continue without an election',
   nodes: 3,
   needs: ['throttle'],
   // Enough bytes to make the links the bottleneck.
@@ -108,14 +111,16 @@ export const late: Scenario = {
       await stage.cluster.heal();
       await stage.pass(SILENCE_MS - 200);
     }
-    stage.measureMs('served after the last in', await stage.servedAfter(stage.now), { atMost: 2 * E_MS });
+    stage.measureMs('every node served after the repair in', await stage.allServedAfter(stage.now), {
+      atMost: 2 * E_MS,
+    });
   },
 };
 
 export const cutMidFrame: Scenario = {
   row: 25,
   name: `connections reset inside a frame, ${CUTS} times`,
-  promise: 'nothing is applied partially, and each link is connected again within E',
+  promise: 'nothing is applied partially, and each link is connected again within 600 ms',
   nodes: 3,
   needs: ['throttle', 'cut'],
   minOperations: 60,
@@ -140,7 +145,7 @@ export const halfOpen: Scenario = {
   row: 25,
   name: 'a half-open connection between leader and follower',
   promise:
-    'both nodes close it after ten to twelve heartbeats, and are connected again within E of the repair',
+    'both nodes close it after ten to twelve heartbeats, and are connected again within 600 ms of the repair',
   nodes: 3,
   needs: ['halfOpen'],
   minOperations: 60,
@@ -149,9 +154,13 @@ export const halfOpen: Scenario = {
     const [follower] = stage.some(followers, 1);
     await stage.cluster.halfOpen(link(leader, follower));
     stage.proveApart([leader], [follower]);
-    stage.measureMs('found dead after', await stage.untilLinked(leader, follower, false), {
-      atMost: SILENCE_MS,
-    });
+    stage.measureMs(
+      'the leader closed the connection after',
+      await stage.untilLinked(leader, follower, false),
+      {
+        atMost: SILENCE_MS,
+      },
+    );
     await stage.pass(SECOND_MS);
     await stage.cluster.heal();
     stage.measureMs('linked again after', await stage.untilLinked(leader, follower, true), { atMost: E_MS });

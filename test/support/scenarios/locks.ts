@@ -21,7 +21,8 @@ const CALL_MS = 3_000;
 export const holderPaused: Scenario = {
   row: 30,
   name: 'the holder of a lock is stopped past its time, and then writes',
-  promise: 'another holds the lock after a failover and 1 s at most, and the store refuses the stale token',
+  promise:
+    'another client holds the lock at most 2200 ms after its TTL, and the store refuses the stale token',
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -40,7 +41,9 @@ export const holderPaused: Scenario = {
     if (token === null || token <= stale) throw new Error(`token ${token} is not above ${stale}`);
     const write = guardedPut(token, 'second');
     while (revisionOf(await client.ask({ type: 'write', operation: write })) === null) await stage.pass(20);
-    stage.measureMs('another has it after', stage.now - pausedMs, { atMost: TTL_MS + MAX_LATE_MS });
+    stage.measureMs('another client held the lock after', stage.now - pausedMs, {
+      atMost: TTL_MS + MAX_LATE_MS,
+    });
 
     first.resume();
     const rejection = await first.write(stale, 'stale');

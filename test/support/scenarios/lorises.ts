@@ -40,7 +40,7 @@ export const lorises: Scenario = {
   row: 61,
   name: `${EACH * KINDS.length} slow lorises on each port of the leader, behind TLS: in TCP, in TLS and in the header of HTTP`,
   promise:
-    'each is closed within 6 s of the first byte of its step, or of connecting if it is silent, and neither peers nor clients notice',
+    'each is closed within 6000 ms of the first byte of its step, or of connecting if it is silent, and neither peers nor clients notice',
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -57,8 +57,8 @@ export const lorises: Scenario = {
     );
     const staysMs = await Promise.all(stays);
     stage.prove('slow connections were open', () => Math.max(...staysMs) > E_MS);
-    stage.measureMs('the longest stay', Math.max(...staysMs), { atMost: GONE_MS });
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
+    stage.measureMs('longest life of a slow connection', Math.max(...staysMs), { atMost: GONE_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };

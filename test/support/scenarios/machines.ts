@@ -14,7 +14,8 @@ const EXIT_UNHEALTHY = 7;
 export const clocksJump: Scenario = {
   row: 26,
   name: 'all wall clocks jump by an hour, forth and back, ten times a second',
-  promise: 'no effect at all: no change of leader, no write waits longer than E, no lease ends early or late',
+  promise:
+    'no effect at all: no change of leader, no write waits longer than 600 ms, no lease ends early or late',
   nodes: 3,
   needs: ['clockJump'],
   minOperations: 60,
@@ -31,14 +32,14 @@ export const clocksJump: Scenario = {
     }
     stage.proveFaults(STROBES);
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
     await audit.end(6);
   },
 };
 
 export const suspended: Scenario = {
   row: 28,
-  name: 'the machine of the leader is suspended for 2 s and wakes an hour later by its wall clock',
+  name: 'the machine of the leader is suspended for 2000 ms and wakes an hour later by its wall clock',
   promise: 'no stale read: reads confirm a quorum, and trust no clock; no lease ends early or late',
   nodes: 3,
   needs: ['pause', 'resume', 'clockJump'],
@@ -53,7 +54,7 @@ export const suspended: Scenario = {
     await stage.cluster.clockJump(leader, HOUR_MS);
     stage.provePauses(1);
     stage.proveFaults(1);
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
     await stage.pass(2_000 - (stage.now - sinceMs));
     await stage.cluster.resume(leader);
     await stage.pass(1_000);
@@ -67,7 +68,7 @@ export const disksFill: Scenario = {
   row: 31,
   name: 'the disks of all nodes fill up, one after the other, and then there is space again',
   promise:
-    'another leads for a leader that is short; before a disk is full, puts are refused, deletes go on; puts are back within 10 s of space',
+    'another leads for a leader that is short; before a disk is full, puts are refused, deletes go on; puts are back within 10000 ms of space',
   nodes: 3,
   needs: ['fillDisk'],
   minOperations: 60,
@@ -76,9 +77,9 @@ export const disksFill: Scenario = {
     const { leader, followers } = await stage.roles();
     const sinceMs = stage.now;
     await stage.cluster.fillDisk(leader, 64 * MIB);
-    stage.measureMs('another led after', await stage.ledByAnother(sinceMs, leader), { atMost: 4_000 });
+    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), { atMost: 4_000 });
     await stage.pass(500);
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
 
     for (const node of followers) await stage.cluster.fillDisk(node, 64 * MIB);
     stage.proveFaults(3);
@@ -109,8 +110,8 @@ function isPut({ operation }: Recorded): boolean {
 
 export const syncFails: Scenario = {
   row: 32,
-  name: 'EIO on a sync of the leader',
-  promise: 'the process ends with its exit code and syncs nothing again; served within 3 E',
+  name: "a sync of the leader's disk fails with EIO",
+  promise: 'the process ends with its exit code and syncs nothing again; served within 1800 ms',
   nodes: 3,
   needs: ['failSync', 'restart'],
   minOperations: 60,
@@ -123,25 +124,28 @@ export const syncFails: Scenario = {
     stage.prove(`${leader.id} ended with ${EXIT_UNHEALTHY}`, (_, { nodes }) =>
       nodes.some(({ id, exitCode }) => id === leader.id && exitCode === EXIT_UNHEALTHY),
     );
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
     await stage.pass(1_500);
   },
 };
 
 export const syncStalls: Scenario = {
   row: 33,
-  name: 'a sync of the leader takes 3 s',
-  promise: 'never two leaders; the others take over within 3 E',
+  name: 'a sync of the leader takes 3000 ms',
+  promise: 'no term has two leaders; another node leads and serves within 3000 ms',
   nodes: 3,
   needs: ['stallSync'],
   minOperations: 40,
   async play(stage) {
     const { leader } = await stage.roles();
+    const sinceMs = stage.now;
     await stage.cluster.stallSync(leader, 3_000);
     stage.proveFaults(1);
-    await stage.pass(100);
-    const sinceMs = stage.now;
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
+    // A leader waits three election timeouts for its disk, and then the others need an election.
+    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), {
+      atMost: 5 * E_MS,
+    });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 5 * E_MS });
     await stage.pass(3_000);
     await stage.cluster.heal();
     await stage.pass(1_000);
@@ -165,8 +169,8 @@ export const slowFollower: Scenario = {
     await stage.pass(4_000);
     const before = slowestWrites(stage.recorded, soundMs, sinceMs);
     const meanwhile = slowestWrites(stage.recorded, sinceMs, stage.now);
-    stage.measureMs('1 of 100 writes took longer than, before', before);
-    stage.measureMs('and meanwhile', meanwhile, { atMost: 1.5 * before });
+    stage.measureMs('99th percentile of writes before the fault', before);
+    stage.measureMs('99th percentile of writes during the fault', meanwhile, { atMost: 1.5 * before });
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };
@@ -194,7 +198,7 @@ export const powerCutAll: Scenario = {
     stage.proveFaults(nodes.length);
     const sinceMs = stage.now;
     await Promise.all(nodes.map((node) => stage.cluster.restart(node)));
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 10_000 });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 10_000 });
     await stage.untilMoreOperations(60);
   },
 };

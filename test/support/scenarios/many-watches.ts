@@ -76,15 +76,17 @@ export const stalledWatcher: Scenario = {
 
     const calm = percentile(hearingMs(stage, heardAt, calmMs, deafMs), 0.99);
     const deaf = percentile(hearingMs(stage, heardAt, deafMs, stage.now), 0.99);
-    stage.measureMs('others heard within, at the 99th percentile, before', calm);
-    stage.measureMs('and beside it', deaf, { atMost: SLOWER * calm });
+    stage.measureMs('99th percentile of the delay of other watches before the fault', calm);
+    stage.measureMs('99th percentile of the delay of other watches during the fault', deaf, {
+      atMost: SLOWER * calm,
+    });
   },
 };
 
 export const idleCrowd: Scenario = {
   row: 56,
   name: `${CONNECTIONS} idle connections with ${CONNECTIONS * WATCHES_EACH} watches on one node`,
-  promise: `at most ${MAX_KIB_EACH} KiB each; heartbeats on time, no write waits longer than E; each hears what is its own`,
+  promise: `at most ${MAX_KIB_EACH} KiB each; heartbeats on time, no write waits longer than 600 ms; each hears what is its own`,
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -110,7 +112,7 @@ export const idleCrowd: Scenario = {
       stage.complain(`${told.size} of them were written to, and ${heard.length} have heard something`);
     if (ended.length > 0) stage.complain(`${ended.length} were given up: ${ended[0]}`);
     stage.prove('somebody was told', () => heard.length > 0);
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
   },
 };

@@ -96,17 +96,20 @@ export const settingMismatches: Scenario = {
   minOperations: 30,
   async play(stage) {
     const cluster = processesOf(stage);
-    const { leader, followers } = await stage.roles();
+    const { followers } = await stage.roles();
     const [follower] = stage.some(followers, 1);
     await cluster.stop(follower);
     await cluster.node(follower.id).startWith(['--max-election-timeout-ms', '700']);
-    await waitFor('the leader names the setting', async () => {
-      const { settingMismatches: named } = await cluster.status(leader);
-      return named.some((each) => each.includes('maxElectionTimeoutMs')) ? true : undefined;
-    });
-    const { settingMismatches: named } = await cluster.status(leader);
-    stage.prove(`${leader.id} says so`, () => named.length > 0);
-    await stage.servedAfter(stage.now);
+    for (const node of cluster.nodes) {
+      await waitFor(`${node.id} names the setting`, async () => {
+        const { settingMismatches: named } = await cluster.status(node);
+        return named.some((each) => each.includes('maxElectionTimeoutMs')) ? true : undefined;
+      });
+    }
+    stage.prove(`${follower.id} was restarted`, (_, { nodes }) =>
+      nodes.some(({ id, starts }) => id === follower.id && starts > 1),
+    );
+    await stage.allServedAfter(stage.now);
     await cluster.stop(follower);
     await cluster.restart(follower);
   },

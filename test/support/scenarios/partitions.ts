@@ -9,9 +9,9 @@ const CUT_MS = 3_000;
 
 export const leaderIsolated: Scenario = {
   row: 10,
-  name: 'the leader isolated',
+  name: 'the leader is cut off from both followers',
   promise:
-    'it acknowledges nothing and steps down within 2 E; the others serve within 2 E, and all nodes within 2 E of the repair',
+    'it acknowledges nothing and steps down within 1200 ms; the others serve within 1200 ms, and all nodes within 1200 ms of the repair',
   nodes: 3,
   needs: ['isolate'],
   minOperations: 60,
@@ -21,9 +21,13 @@ export const leaderIsolated: Scenario = {
     await stage.cluster.isolate(leader);
     const cutMs = stage.now;
     stage.proveApart([leader], followers);
-    stage.measureMs('another led after', await stage.ledByAnother(sinceMs, leader), { atMost: 2 * E_MS });
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
-    stage.measureMs('stepped down after', await stage.steppedDown(sinceMs, leader), { atMost: 2 * E_MS });
+    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), {
+      atMost: 2 * E_MS,
+    });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
+    stage.measureMs('the old leader stepped down after', await stage.steppedDown(sinceMs, leader), {
+      atMost: 2 * E_MS,
+    });
     await minorityRejects(stage, [leader], cutMs);
     await healed(stage);
   },
@@ -32,7 +36,8 @@ export const leaderIsolated: Scenario = {
 export const leaderInMinority: Scenario = {
   row: 11,
   name: 'the leader in a minority of two of five',
-  promise: 'the minority refuses reads and writes in time and never hangs; the majority serves within 2 E',
+  promise:
+    'the minority refuses reads and writes in time and never hangs; the majority serves within 1200 ms',
   nodes: 5,
   needs: ['partition'],
   minOperations: 60,
@@ -44,7 +49,7 @@ export const leaderInMinority: Scenario = {
     await stage.cluster.partition(minority, majority);
     const cutMs = stage.now;
     stage.proveApart(minority, majority);
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
     await minorityRejects(stage, minority, cutMs);
     await healed(stage);
   },
@@ -52,8 +57,8 @@ export const leaderInMinority: Scenario = {
 
 export const noMajority: Scenario = {
   row: 12,
-  name: 'no majority anywhere: 2 / 2 / 1',
-  promise: 'no acknowledgements; service within 2 E of the repair',
+  name: 'five nodes are split into groups of two, two and one',
+  promise: 'no acknowledgements; service within 1200 ms of the repair',
   nodes: 5,
   needs: ['partition'],
   minOperations: 40,
@@ -70,8 +75,8 @@ export const noMajority: Scenario = {
 
 export const leaderDeaf: Scenario = {
   row: 13,
-  name: 'one way: the leader sends and receives nothing',
-  promise: 'it steps down within 2 E (CheckQuorum), and another leads',
+  name: 'the leader can send, but receives nothing',
+  promise: 'it steps down within 1200 ms, and writes resume within 1800 ms',
   nodes: 3,
   needs: ['oneWay'],
   minOperations: 60,
@@ -81,8 +86,10 @@ export const leaderDeaf: Scenario = {
     for (const follower of followers) await stage.cluster.oneWay(leader, follower);
     const cutMs = stage.now;
     stage.proveStopped(followers, [leader]);
-    stage.measureMs('stepped down after', await stage.steppedDown(sinceMs, leader), { atMost: 2 * E_MS });
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
+    stage.measureMs('the old leader stepped down after', await stage.steppedDown(sinceMs, leader), {
+      atMost: 2 * E_MS,
+    });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
     await minorityRejects(stage, [leader], cutMs);
     await healed(stage);
   },
@@ -90,8 +97,8 @@ export const leaderDeaf: Scenario = {
 
 export const leaderMute: Scenario = {
   row: 14,
-  name: 'one way: the leader receives and sends nothing',
-  promise: 'another leads within 3 E, and the two never serve at once',
+  name: 'the leader can receive, but all that it sends is lost',
+  promise: 'another leads within 1800 ms, and the two never serve at once',
   nodes: 3,
   needs: ['oneWay'],
   minOperations: 60,
@@ -101,8 +108,10 @@ export const leaderMute: Scenario = {
     for (const follower of followers) await stage.cluster.oneWay(follower, leader);
     const cutMs = stage.now;
     stage.proveStopped([leader], followers);
-    stage.measureMs('another led after', await stage.ledByAnother(sinceMs, leader), { atMost: 3 * E_MS });
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
+    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), {
+      atMost: 3 * E_MS,
+    });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
     await minorityRejects(stage, [leader], cutMs);
     await healed(stage);
   },
@@ -111,7 +120,7 @@ export const leaderMute: Scenario = {
 export const bridged: Scenario = {
   row: 15,
   name: 'two halves joined by one node',
-  promise: 'one stable leader: at most one change, and writes continue within 5 E',
+  promise: 'one stable leader: at most one change, and writes continue within 3000 ms',
   nodes: 5,
   needs: ['bridge'],
   minOperations: 60,
@@ -132,8 +141,8 @@ export const bridged: Scenario = {
 
 export const inRing: Scenario = {
   row: 16,
-  name: 'a ring: each node sees another majority',
-  promise: 'no violation, and a stable leader within 5 E',
+  name: 'each of five nodes reaches only its two neighbours in a ring',
+  promise: 'writes resume within 3000 ms, and then the leader stays',
   nodes: 5,
   needs: ['ring'],
   minOperations: 60,
@@ -148,10 +157,11 @@ export const inRing: Scenario = {
   },
 };
 
+/** The quorum loss of Ng, Haridi and Carbone, "Omni-Paxos", §2. */
 export const quorumLost: Scenario = {
   row: 17,
-  name: 'Omni-Paxos quorum loss: everybody hears only A, and C leads',
-  promise: 'C steps down, and A leads and serves within 4 E',
+  name: 'all links fail except those of one follower',
+  promise: 'that follower leads and serves within 2400 ms',
   nodes: 5,
   needs: ['partition'],
   minOperations: 60,
@@ -161,16 +171,17 @@ export const quorumLost: Scenario = {
     const sinceMs = stage.now;
     await stage.cluster.partition(...[leader, ...rest].map((node) => [a, node]));
     stage.proveApart([leader], rest);
-    stage.measureMs('A led after', await stage.ledBy(sinceMs, a), { atMost: 4 * E_MS });
+    stage.measureMs('that follower led after', await stage.ledBy(sinceMs, a), { atMost: 4 * E_MS });
     await stable(stage, sinceMs, { servedWithinMs: 4 * E_MS, maxChanges: 2 });
     await healed(stage);
   },
 };
 
+/** The constrained election of the same paper. */
 export const constrainedElection: Scenario = {
   row: 18,
-  name: 'Omni-Paxos constrained election: C is gone, all others hear only A, and A is behind',
-  promise: 'A fetches the missing entries, and leads and serves within 4 E',
+  name: 'the leader is cut off, and the others reach only one follower, whose log is behind',
+  promise: 'that follower fetches the missing entries, and leads and serves within 2400 ms',
   nodes: 5,
   needs: ['partition'],
   minOperations: 60,
@@ -185,7 +196,7 @@ export const constrainedElection: Scenario = {
     const sinceMs = stage.now;
     await stage.cluster.partition(...rest.map((node) => [a, node]));
     stage.proveApart([leader], rest);
-    stage.measureMs('A led after', await stage.ledBy(sinceMs, a), { atMost: 4 * E_MS });
+    stage.measureMs('that follower led after', await stage.ledBy(sinceMs, a), { atMost: 4 * E_MS });
     await stable(stage, sinceMs, { servedWithinMs: 4 * E_MS, maxChanges: 2 });
     await healed(stage);
   },
@@ -193,7 +204,7 @@ export const constrainedElection: Scenario = {
 
 export const chained: Scenario = {
   row: 19,
-  name: 'a chain of three: the leader and C do not hear each other, both hear A',
+  name: 'the link between the leader and one of two followers is cut',
   promise: 'at most one change of leader, and writes continue',
   nodes: 3,
   needs: ['chain'],
@@ -212,7 +223,7 @@ export const chained: Scenario = {
 export const rejoined: Scenario = {
   row: 20,
   name: 'a follower back after a long isolation',
-  promise: 'no change of leader (PreVote)',
+  promise: 'no change of leader',
   nodes: 3,
   needs: ['isolate'],
   minOperations: 80,
@@ -236,11 +247,13 @@ async function minorityRejects(stage: Stage, nodes: readonly FaultNode[], cutMs:
   await stage.requireRejections(nodes, cutMs, stage.now);
 }
 
-/** After the network is repaired, the clients of every node must be served within 2 E. */
+/** After the network is repaired, the clients of every node must be served within two election timeouts. */
 async function healed(stage: Stage): Promise<void> {
   const sinceMs = stage.now;
   await stage.cluster.heal();
-  stage.measureMs('served after the heal in', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
+  stage.measureMs('every node served after the repair in', await stage.allServedAfter(sinceMs), {
+    atMost: 2 * E_MS,
+  });
   await stage.pass(2 * E_MS);
 }
 
@@ -255,10 +268,12 @@ async function stable(
   sinceMs: number,
   { servedWithinMs, maxChanges }: Stability,
 ): Promise<void> {
-  stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: servedWithinMs });
+  stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: servedWithinMs });
   const settledMs = stage.now + E_MS;
   await stage.pass(E_MS + CUT_MS);
   stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: maxChanges });
-  stage.measure('changes once settled', stage.trace.termsLedAfter(settledMs), { atMost: 0 });
-  stage.measureMs('longest gap once settled', stage.gapSince(settledMs), { atMost: 2 * E_MS });
+  stage.measure('leader changes after writes resumed', stage.trace.termsLedAfter(settledMs), { atMost: 0 });
+  stage.measureMs('longest time without a write after writes resumed', stage.gapSince(settledMs), {
+    atMost: 2 * E_MS,
+  });
 }

@@ -10,7 +10,7 @@ const CRASH_POINTS = 6;
 export const followerKilled: Scenario = {
   row: 1,
   name: 'kill -9 of a follower',
-  promise: 'no write takes longer than E',
+  promise: 'no write takes longer than 600 ms',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 60,
@@ -21,7 +21,7 @@ export const followerKilled: Scenario = {
     await stage.cluster.kill9(follower);
     stage.proveKills(1);
     await stage.pass(1_500);
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: E_MS });
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
     await stage.cluster.restart(follower);
     await stage.pass(500);
@@ -31,7 +31,7 @@ export const followerKilled: Scenario = {
 export const leaderKilled: Scenario = {
   row: 2,
   name: 'kill -9 of the leader',
-  promise: 'no acknowledged write lost; served again within 3 E',
+  promise: 'no acknowledged write lost; served again within 1800 ms',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 60,
@@ -40,7 +40,7 @@ export const leaderKilled: Scenario = {
     const sinceMs = stage.now;
     await stage.cluster.kill9(leader);
     stage.proveKills(1);
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
     await stage.pass(500);
     await stage.cluster.restart(leader);
     await stage.pass(500);
@@ -50,7 +50,7 @@ export const leaderKilled: Scenario = {
 export const allKilled: Scenario = {
   row: 3,
   name: 'kill -9 of all, and a restart',
-  promise: 'no acknowledged write lost; ready within 5 s of the last start',
+  promise: 'no acknowledged write lost; ready within 5000 ms of the last start',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 40,
@@ -60,7 +60,7 @@ export const allKilled: Scenario = {
     stage.proveKills(nodes.length);
     const sinceMs = stage.now;
     await Promise.all(nodes.map((node) => stage.cluster.restart(node)));
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 5_000 });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 5_000 });
     await stage.untilMoreOperations(60);
   },
 };
@@ -93,7 +93,7 @@ export const crashedAtEachSync: Scenario = {
 export const crashLoop: Scenario = {
   row: 5,
   name: `a node that crashes ${KILLS_IN_THE_LOOP} times in a row`,
-  promise: 'at most one new term per crash, and no interruption longer than 3 E',
+  promise: 'at most one new term per crash, and no interruption longer than 1800 ms',
   nodes: 3,
   needs: ['kill9', 'restart'],
   minOperations: 120,
@@ -109,7 +109,7 @@ export const crashLoop: Scenario = {
     const { leader: last } = await stage.roles();
     const { term } = await stage.cluster.status(last);
     stage.measure('terms', term - termBefore, { atMost: KILLS_IN_THE_LOOP });
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: 3 * E_MS });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: 3 * E_MS });
   },
 };
 
@@ -136,14 +136,14 @@ export const rollingRestart: Scenario = {
       .slice(before)
       .filter(({ pinnedTo, code }) => pinnedTo === null && code !== null);
     stage.require('failed calls', failed.length, { atMost: 0 });
-    stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: 500 });
+    stage.measureMs('longest time without a write', stage.gapSince(sinceMs), { atMost: 500 });
   },
 };
 
 export const leaderPaused: Scenario = {
   row: 6,
-  name: 'SIGSTOP of the leader for 1 s, then of the next one for 5 s, while leases are held',
-  promise: 'the old leader serves no stale read and ends no lease; another node leads within 2 E',
+  name: 'the leader is paused for 1000 ms, then the next one for 5000 ms, while leases are held',
+  promise: 'the old leader serves no stale read and ends no lease; another node leads within 1200 ms',
   nodes: 3,
   needs: ['pause', 'resume'],
   minOperations: 60,
@@ -152,8 +152,8 @@ export const leaderPaused: Scenario = {
 
 export const leaderPausedLong: Scenario = {
   row: 6,
-  name: 'SIGSTOP of the leader for 60 s, while leases are held',
-  promise: 'the same',
+  name: 'the leader is paused for 60000 ms, while leases are held',
+  promise: 'the old leader serves no stale read and ends no lease; another node leads within 1200 ms',
   nodes: 3,
   needs: ['pause', 'resume'],
   minOperations: 600,
@@ -168,8 +168,10 @@ async function pauseLeaders(stage: Stage, pausesMs: readonly number[]): Promise<
     const sinceMs = stage.now;
     audit.failover();
     await stage.cluster.pause(leader);
-    stage.measureMs('another led after', await stage.ledByAnother(sinceMs, leader), { atMost: 2 * E_MS });
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
+    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), {
+      atMost: 2 * E_MS,
+    });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
     await stage.pass(pauseMs - (stage.now - sinceMs));
     await stage.cluster.resume(leader);
     await stage.pass(1_000);
@@ -180,8 +182,8 @@ async function pauseLeaders(stage: Stage, pausesMs: readonly number[]): Promise<
 
 export const majorityPaused: Scenario = {
   row: 7,
-  name: 'SIGSTOP of a majority for 2.5 s',
-  promise: 'no acknowledgements without a majority; service within 2 E of the resume',
+  name: 'two of three nodes are paused for 2500 ms',
+  promise: 'no acknowledgements without a majority; service within 1200 ms of the resume',
   nodes: 3,
   needs: ['pause', 'resume'],
   minOperations: 40,
@@ -194,16 +196,16 @@ export const majorityPaused: Scenario = {
     requireSilence(stage, fromMs, stage.now);
     const sinceMs = stage.now;
     await Promise.all(followers.map((node) => stage.cluster.resume(node)));
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 2 * E_MS });
     await stage.pass(500);
   },
 };
 
 export const leaderBusy: Scenario = {
   row: 8,
-  name: "the leader's event loop is busy for 2 s",
+  name: "the leader's event loop is busy for 2000 ms",
   promise:
-    'no stale read, because it confirms its quorum before it answers again; another node leads within 2 E',
+    'no stale read, because it confirms its quorum before it answers again; another node leads within 1200 ms',
   nodes: 3,
   needs: ['busyLoop'],
   minOperations: 60,
@@ -212,8 +214,10 @@ export const leaderBusy: Scenario = {
     const sinceMs = stage.now;
     await stage.cluster.busyLoop(leader, 2_000);
     stage.proveFaults(1);
-    stage.measureMs('another led after', await stage.ledByAnother(sinceMs, leader), { atMost: 2 * E_MS });
-    stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
+    stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), {
+      atMost: 2 * E_MS,
+    });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 3 * E_MS });
     await stage.pass(3_000 - (stage.now - sinceMs));
   },
 };

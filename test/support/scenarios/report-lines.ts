@@ -1,25 +1,29 @@
 /** Formats a report as a few lines of text. */
 import { faultsIn, type Measure, type Report } from './scenario.ts';
+import { LATE_STEPS } from './stage.ts';
 
 export function reportLines(report: Report): string {
   const { scenario, operations, acknowledged, rejected, unknown, seconds } = report;
-  const head = `row ${scenario.row}, ${scenario.name}: ${verdictOf(report)} in ${seconds.toFixed(1)} s`;
-  const counts = `  ${operations} operations: ${acknowledged} answered, ${rejected} refused, ${unknown} unknown`;
-  const service = `  longest gap ${Math.round(report.longestGapMs)} ms, ${report.leaderChanges} leader changes; the machine was ${Math.round(report.machineLateMs)} ms late at worst`;
+  const head = `${scenario.name}: ${verdictOf(report)} (the test took ${Math.round(seconds * 1_000)} ms)`;
+  const counts = `  ${operations} operations: ${acknowledged} answered, ${rejected} refused, ${unknown} with an unknown outcome`;
+  const service = `  in the whole run: ${report.leaderChanges} leader changes, and at most ${Math.round(report.longestGapMs)} ms without a write`;
+  const lateMs = Math.round(report.machineLateMs);
+  const late = `  timers of this machine were up to ${lateMs} ms late, so each time limit is extended by ${LATE_STEPS * lateMs} ms`;
   const measures = report.measures.map((measure) => `  ${measureText(measure)}`);
   const complaints = faultsIn(report).map((complaint) => `  ✗ ${complaint}`);
-  return [head, counts, service, ...measures, ...complaints].join('\n');
+  return [head, counts, service, ...measures, late, ...complaints].join('\n');
 }
 
 function verdictOf({ complaints, misses }: Report): string {
   if (complaints.length > 0) return 'FAILED';
-  return misses.length > 0 ? 'missed a bound' : 'ok';
+  return misses.length > 0 ? 'safe, but missed a limit' : 'the guarantee held';
 }
 
 export function measureText({ what, value, unit, atMost, atLeast }: Measure): string {
+  const show = (amount: number): string => `${Math.round(amount)} ${unit}`.trimEnd();
   const promised = [
-    ...(atMost === null ? [] : [`at most ${atMost}`]),
-    ...(atLeast === null ? [] : [`at least ${atLeast}`]),
+    ...(atMost === null ? [] : [`at most ${show(atMost)}`]),
+    ...(atLeast === null ? [] : [`at least ${show(atLeast)}`]),
   ].join(', ');
-  return `${what}: ${Math.round(value)}${unit === '' ? '' : ` ${unit}`}${promised === '' ? '' : ` (${promised})`}`;
+  return `${what}: ${show(value)}${promised === '' ? '' : ` (${promised})`}`;
 }

@@ -52,7 +52,7 @@ export async function runScenario(
     await scenario.play(stage);
     complaints.push(...didNotHappen(stage, before, await cluster.proof()));
   } catch (error) {
-    complaints.push(`the play broke off: ${messageOf(error)}`);
+    complaints.push(`the scenario ended early: ${messageOf(error)}`);
   } finally {
     await cluster.heal();
     await workload.stop();
@@ -158,7 +158,7 @@ function describeRun({ scenario, stage, recorder, trace, lateness, complaints, s
     .map(({ operation }) => operation.returnMs);
   const served = acknowledged.length === 0 ? undefined : Math.min(...acknowledged);
   const endedAt = acknowledged.length === 0 ? 0 : Math.max(...acknowledged);
-  const tooFew = few ? [`${operations} operations, and the floor is ${scenario.minOperations}`] : [];
+  const tooFew = few ? [`${operations} operations, expected at least ${scenario.minOperations}`] : [];
   return {
     type: 'played',
     scenario,

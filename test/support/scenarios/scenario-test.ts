@@ -17,14 +17,18 @@ export function testScenario(
   start: StartCluster,
   { onReport, ...options }: ScenarioTest = {},
 ): void {
-  const { row, name, promise, maxSeconds } = scenario;
+  const { name, promise, maxSeconds } = scenario;
   const limit = maxSeconds === undefined ? {} : { timeout: maxSeconds * 1_000 };
-  testOverTrials(`row ${row}, ${name}: ${promise}`, { ...options, ...limit }, async (bound, context) => {
-    const report = await runScenario(scenario, start);
-    if (report.type === 'skipped') return context.skip(report.why);
-    onReport?.(report);
-    print(reportLines(report));
-    expect(report.complaints, reportLines(report)).toEqual([]);
-    for (const miss of report.misses) bound(() => expect.fail(miss));
-  });
+  testOverTrials(
+    `Fault: ${name}. Guarantee: ${promise}`,
+    { ...options, ...limit },
+    async (bound, context) => {
+      const report = await runScenario(scenario, start);
+      if (report.type === 'skipped') return context.skip(report.why);
+      onReport?.(report);
+      print(reportLines(report));
+      expect(report.complaints, reportLines(report)).toEqual([]);
+      for (const miss of report.misses) bound(() => expect.fail(miss));
+    },
+  );
 }

@@ -78,5 +78,5 @@ export function faultsIn({ complaints, misses }: Report): readonly string[] {
   return [...complaints, ...misses];
 }
 
-/** The default upper limit of the election timeout. It is the unit of the fault matrix. */
+/** The default upper limit of the election timeout. Most time limits of the fault matrix are multiples of it. */
 export const E_MS = 600;

@@ -29,7 +29,7 @@ export function exactlyOnce(increments: number): Scenario {
   const maxSeconds = Math.ceil(increments * SECONDS_EACH);
   return {
     row: 63,
-    name: `${increments} increments while ${LOST_PERCENT} % of the responses are lost and the leader is killed every 5 s`,
+    name: `${increments} increments while ${LOST_PERCENT} % of the responses are lost and the leader is killed every 5000 ms`,
     promise: 'each takes effect once, and none has an unknown result',
     nodes: 3,
     needs: ['kill9', 'restart'],
@@ -69,7 +69,7 @@ export function exactlyOnce(increments: number): Scenario {
       stage.prove('responses were lost', () => thief.taken >= increments / 10);
       stage.prove('leaders were killed', () => kills > 0);
       stage.measure('increments', account.applied, { atLeast: increments });
-      stage.require('left unknown', account.unknown, { atMost: 0 });
+      stage.require('increments with an unknown outcome', account.unknown, { atMost: 0 });
       stage.measure('responses lost', thief.taken);
       stage.require('counter', await counterOf(stage), {
         atLeast: account.applied,

@@ -14,7 +14,7 @@ import { longestGapMs } from './service.ts';
 import type { Measure } from './scenario.ts';
 import type { Watchers } from './watchers.ts';
 
-/** Not a guarantee, only a timeout. The longest bound for a change of leader is 5 E. */
+/** Not a guarantee, only a timeout. The longest bound for a change of leader is 3000 ms. */
 const PATIENCE_MS = 25 * E_MS;
 /** Service may also have to wait for processes to start. */
 const SERVICE_PATIENCE_MS = 30_000;
@@ -22,7 +22,7 @@ const SERVICE_PATIENCE_MS = 30_000;
 const DEADLINE_SLACK_MS = 400;
 
 /** Detecting the failure, the election, the vote and the commit can each wait for a processor once. */
-const LATE_STEPS = 4;
+export const LATE_STEPS = 4;
 
 interface Limits {
   readonly atMost?: number;
@@ -101,15 +101,33 @@ export class Stage {
   }
 
   /**
-   * Waits for the first acknowledgement of a write that began after `sinceMs`. Returns the time from `sinceMs` to it.
+   * Waits for the first acknowledgement of a write that begins after this call. Returns the time from `sinceMs` to it. An
+   * earlier write does not count, because it may have been served before the fault took effect.
    */
   async servedAfter(sinceMs: number): Promise<number> {
+    const calledMs = this.now;
     const served = await waitFor(
       'an acknowledged write',
-      () => this.recorded.find((each) => each.operation.callMs >= sinceMs && isAcknowledgedWrite(each)),
+      () => this.recorded.find((each) => each.operation.callMs >= calledMs && isAcknowledgedWrite(each)),
       SERVICE_PATIENCE_MS,
     );
     return served.operation.returnMs - sinceMs;
+  }
+
+  /** Waits until each node has served the client that uses only this node. Returns the time from `sinceMs` to the last. */
+  async allServedAfter(sinceMs: number): Promise<number> {
+    const calledMs = this.now;
+    const served = this.cluster.nodes.map(({ id }) =>
+      waitFor(
+        `${id} serves its client`,
+        () =>
+          this.recorded.find(
+            (each) => each.pinnedTo === id && isAnswered(each) && each.operation.returnMs >= calledMs,
+          ),
+        SERVICE_PATIENCE_MS,
+      ),
+    );
+    return Math.max(...(await Promise.all(served)).map(({ operation }) => operation.returnMs)) - sinceMs;
   }
 
   /** Returns the time from `sinceMs` until another node was the leader. */
@@ -283,15 +301,17 @@ export class Stage {
     await waitFor('a response to a client of the minority', isAnySettled, PATIENCE_MS);
     const open = opened();
     // Operations that were in progress at the first moment may have been committed before it.
-    const served = open
-      .filter(({ operation }) => operation.callMs >= fromMs && operation.returnMs < toMs)
-      .filter(isAnswered);
+    const asked = open.filter(({ operation }) => operation.callMs >= fromMs);
+    const served = asked.filter((each) => isAnswered(each) && each.operation.returnMs < toMs);
+    this.measure('requests to the minority', asked.length, { atLeast: 1 });
     if (served.length > 0) this.complain(`${served.length} operations were served by a minority`);
     const waitedMs = open.flatMap(({ operation, settledMs }) =>
       settledMs === null ? [] : [settledMs - operation.callMs],
     );
     const latestMs = Math.max(0, ...waitedMs);
-    this.measureMs('the minority answered within', latestMs, { atMost: this.#timeoutMs + DEADLINE_SLACK_MS });
+    this.measureMs('longest wait for a refusal by the minority', latestMs, {
+      atMost: this.#timeoutMs + DEADLINE_SLACK_MS,
+    });
   }
 
   #proveCount(counter: 'kills' | 'pauses' | 'faulted', count: number): void {
@@ -301,6 +321,8 @@ export class Stage {
 
   /** Records a measure and returns one sentence for each limit that it breaks. */
   #add(what: string, value: number, unit: Measure['unit'], { atMost, atLeast }: Limits): readonly string[] {
+    if (Number.isNaN(value) || (atLeast === 0 && atMost === undefined))
+      throw new Error(`the check "${what}" cannot fail: its value is ${value}, its lower limit ${atLeast}`);
     this.measures.push({ what, value, unit, atMost: atMost ?? null, atLeast: atLeast ?? null });
     const shown = `${what}: ${Math.round(value)} ${unit}`.trimEnd();
     const allowance = unit === 'ms' ? LATE_STEPS * this.#lateness.worstMs : 0;

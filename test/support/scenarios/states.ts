@@ -40,7 +40,7 @@ export const wrongState: Scenario = {
       const { phase, digest, appliedIndex } = await node.status();
       return phase === 'serving' && digest !== '' && appliedIndex > 0 ? true : undefined;
     });
-    stage.measureMs('it served again after', stage.now - sinceMs, { atMost: 15_000 });
+    stage.measureMs('the node served again after', stage.now - sinceMs, { atMost: 15_000 });
     await stage.pass(1_500);
   },
 };
