@@ -30,7 +30,7 @@ test.each([
 
 test.each([
   ['`test/nowhere.test.ts` "a title"', 'test/nowhere.test.ts has no "a title"'],
-  ['`test/tidy/imports.test.ts` "no such title"', 'test/tidy/imports.test.ts has no "no such title"'],
+  ['`test/tidy/purity.test.ts` "no such title"', 'test/tidy/purity.test.ts has no "no such title"'],
   ['Invariants "election safety", "no such invariant"', 'the simulator has no "no such invariant"'],
   ['', 'names no test and no invariant'],
   ['It is obvious.', 'names no test and no invariant'],
