@@ -2,7 +2,7 @@ import { cp, mkdtemp, realpath, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { placeProgram } from '../../support/engine/base-image.mjs';
+import { copyFiles, programFiles } from '../../../src/testing/containers/image-files.ts';
 import { run } from '../../support/engine/command.mjs';
 import { findProgram } from '../../support/engine/system-packages.mjs';
 
@@ -11,9 +11,9 @@ export async function importNpmImage(name: string): Promise<void> {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-npm-image-'));
   try {
     const root = path.join(folder, 'root');
-    await placeProgram('node', process.execPath, root);
+    await copyFiles(await programFiles('node', process.execPath), root);
     for (const program of ['sh', 'env', 'rm', 'chmod'])
-      await placeProgram(program, findProgram(program) ?? program, root);
+      await copyFiles(await programFiles(program, findProgram(program) ?? program), root);
     for (const link of ['bin', 'usr/bin']) await symlink('/usr/local/bin', path.join(root, link));
     const npm = path.resolve(await realpath(findProgram('npm') ?? 'npm'), '../..');
     await cp(npm, path.join(root, 'npm'), { recursive: true, dereference: true });
