@@ -4,7 +4,7 @@ import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { type ConnectionSettings, credentialsOf } from '../cluster/http-request.ts';
+import { type ConnectionSettings, credentialsOf } from '../cluster/connection.ts';
 import { withCliUnavailableHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';

@@ -7,8 +7,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { type Lineage, successorAmong } from '../../wire/names/lineage.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
-import { fetchResponseBody } from './http-request.ts';
-import type { ConnectionSettings } from './http-request.ts';
+import { fetchResponseBody } from './connection.ts';
+import type { ConnectionSettings } from './connection.ts';
 
 /** The result of a status request to one address. */
 export interface StatusResult extends Omit<NodeReport, 'id'> {

@@ -10,7 +10,7 @@ import {
   type StatusResult,
   withoutReplaced,
 } from './fetch-status.ts';
-import type { ConnectionSettings } from './http-request.ts';
+import type { ConnectionSettings } from './connection.ts';
 
 const MAX_KNOWN_CLUSTERS = 64;
 

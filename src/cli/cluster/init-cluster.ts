@@ -10,7 +10,7 @@ import {
   formatEndpoint,
   parseEndpoints,
 } from '../../wire/names/endpoints.ts';
-import { type ConnectionSettings, fetchResponseBody } from './http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from './connection.ts';
 import { type StatusResult, fetchNodeStatus } from './fetch-status.ts';
 
 const resultSchema = v.pipe(

@@ -2,7 +2,7 @@
 import { QuorateError } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import { followedEndpoints } from './follow-cluster.ts';
-import { type ConnectionSettings, fetchResponseBody } from './http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from './connection.ts';
 
 export interface RequestContext {
   readonly connection: ConnectionSettings;

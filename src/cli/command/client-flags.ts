@@ -11,8 +11,8 @@ import type { Io } from '../terminal/io.ts';
 import { readAll } from '../terminal/io.ts';
 import { FORMATS, Output } from '../terminal/output.ts';
 import type { OutputFormat } from '../terminal/output.ts';
-import { credentialsOf } from '../cluster/http-request.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { credentialsOf } from '../cluster/connection.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { CommandContext } from './context.ts';
 
 export interface ClientFlags extends Partial<ConnectionSettings> {

@@ -4,7 +4,7 @@ import path from 'node:path';
 import * as v from 'valibot';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { Io } from '../terminal/io.ts';
 
 export const CONNECTION_FIELDS = ['endpoints', 'tls', 'accessToken', 'user'] as const;

@@ -6,8 +6,8 @@ import { text } from 'node:stream/consumers';
 import * as v from 'valibot';
 import { ERROR_CODES, QuorateError } from '../../wire/errors.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
-import { sendHttpRequest } from '../cluster/http-request.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { sendHttpRequest } from '../cluster/connection.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { FaultName } from '../../server/runtime/host/faults.ts';
 
 export interface FaultRequest {

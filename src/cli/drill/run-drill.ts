@@ -12,7 +12,7 @@ import { unhealthyReason } from '../../health/diagnose.ts';
 import { fetchClusterReport, fetchNodeStatus } from '../cluster/fetch-status.ts';
 import { type ClusterReport, type NodeReport, currentVoters } from '../../health/report.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 import { measureClientImpact, longestGapBefore } from './client-impact.ts';
 import { injectFault, checkDrillAllowed } from './fault-request.ts';
 import type { FaultRequest } from './fault-request.ts';

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { ParsedStatus } from '../../health/status.ts';
 import { parseRulesFile } from '../../server/access/authorization/rules-parser.ts';
 import { QuorateError } from '../../wire/errors.ts';

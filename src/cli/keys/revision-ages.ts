@@ -1,6 +1,6 @@
 /** Asks how long ago revisions were created. */
 import * as v from 'valibot';
-import { fetchResponseBody } from '../cluster/http-request.ts';
+import { fetchResponseBody } from '../cluster/connection.ts';
 import type { CommandContext } from '../command/context.ts';
 
 /** The limit of `GET /v1/ages`. */

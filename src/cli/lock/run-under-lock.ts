@@ -18,8 +18,8 @@ import { LeaseExpiryKiller, msUntilSigkill } from './lease-expiry-killer.ts';
 import { startCommand } from './child-command.ts';
 import { SignalRelay } from './signal-relay.ts';
 import type { Io } from '../terminal/io.ts';
-import { credentialsOf } from '../cluster/http-request.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { credentialsOf } from '../cluster/connection.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 import { writeRejectionReason } from '../../health/diagnose.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 

@@ -10,7 +10,7 @@ import { awaitedMembersOf, currentMembers, currentPlacement } from '../../health
 import type { ClusterReport } from '../../health/report.ts';
 import type { StatusMember } from '../../health/status.ts';
 import type { Output } from '../terminal/output.ts';
-import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from '../cluster/connection.ts';
 import { requireLeader } from '../transfer/transfer.ts';
 
 interface MemberChange {

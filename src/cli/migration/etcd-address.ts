@@ -5,7 +5,7 @@ import { readTlsFolder } from '../../client/tls-folder.ts';
 import type { EtcdAddress } from '../../migration/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
-import { type ConnectionSettings, isSecure } from '../cluster/http-request.ts';
+import { type ConnectionSettings, isSecure } from '../cluster/connection.ts';
 
 type Side = 'from' | 'to';
 export type EtcdFlags<S extends Side> = {

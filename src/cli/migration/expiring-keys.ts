@@ -3,7 +3,7 @@
  */
 import * as v from 'valibot';
 import { fetchAccess } from '../access/access-client.ts';
-import { keptAlive } from '../cluster/http-request.ts';
+import { keptAlive } from '../cluster/connection.ts';
 import { requestJson } from '../cluster/json-request.ts';
 import type { MigrationContext } from './context.ts';
 

@@ -6,7 +6,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { fetchAccess } from '../access/access-client.ts';
 import { followedEndpoints } from '../cluster/follow-cluster.ts';
-import { type ConnectionSettings, keptAlive } from '../cluster/http-request.ts';
+import { type ConnectionSettings, keptAlive } from '../cluster/connection.ts';
 import { requestJson } from '../cluster/json-request.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { MigrationContext } from './context.ts';

@@ -8,7 +8,7 @@ import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Placement } from '../../wire/names/zones.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from '../cluster/connection.ts';
 import type { Output } from '../terminal/output.ts';
 import { requireLeader } from '../transfer/transfer.ts';
 import { printPlacement } from './print-placement.ts';

@@ -7,7 +7,7 @@ import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import type { Assessment } from '../../server/restore/recovery/assessment.ts';
 import { recover, type RecoveryOptions } from '../../server/restore/recovery/procedure.ts';
 import type { RecoveryRequest, SurvivorReport } from '../../server/restore/recovery/steps.ts';
-import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from '../cluster/connection.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { printAssessment, printResult } from './print-recovery.ts';

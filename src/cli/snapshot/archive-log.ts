@@ -6,7 +6,7 @@ import {
   type LogArchiverOptions,
 } from '../../server/restore/archive/log-archiver.ts';
 import { LOG_FILE_LIMITS } from '../../server/restore/archive/log-writer.ts';
-import { keptAlive } from '../cluster/http-request.ts';
+import { keptAlive } from '../cluster/connection.ts';
 import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
 import { download, type DownloadOptions } from './download.ts';
 import { findSources } from './save.ts';

@@ -2,8 +2,8 @@
 import type { IncomingMessage } from 'node:http';
 import { QuorateError } from '../../wire/errors.ts';
 import type { ClusterFollower } from '../cluster/follow-cluster.ts';
-import { sendHttpRequest, readErrorResponse } from '../cluster/http-request.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import { sendHttpRequest, readErrorResponse } from '../cluster/connection.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 
 /**
  * Minimum idle timeout of a snapshot's download. While a node prepares the snapshot, it sends only one interim response

@@ -9,7 +9,7 @@ import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { ClusterFollower } from '../cluster/follow-cluster.ts';
-import { keptAlive } from '../cluster/http-request.ts';
+import { keptAlive } from '../cluster/connection.ts';
 import type { Output } from '../terminal/output.ts';
 import { archiveLog, createLogArchiver } from './archive-log.ts';
 import type { DownloadOptions } from './download.ts';

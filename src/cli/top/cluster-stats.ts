@@ -10,7 +10,7 @@ import {
   currentVoters,
 } from '../../health/report.ts';
 import type { ClusterFollower } from '../cluster/follow-cluster.ts';
-import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from '../cluster/connection.ts';
 import { type NodeCounters, parseCounters, type RequestRates, ratesBetween } from './counters.ts';
 
 export interface ClusterSample {

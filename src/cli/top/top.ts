@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { ClusterFollower } from '../cluster/follow-cluster.ts';
 import { toPrintableJson } from '../terminal/bytes-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
-import type { ConnectionSettings } from '../cluster/http-request.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import { toQuorateError } from '../terminal/format-error.ts';
 import type { Io, OutputStream } from '../terminal/io.ts';

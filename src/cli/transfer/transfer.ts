@@ -4,7 +4,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { writeRejectionReason, unhealthyReason } from '../../health/diagnose.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';
-import { type ConnectionSettings, fetchResponseBody } from '../cluster/http-request.ts';
+import { type ConnectionSettings, fetchResponseBody } from '../cluster/connection.ts';
 
 const responseSchema = v.looseObject({ leader: v.string(), term: v.number(), leaderlessMs: v.number() });
 

@@ -33,7 +33,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { linkOptions, ownPeerAddress } from './members/link-options.ts';
 import { clusterIdOf, isSuccessorOf, lineageOf } from './members/genesis-members.ts';
-import { type MemberChangeNode, MemberChangeRequests } from './members/member-change-requests.ts';
+import { type MemberChangeNode, MemberChangeRequests } from './members/leader-requests.ts';
 import { isAddress } from './members/peer-address.ts';
 import { JoinResponder } from './join-responder.ts';
 import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';

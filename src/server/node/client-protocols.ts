@@ -8,7 +8,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import type { NodeHandlers } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
-import type { HttpBackend } from '../admin/backend.ts';
+import type { HttpBackend } from '../admin/node-admin.ts';
 import { serveHttp } from '../protocols/http/routes.ts';
 import { changeAccess } from '../protocols/http/serve-access.ts';
 import type { ClientServices } from './client-services.ts';

@@ -30,7 +30,7 @@ import type { Logger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/core/loop-types.ts';
 import { RecentEvents } from '../runtime/events/recent-events.ts';
 import { HttpBodies } from '../protocols/http/bodies.ts';
-import { HttpBackend } from '../admin/backend.ts';
+import { HttpBackend } from '../admin/node-admin.ts';
 import { FailoverRecorder } from '../runtime/events/failover-recorder.ts';
 import { describeRetirement, Survivor } from '../restore/recovery/survivor.ts';
 import type { RecoveryRequest, SurvivorReport } from '../restore/recovery/steps.ts';

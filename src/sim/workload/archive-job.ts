@@ -8,7 +8,7 @@ import { archiveFileName } from '../../server/restore/archive/archive-folder.ts'
 import { LogArchiver } from '../../server/restore/archive/log-archiver.ts';
 import { encodeLogPage, type LogPage } from '../../server/restore/archive/log-page.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
-import { BARRIER } from '../../server/admin/backend.ts';
+import { BARRIER } from '../../server/admin/node-admin.ts';
 import { readLogPage } from '../../server/protocols/http/serve-log.ts';
 import type { NodeCore } from '../../server/node/node-core.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';

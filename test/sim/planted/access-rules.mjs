@@ -7,10 +7,10 @@ export const ACCESS_RULES = [
     name: 'server-rules-anyone-administers',
     effect:
       'Members, transfers, snapshots and the status need no right. Every named principal saves all keys.',
-    file: 'src/server/admin/backend.ts',
+    file: 'src/server/admin/node-admin.ts',
     find: 'const denial = this.#owner.access.check(sender, right, operation);',
     replace: "const denial = this.#owner.access.check({ principal: 'node' }, right, operation);",
-    finder: { test: 'test/unit/server/admin/http-backend.test.ts' },
+    finder: { test: 'test/unit/server/admin/node-admin.test.ts' },
   },
   {
     name: 'server-rules-compare-is-no-read',

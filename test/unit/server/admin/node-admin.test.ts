@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import { NodeAccess } from '../../../../src/server/access/authentication/node-access.ts';
 import { ConsoleOrigins } from '../../../../src/server/runtime/events/console-origins.ts';
-import { HttpBackend } from '../../../../src/server/admin/backend.ts';
+import { HttpBackend } from '../../../../src/server/admin/node-admin.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/core/loop-types.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import type { NodeStatus } from '../../../../src/server/status/node-status.ts';

@@ -7,7 +7,7 @@ import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import {
   type MemberChangeNode,
   MemberChangeRequests,
-} from '../../../../src/server/cluster/members/member-change-requests.ts';
+} from '../../../../src/server/cluster/members/leader-requests.ts';
 import { LeaderView } from '../../../../src/server/runtime/core/leader-view.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
