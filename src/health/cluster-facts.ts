@@ -1,10 +1,10 @@
 /** Derives from the statuses what several checks need: which voters answer, which node leads, and the quorum. */
 import { type ClusterReport, currentMembers, type NodeReport, statusesOf, currentVoters } from './report.ts';
-import { isLinked, type ParsedStatus, type StatusMember } from './status.ts';
+import { isLinked, type NodeStatus, type MemberStatus } from '../admin/status.ts';
 
 /** A voter or replica that answered the status request. */
 export interface RespondingNode extends NodeReport {
-  readonly status: ParsedStatus;
+  readonly status: NodeStatus;
 }
 
 /** A voter or replica that did not answer the status request. */
@@ -31,7 +31,7 @@ export interface ClusterFacts {
   /** The leader's id, even if the observer cannot reach the leader; null if there is none. */
   readonly leader: string | null;
   /** The members as the leader reports them; empty if no leader answers. */
-  readonly seenByLeader: readonly StatusMember[];
+  readonly seenByLeader: readonly MemberStatus[];
 }
 
 export function toClusterFacts(report: ClusterReport): ClusterFacts {
@@ -91,13 +91,13 @@ export function replicatingVoters(facts: ClusterFacts): readonly NodeReport[] {
  * Whether the node runs under the name of a voter, and has not got its vote back after it lost its data. A node without
  * a leader is not judged: after a restart it may not know yet that its vote is committed.
  */
-export function isRejoining({ hasVote, leader }: ParsedStatus): boolean {
-  return hasVote === false && leader !== null;
+export function isRejoining({ hasVote, leader }: NodeStatus): boolean {
+  return !hasVote && leader !== null;
 }
 
 /** Whether the node had begun to replace a voter with its name, and has lost the leader that would give it the vote. */
-export function isStranded({ phase, isVoter, hasVote, leader }: ParsedStatus): boolean {
-  return phase === 'serving' && leader === null && isVoter === false && hasVote === false;
+export function isStranded({ phase, isVoter, hasVote, leader }: NodeStatus): boolean {
+  return phase === 'serving' && leader === null && !isVoter && !hasVote;
 }
 
 /** Returns a reason for which either of the two nodes has just rejected the other; undefined if there is none. */
@@ -106,7 +106,7 @@ export function rejectionBetween(
   one: string,
   other: string,
 ): string | undefined {
-  const of = (id: string, peer: string): ParsedStatus['rejectedPeers'] =>
+  const of = (id: string, peer: string): NodeStatus['rejectedPeers'] =>
     responding.find((node) => node.id === id)?.status.rejectedPeers.filter((each) => each.peer === peer) ??
     [];
   // A node that gets MEMBER_RUNNING asks to join by itself.

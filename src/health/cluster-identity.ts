@@ -1,7 +1,7 @@
 /** Finds nodes that do not form exactly one cluster: they belong to several, or to none yet. */
 import type { Finding } from './finding-causes.ts';
 import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
-import { isLinked, type ParsedStatus } from './status.ts';
+import { isLinked, type NodeStatus } from '../admin/status.ts';
 
 export const TWO_CLUSTERS_HINT =
   'stop the nodes of the cluster that is not wanted, or leave them out of --endpoints. ' +
@@ -29,7 +29,7 @@ export function describeTwoClusters(nodes: readonly NodeReport[]): string | null
  * Describes two leaders of different histories. They have one cluster id if one runs on an old copy of its data. If no
  * node dials that one, only a client that reaches both can notice.
  */
-function describeTwoLeaders(up: readonly (ParsedStatus & { readonly client: string })[]): string | null {
+function describeTwoLeaders(up: readonly (NodeStatus & { readonly client: string })[]): string | null {
   const leaders = up.filter((node) => node.id === node.leader && listsAsMember(node, node));
   const diverged = leaders.filter((one) =>
     leaders.some((other) => one !== other && (hasDivergedFrom(one, other) || hasDivergedFrom(other, one))),
@@ -47,12 +47,12 @@ function describeTwoLeaders(up: readonly (ParsedStatus & { readonly client: stri
  * the other. It is also so if `one` is its own only member and `other` has a newer membership, since only `one` could
  * have made that change.
  */
-function hasDivergedFrom(one: ParsedStatus, other: ParsedStatus): boolean {
+function hasDivergedFrom(one: NodeStatus, other: NodeStatus): boolean {
   if (listsAsMember(one, other)) return false;
   return !listsAsMember(other, one) || (one.members.length === 1 && one.membersIndex < other.membersIndex);
 }
 
-function listsAsMember({ members }: ParsedStatus, other: { readonly id: string }): boolean {
+function listsAsMember({ members }: NodeStatus, other: { readonly id: string }): boolean {
   return members.some(({ id }) => id === other.id);
 }
 
@@ -97,7 +97,7 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
 }
 
 /** Returns the empty nodes whose cluster name or list of peers differs from that of most nodes; none if all differ. */
-function oddNodesAmong(statuses: readonly ParsedStatus[]): readonly string[] {
+function oddNodesAmong(statuses: readonly NodeStatus[]): readonly string[] {
   const differs = (from: string, to: string): boolean => {
     const [one, other] = [from, to].map((id) => statuses.find((status) => status.id === id));
     if (one !== undefined && other !== undefined)
@@ -111,20 +111,20 @@ function oddNodesAmong(statuses: readonly ParsedStatus[]): readonly string[] {
   return odd.length < all.length ? odd : [];
 }
 
-function describeNameMismatch(statuses: readonly ParsedStatus[]): string | null {
+function describeNameMismatch(statuses: readonly NodeStatus[]): string | null {
   if (new Set(statuses.map(({ cluster }) => cluster)).size < 2) return null;
   return `the cluster names differ: ${statuses.map(({ id, cluster }) => `${id} has "${cluster}"`).join(', ')}`;
 }
 
 /** Describes two empty nodes that were started with different lists of peers; null if all lists name the same nodes. */
-export function describePeerMismatch([first, ...others]: readonly ParsedStatus[]): string | null {
+export function describePeerMismatch([first, ...others]: readonly NodeStatus[]): string | null {
   if (first === undefined) return null;
   const other = others.find((status) => formatMemberIds(status) !== formatMemberIds(first));
   if (other === undefined) return null;
   return `the lists of peers differ: ${first.id} has ${formatMemberIds(first)}; ${other.id} has ${formatMemberIds(other)}`;
 }
 
-export function formatMemberIds({ members }: ParsedStatus): string {
+export function formatMemberIds({ members }: NodeStatus): string {
   return members
     .map(({ id }) => id)
     .toSorted()

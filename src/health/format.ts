@@ -1,5 +1,5 @@
 /** Formats durations and sizes for findings and for the tables of the commands. */
-import type { ParsedStatus } from './status.ts';
+import type { NodeStatus } from '../admin/status.ts';
 
 const UNITS = [
   ['d', 86_400_000],
@@ -19,7 +19,7 @@ const MIB = 1_024 * KIB;
 const GIB = 1_024 * MIB;
 
 /** Formats a node's free disk space, rounded down; `-` if it is unknown. */
-export function formatFreeSpace({ freeBytes }: ParsedStatus): string {
+export function formatFreeSpace({ freeBytes }: NodeStatus): string {
   return freeBytes === null ? '-' : formatSize(freeBytes);
 }
 

@@ -2,7 +2,7 @@
 import { type ClusterFacts, isStranded } from './cluster-facts.ts';
 import type { Finding } from './finding-causes.ts';
 import { currentMembers, statusesOf } from './report.ts';
-import { isLinked, type ParsedStatus } from './status.ts';
+import { isLinked, type NodeStatus } from '../admin/status.ts';
 
 /** Returns the voters that run without the data with which they voted. Without a leader they cannot get a vote again. */
 export function votersWithoutData({ present, report, leader }: ClusterFacts): readonly string[] {
@@ -16,7 +16,7 @@ export function votersWithoutData({ present, report, leader }: ClusterFacts): re
 }
 
 /** A node has no incarnation until it has opened its directory, which may well have data. */
-function isEmpty({ clusterId, incarnation }: ParsedStatus): boolean {
+function isEmpty({ clusterId, incarnation }: NodeStatus): boolean {
   return clusterId === null && incarnation !== '';
 }
 

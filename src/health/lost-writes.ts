@@ -3,7 +3,7 @@ import { shellQuote } from '../wire/bytes/printable.ts';
 import type { ClusterFacts } from './cluster-facts.ts';
 import type { Finding } from './finding-causes.ts';
 import { currentMembers, statusesOf } from './report.ts';
-import type { ParsedStatus } from './status.ts';
+import type { NodeStatus } from '../admin/status.ts';
 import { withMachineComment } from './suggested-commands.ts';
 
 export function checkLostWrites({ report }: ClusterFacts): readonly Finding[] {
@@ -26,7 +26,7 @@ function exportCommand(id: string, folder: string): string {
 }
 
 /** An old node is no member, so the observer usually has no status of it. */
-function checkOldNodes(statuses: readonly ParsedStatus[], members: readonly string[]): readonly Finding[] {
+function checkOldNodes(statuses: readonly NodeStatus[], members: readonly string[]): readonly Finding[] {
   const named = statuses.flatMap(({ oldNodesWithLostWrites }) => oldNodesWithLostWrites);
   return [...new Map(named.map(({ id, address }) => [id, address]))]
     .filter(([id]) => !statuses.some((status) => status.id === id && status.keptFolders.length > 0))
@@ -38,7 +38,7 @@ function checkOldNodes(statuses: readonly ParsedStatus[], members: readonly stri
     }));
 }
 
-function checkKeptFolders(statuses: readonly ParsedStatus[], members: readonly string[]): readonly Finding[] {
+function checkKeptFolders(statuses: readonly NodeStatus[], members: readonly string[]): readonly Finding[] {
   return statuses.flatMap(({ id, keptFolders }) =>
     keptFolders.map(({ path, fromIndex }): Finding => {
       const why =

@@ -21,7 +21,7 @@ import {
   statusesOf,
   votersNoun,
 } from './report.ts';
-import type { ParsedStatus } from './status.ts';
+import type { NodeStatus } from '../admin/status.ts';
 import { threshold } from './thresholds.ts';
 
 export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
@@ -153,7 +153,7 @@ export function checkRespondingNodes(facts: ClusterFacts): readonly Finding[] {
   ]);
 }
 
-function isRejoiningVoter({ replicas }: ClusterFacts, id: string, status: ParsedStatus): boolean {
+function isRejoiningVoter({ replicas }: ClusterFacts, id: string, status: NodeStatus): boolean {
   return !replicas.includes(id) && isRejoining(status);
 }
 
@@ -229,7 +229,7 @@ function checkReplicationLag(
   if (status.phase !== 'serving') return [];
   const committed = Math.max(...present.map((each) => each.status.commitIndex));
   const lag = committed - status.appliedIndex;
-  const isStalled = lag > 0 && seenByLeader.some((member) => member.id === id && member.isStalled === true);
+  const isStalled = lag > 0 && seenByLeader.some((member) => member.id === id && member.isStalled);
   if (!status.isBehind && !isStalled && lag < threshold('behindEntries')) return [];
   const how = status.isBehind
     ? 'is fetching a snapshot'

@@ -2,7 +2,7 @@
 import type { ClusterFacts } from './cluster-facts.ts';
 import type { Finding, FindingCause } from './finding-causes.ts';
 import { type NodeReport, statusesOf } from './report.ts';
-import { isLinked } from './status.ts';
+import { isLinked } from '../admin/status.ts';
 import { renewalAdvice } from './suggested-commands.ts';
 
 /** Returns a finding for each node that must change before the others accept it. */

@@ -1,12 +1,12 @@
 /** What an observer (a command or the console) has learned about the nodes of a cluster. */
-import type { ParsedStatus, StatusMember } from './status.ts';
+import type { NodeStatus, MemberStatus } from '../admin/status.ts';
 
 /** The result of the status request to one member. */
 export interface NodeReport {
   readonly id: string;
   /** The node's client address; empty if it is unknown. */
   readonly client: string;
-  readonly status: ParsedStatus | null;
+  readonly status: NodeStatus | null;
   /** Why the status request failed; null if it succeeded, or has not ended yet. */
   readonly error: string | null;
   /** When the request was sent and answered, in milliseconds since 1970. */
@@ -42,7 +42,7 @@ export function clusterReportOf(nodes: readonly NodeReport[]): ClusterReport {
   return { nodes, leader, term };
 }
 
-export function statusesOf(nodes: readonly NodeReport[]): readonly ParsedStatus[] {
+export function statusesOf(nodes: readonly NodeReport[]): readonly NodeStatus[] {
   return nodes.flatMap(({ status }) => status ?? []);
 }
 
@@ -50,7 +50,7 @@ export function statusesOf(nodes: readonly NodeReport[]): readonly ParsedStatus[
  * Returns the leader's status. If there is no leader, returns that of the node with the highest applied index, because
  * a node that is behind may still list a removed member, and an empty node lists only its setting `peers`.
  */
-function newestStatus({ nodes, leader }: ClusterReport): ParsedStatus | undefined {
+function newestStatus({ nodes, leader }: ClusterReport): NodeStatus | undefined {
   const up = statusesOf(nodes);
   const [furthest] = up.toSorted(
     (one, other) =>
@@ -60,7 +60,7 @@ function newestStatus({ nodes, leader }: ClusterReport): ParsedStatus | undefine
   return up.find(({ id }) => id === leader) ?? furthest;
 }
 
-export function currentMembers(report: ClusterReport): readonly StatusMember[] {
+export function currentMembers(report: ClusterReport): readonly MemberStatus[] {
   return newestStatus(report)?.members ?? [];
 }
 
@@ -73,9 +73,9 @@ export interface AwaitedMember {
 
 /** Returns the members that were added and have not joined. */
 export function awaitedMembersOf({
-  invited = [],
-  registrations = [],
-}: Pick<ParsedStatus, 'invited' | 'registrations'>): readonly AwaitedMember[] {
+  invited,
+  registrations,
+}: Pick<NodeStatus, 'invited' | 'registrations'>): readonly AwaitedMember[] {
   const named = invited.map((id) => {
     const { peerUrls = [], isReplica = false } = registrations.find(({ name }) => name === id) ?? {};
     return { id, peerUrls, isReplica };
@@ -87,11 +87,11 @@ export function awaitedMembersOf({
 }
 
 export function awaitedMembers(report: ClusterReport): readonly AwaitedMember[] {
-  return awaitedMembersOf(newestStatus(report) ?? {});
+  return awaitedMembersOf(newestStatus(report) ?? { invited: [], registrations: [] });
 }
 
 /** Returns null if there is no placement. */
-export function currentPlacement(report: ClusterReport): ParsedStatus['placement'] {
+export function currentPlacement(report: ClusterReport): NodeStatus['placement'] {
   return newestStatus(report)?.placement ?? null;
 }
 
@@ -128,8 +128,8 @@ export function displayStateOf(report: ClusterReport, { id, status }: NodeReport
 }
 
 /** Whether the node reports that it leads, although a member of its cluster has a newer term. */
-function isDeposed({ nodes }: ClusterReport, { role, term, clusterId, members }: ParsedStatus): boolean {
-  const isNewer = (other: ParsedStatus): boolean =>
+function isDeposed({ nodes }: ClusterReport, { role, term, clusterId, members }: NodeStatus): boolean {
+  const isNewer = (other: NodeStatus): boolean =>
     other.term > term && other.clusterId === clusterId && members.some(({ id }) => id === other.id);
   return role === 'leader' && statusesOf(nodes).some(isNewer);
 }

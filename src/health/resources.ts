@@ -4,7 +4,7 @@ import type { Finding } from './finding-causes.ts';
 import { withMachineComment } from './suggested-commands.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
 import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
-import { isLowOnDisk, type ParsedStatus } from './status.ts';
+import { isLowOnDisk, type NodeStatus } from '../admin/status.ts';
 import { threshold } from './thresholds.ts';
 
 export function checkLatencies({ responding }: ClusterFacts): readonly Finding[] {
@@ -18,7 +18,7 @@ function checkDiskLatency(node: RespondingNode, middleMs: number): readonly Find
   const isSlower = ms >= threshold('slowSyncMs') && ms >= threshold('slowerThanOthers') * middleMs;
   if (!isSlower && ms < threshold('verySlowSyncMs')) return [];
   const { id, status } = node;
-  const slowestMs = status.recent?.syncs.slowestMs ?? ms;
+  const slowestMs = status.recent.syncs.slowestMs;
   const what = `the disk of ${id} is slow: half of its syncs take ${ms} ms or more, the slowest took ${slowestMs} ms`;
   return [{ cause: 'disk-slow', nodes: [id], what, command: withMachineComment(id, 'iostat -x 1 5') }];
 }
@@ -41,15 +41,13 @@ const SCHEDULING_DELAYS_PER_SYNC = 3;
 
 /** Returns a node's median sync time in milliseconds, minus scheduling delays; 0 if there are too few samples. */
 function medianDiskSyncMs(node: RespondingNode): number {
-  const syncs = node.status.recent?.syncs;
+  const syncs = node.status.recent.syncs;
   if (syncs === undefined || syncs.count < threshold('minSamples')) return 0;
   return Math.max(0, syncs.medianMs - SCHEDULING_DELAYS_PER_SYNC * eventLoopDelayMsOf(node));
 }
 
 function eventLoopDelayMsOf({ status: { recent } }: RespondingNode): number {
-  return recent === null || recent.timerDelays.count < threshold('minSamples')
-    ? 0
-    : recent.timerDelays.medianMs;
+  return recent.timerDelays.count < threshold('minSamples') ? 0 : recent.timerDelays.medianMs;
 }
 
 export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
@@ -99,7 +97,7 @@ export function checkSnapshots({ responding }: ClusterFacts): readonly Finding[]
   });
 }
 
-function formatNeededSpace({ reserveBytes }: ParsedStatus): string {
+function formatNeededSpace({ reserveBytes }: NodeStatus): string {
   return formatSize(SHORTAGE_END_SHARE * reserveBytes);
 }
 
@@ -118,7 +116,7 @@ function votersBlockingGrowth(
 function formatNodesWithDetail(
   { responding }: ClusterFacts,
   ids: readonly string[],
-  figure: (status: ParsedStatus) => string,
+  figure: (status: NodeStatus) => string,
 ): string {
   const named = ids.map((id) => {
     const status = responding.find((node) => node.id === id)?.status;
@@ -142,7 +140,7 @@ export function checkMemory(facts: ClusterFacts): readonly Finding[] {
   });
 }
 
-function formatHeapUsage({ heap }: ParsedStatus): string {
+function formatHeapUsage({ heap }: NodeStatus): string {
   return heap === null
     ? 'unknown'
     : `${formatSize(heap.liveBytes)} of a heap of ${formatSize(heap.limitBytes)} in use`;

@@ -5,10 +5,10 @@
 import { escapeControlCharacters, shellQuote } from '../wire/bytes/printable.ts';
 import type { Finding } from './finding-causes.ts';
 import type { ClusterFacts } from './cluster-facts.ts';
-import type { ParsedStatus } from './status.ts';
+import type { NodeStatus } from '../admin/status.ts';
 import { threshold } from './thresholds.ts';
 
-type TableUsage = NonNullable<ParsedStatus['tables']>;
+type TableUsage = NonNullable<NodeStatus['tables']>;
 
 const TABLES = [
   {

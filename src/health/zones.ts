@@ -10,7 +10,7 @@ import { type ClusterFacts, replicatingVoters, type RespondingNode } from './clu
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
 import { currentMembers, currentPlacement, type NodeReport, statusesOf } from './report.ts';
-import { isLinked, type StatusMember } from './status.ts';
+import { isLinked, type MemberStatus } from '../admin/status.ts';
 import { probePeerCommand, startNodeCommand } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
 
@@ -45,7 +45,7 @@ export function describeZones(facts: ClusterFacts): readonly ZoneHealth[] {
   return [...zones].toSorted().map((zone) => describeZone(facts, zone, members));
 }
 
-function describeZone(facts: ClusterFacts, zone: string, members: readonly StatusMember[]): ZoneHealth {
+function describeZone(facts: ClusterFacts, zone: string, members: readonly MemberStatus[]): ZoneHealth {
   const own = members.filter((member) => member.zone === zone);
   const nodes = own.map(({ id }) => id);
   const isOutside = ({ id }: { readonly id: string }): boolean => !nodes.includes(id);

@@ -7,6 +7,7 @@
  */
 import * as kv from '../etcd/schema/kv.ts';
 import * as lease from '../etcd/schema/lease.ts';
+import { withOutcome } from '../admin/failures.ts';
 import { SetDigest } from '../kv/digest/set-digest.ts';
 import { RecordHasher } from '../kv/digest/state-hash.ts';
 import { keyToLatin1 } from '../kv/tables/key-text.ts';
@@ -54,6 +55,23 @@ export class EtcdExport {
     const total = await this.#source.keyCount();
     const revision = await this.#source.revision();
     await this.#checkTarget(revision);
+    try {
+      return await this.#copy(total, revision, listExpiringKeys);
+    } catch (error) {
+      if (!QuorateError.is(error) || error.code !== 'UNAVAILABLE') throw error;
+      throw withOutcome(
+        error,
+        'unknown',
+        'etcd may have some of the keys; repeat the command, which says how to delete them',
+      );
+    }
+  }
+
+  async #copy(
+    total: number,
+    revision: Revision,
+    listExpiringKeys: ListExpiringKeys,
+  ): Promise<MigrationResult> {
     this.#source.client.patienceMs = PATIENCE_MS;
     this.#target.client.patienceMs = PATIENCE_MS;
     const expiring = await listExpiringKeys(revision);

@@ -6,6 +6,6 @@ export type { InitOptions, InitResult } from './cluster/founding/init-requests.t
 export type { Logger } from './runtime/host/logger.ts';
 export type { NodeSettingOptions } from './config/setting-options.ts';
 export type { LogLevel } from './config/settings.ts';
-export type { MemberStatus, NodeStatus } from './status/node-status.ts';
+export type { MemberStatus, NodeStatus } from '../admin/status.ts';
 export { QuorateError } from '../wire/errors.ts';
 export type { ErrorCode } from '../wire/errors.ts';

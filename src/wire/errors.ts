@@ -165,7 +165,10 @@ export function isErrorCode(code: string): code is ErrorCode {
 /** Structured details of an error. Each field is set only for the errors to which it applies. */
 export interface ErrorDetails {
   readonly leader?: string;
-  /** For ACCESS_CHANGE_REJECTED: the cause, without the name of the user or role. Also a `MemberRefusal`. */
+  /**
+   * For ACCESS_CHANGE_REJECTED: the cause, without the name of the user or role. Also a `MemberRefusal`, the cause of
+   * IMPORT_REJECTED, or why an `AdminClient` has no answer.
+   */
   readonly reason?: string;
   readonly retryAfterMs?: number;
   /** For a failed condition: the key's current `modRevision`, or 0 if the key does not exist. */

@@ -91,7 +91,7 @@ export function errorFromFailure(failure: Failure): QuorateError {
     case 'IMPORTING':
       return new QuorateError('IMPORTING', IMPORTING_MESSAGE);
     case 'IMPORT_REJECTED':
-      return new QuorateError('IMPORT_REJECTED', failure.reason);
+      return new QuorateError('IMPORT_REJECTED', failure.reason, { details: { reason: failure.reason } });
     case 'RESOLVED_NEVER':
       return new QuorateError('RESOLVED_NEVER', 'the write was cancelled');
     case 'TOO_MANY_UNACKNOWLEDGED': {

@@ -1,23 +1,111 @@
-import { type ParsedStatus, parseStatus } from '../../src/health/status.ts';
+import * as v from 'valibot';
+import { type MemberStatus, type NodeStatus, statusSchema } from '../../src/admin/status.ts';
 
-/** Returns the status of a healthy node with n1 as the leader, with these changes, as the commands and the page read it. */
-export function knownStatus(id: string, changes: object = {}): ParsedStatus {
-  const status = parseStatus({
+const NO_SAMPLES = { count: 0, medianMs: 0, slowestMs: 0 };
+
+/** A status that leads to no finding. */
+const HEALTHY: NodeStatus = {
+  id: 'n1',
+  zone: null,
+  version: '1.2.0',
+  nodejs: null,
+  brokenHooks: [],
+  level: null,
+  phase: 'serving',
+  waitingFor: '',
+  awaitsInit: false,
+  cluster: 'test',
+  clusterId: 'c',
+  predecessors: [],
+  incarnation: 'i',
+  role: 'leader',
+  term: 4,
+  leader: 'n1',
+  ledForMs: -1,
+  leaderContactMsAgo: 0,
+  leaderlessMs: 0,
+  commitWaitMs: null,
+  stateAgeMs: null,
+  timeoutMultiplier: 1,
+  logBaseIndex: 0,
+  lastIndex: 9,
+  durableIndex: 9,
+  commitIndex: 9,
+  appliedIndex: 9,
+  snapshotIndex: 0,
+  snapshotFailure: null,
+  isBehind: false,
+  hasVote: true,
+  isVoter: true,
+  isReplica: false,
+  revision: 5,
+  clusterTimeMs: 0,
+  keyCount: 3,
+  isImporting: false,
+  digest: '',
+  integrity: { agreedIndex: 0, undecided: null, scrubbedMsAgo: -1, scrubbedBytes: 0, damaged: [] },
+  keptFolders: [],
+  oldNodesWithLostWrites: [],
+  freeBytes: null,
+  reserveBytes: 0,
+  shortOfSpace: [],
+  heap: null,
+  shortOfMemory: [],
+  rejectsGrowth: false,
+  values: { memoryBytes: 0, coldBytes: 0, memoryReads: 0, coldReads: 0, budgetBytes: 0 },
+  tables: null,
+  openRequests: 0,
+  connections: 0,
+  members: [],
+  membersIndex: 0,
+  invited: [],
+  registrations: [],
+  placement: null,
+  recent: { syncs: NO_SAMPLES, timerDelays: NO_SAMPLES },
+  busyShare: null,
+  leaderChanges: [],
+  settings: {},
+  settingMismatches: [],
+  rejectedPeers: [],
+  duplicateIds: [],
+  copies: [],
+  forks: [],
+  insecure: false,
+  access: null,
+  certificateValidMs: null,
+  unauthenticated: {},
+  uptimeMs: 0,
+  backupMsAgo: null,
+  backupEveryMs: null,
+  backupFailure: null,
+  archiveMsAgo: null,
+  wallClock: null,
+};
+
+const VOTER: Partial<MemberStatus> = { role: 'voter', zone: null, peer: '', linked: true, isStalled: false };
+
+/** The fields that are listed here may be given in part. */
+export interface StatusChanges {
+  readonly [field: string]: unknown;
+  readonly integrity?: object;
+  readonly values?: object;
+  readonly members?: readonly object[];
+  readonly forks?: readonly object[];
+  readonly keptFolders?: readonly object[];
+}
+
+/** Returns the status of a healthy node with n1 as the leader, with these changes. */
+export function knownStatus(id: string, changes: StatusChanges = {}): NodeStatus {
+  const { integrity, values, members = [], forks = [], keptFolders = [] } = changes;
+  return v.parse(statusSchema, {
+    ...HEALTHY,
     id,
-    phase: 'serving',
-    waitingFor: '',
-    cluster: 'test',
-    clusterId: 'c',
     role: id === 'n1' ? 'leader' : 'follower',
-    term: 4,
-    leader: 'n1',
-    commitIndex: 9,
-    appliedIndex: 9,
-    revision: 5,
-    keyCount: 3,
-    members: [],
     ...changes,
+    integrity: { ...HEALTHY.integrity, ...integrity },
+    values: { ...HEALTHY.values, ...values },
+    members: members.map((member) => ({ ...VOTER, ...member })),
+    forks: forks.map((fork) => ({ peer: '', index: 1, ...fork })),
+    keptFolders: keptFolders.map((folder) => ({ clusterId: null, fromIndex: null, ...folder })),
   });
-  if (status === null) throw new Error(`the changes for ${id} do not fit the schema of a status`);
-  return status;
 }

@@ -1,4 +1,4 @@
-import type { FailoverRecord } from '../../src/cli/drill/failovers.ts';
+import type { FailoverRecord } from '../../src/admin/logbook.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Reads the logbook of a cluster without TLS from its leader. */

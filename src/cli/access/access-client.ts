@@ -1,12 +1,13 @@
 /** Reads and changes the access rules of a cluster, through whichever endpoint answers. */
-import * as v from 'valibot';
+import type { AdminClient, CallOptions } from '../../admin/client.ts';
 import { AccessState } from '../../kv/access/access-state.ts';
 import { isChangeList } from '../../kv/access/change-codec.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import { applyChanges } from '../../kv/access/rules-draft.ts';
 import { NO_RULES } from '../../kv/access/rules.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { getFromAnyNode, type RequestContext, requestJson } from '../cluster/json-request.ts';
+import { clusterClient } from '../cluster/cluster-client.ts';
+import type { RequestContext } from '../cluster/connection.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 
@@ -15,36 +16,30 @@ export interface AccessContext extends RequestContext {
   readonly io: Io;
 }
 
-/** The rules, and the endpoint that has answered with them. */
+/** The rules, and the client that has read them. It sends a change to the node that has answered. */
 export interface ClusterAccess {
   readonly state: AccessState;
-  readonly endpoint: string;
+  readonly admin: AdminClient;
 }
 
-const responseSchema = v.object({
-  revision: v.number(),
-  changes: v.custom<readonly AccessChange[]>(isChangeList),
-});
-const PATH = '/v1/access';
-
-export async function fetchAccess(context: AccessContext): Promise<ClusterAccess> {
-  const { endpoint, json } = await getFromAnyNode(context, PATH);
-  const { revision, changes } = v.parse(responseSchema, json);
+export async function fetchAccess(context: AccessContext, options: CallOptions = {}): Promise<ClusterAccess> {
+  const admin = clusterClient(context);
+  const { revision, changes } = await admin.call('access', {}, options);
+  if (!isChangeList(changes))
+    throw new QuorateError('PROTOCOL_MISMATCH', 'the node sent rules that this version cannot read');
   const rules = applyChanges(NO_RULES, changes);
   if ('reason' in rules)
-    throw new QuorateError('PROTOCOL_MISMATCH', `${endpoint} sent invalid rules: ${rules.reason}`);
-  return { state: new AccessState(rules, revision), endpoint };
+    throw new QuorateError('PROTOCOL_MISMATCH', `the node sent invalid rules: ${rules.reason}`);
+  return { state: new AccessState(rules, revision), admin };
 }
 
 /** Applies changes that were made for `access`. If the rules have changed since, they are refused. */
 export async function sendChanges(
-  context: AccessContext,
-  { state, endpoint }: ClusterAccess,
+  { state, admin }: ClusterAccess,
   changes: readonly AccessChange[],
 ): Promise<void> {
   if (changes.length === 0) return;
-  const params = `&ifRevision=${state.revision}`;
-  await requestJson(context, endpoint, { path: PATH, params, body: JSON.stringify(changes) });
+  await admin.call('changeAccess', { ifRevision: state.revision }, { body: JSON.stringify(changes) });
 }
 
 /** How often a command repeats itself while other changes come between its read and its write. */
@@ -59,10 +54,11 @@ export async function updateAccess(
     const access = await fetchAccess(context);
     const changes = changesFor(access.state);
     try {
-      await sendChanges(context, access, changes);
+      await sendChanges(access, changes);
       return changes;
     } catch (error) {
-      const isOvertaken = QuorateError.is(error) && error.message === 'the rules have changed meanwhile';
+      const isOvertaken =
+        QuorateError.is(error) && error.details.reason === 'the rules have changed meanwhile';
       if (!isOvertaken || attempt === MAX_ATTEMPTS) throw error;
     }
   }

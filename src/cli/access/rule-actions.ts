@@ -45,7 +45,7 @@ export async function applyRules(
   if (changes.length === 0) return void io.stderr.write('the cluster has these rules already\n');
   if (dryRun) return;
   if (!yes) await confirm(io, 'apply these changes?');
-  await sendChanges(context, access, changes);
+  await sendChanges(access, changes);
   io.stderr.write('applied\n');
 }
 

@@ -1,14 +1,14 @@
 /** Requests the status of every node over HTTP. This works even if the cluster has no quorum. */
+import { whyNoAnswer } from '../../admin/failures.ts';
 import { TWO_CLUSTERS_HINT, describeTwoClusters } from '../../health/cluster-identity.ts';
 import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
-import { type StatusMember, parseStatus } from '../../health/status.ts';
+import type { MemberStatus } from '../../admin/status.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { type Lineage, successorAmong } from '../../wire/names/lineage.ts';
-import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
-import { fetchResponseBody } from './connection.ts';
 import type { ConnectionSettings } from './connection.ts';
+import { nodeClient } from './node-client.ts';
 
 /** The result of a status request to one address. */
 export interface StatusResult extends Omit<NodeReport, 'id'> {
@@ -24,29 +24,37 @@ export async function fetchNodeStatus(
   timeoutMs: number,
   stop?: AbortSignal,
 ): Promise<StatusResult> {
-  const timeout = AbortSignal.timeout(timeoutMs);
-  const signal = stop === undefined ? timeout : AbortSignal.any([stop, timeout]);
   const fromMs = Date.now();
   try {
-    const status = parseStatus(JSON.parse(await fetchResponseBody(connection, client, '/v1/status', signal)));
-    if (status === null) throw new Error('it is not a Quorate node, or one of another version');
+    const status = await nodeClient(connection).call('status', {}, { node: client, timeoutMs, signal: stop });
     return { client, status, error: null, requestTime: { fromMs, untilMs: Date.now() } };
   } catch (error) {
-    const rejection =
-      error instanceof Error ? errorFromTlsFailure(error, connection.tls !== undefined) : null;
-    const why = timeout.aborted ? NO_RESPONSE : (rejection?.message ?? describeError(error));
-    // A node that denies this principal its status, or disagrees about TLS, has still shown that it runs.
-    const isDenied = QuorateError.is(error) && ACCESS_DENIED_CODES.has(error.code);
+    if (!QuorateError.is(error)) throw error;
+    const rejection = whyNoAnswer(error) === null ? error : null;
+    // A node that denies this principal its status, or disagrees about TLS, has still shown that it runs. An error
+    // with a cause comes from this side of the connection.
+    const isDenied = error.cause === undefined && ACCESS_DENIED_CODES.has(error.code);
     const isRunning = isDenied || rejection?.code === 'PROTOCOL_MISMATCH';
     const isUntrusted = !isDenied && rejection?.code === 'UNAUTHENTICATED';
-    return { client, status: null, error: why, rejection, isRunning, isUntrusted };
+    return { client, status: null, error: describeError(error), rejection, isRunning, isUntrusted };
   }
 }
 
-function describeError(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  if (error instanceof SyntaxError) return 'its response is not JSON';
-  return 'code' in error && typeof error.code === 'string' ? error.code : error.message;
+function describeError(error: QuorateError): string {
+  const { cause } = error;
+  switch (whyNoAnswer(error)) {
+    case null:
+      return error.message;
+    case 'late':
+      return NO_RESPONSE;
+    case 'malformed':
+      return cause instanceof SyntaxError
+        ? 'its response is not JSON'
+        : 'it is not a Quorate node, or one of another version';
+    case 'unreachable':
+      if (!(cause instanceof Error)) return String(cause);
+      return 'code' in cause && typeof cause.code === 'string' ? cause.code : cause.message;
+  }
 }
 
 /**
@@ -179,7 +187,7 @@ function distinctNodes(responses: readonly StatusResult[]): readonly NodeReport[
  */
 function withCopy(node: NodeReport, responses: readonly StatusResult[]): NodeReport {
   const { id } = node;
-  const entryIn = ({ status }: StatusResult): StatusMember | undefined =>
+  const entryIn = ({ status }: StatusResult): MemberStatus | undefined =>
     status?.members.find((member) => member.id === id);
   const ofCluster = responses.filter(({ status }) => status?.clusterId === node.status?.clusterId);
   const twin = ofCluster.find(
@@ -201,7 +209,7 @@ function withCopy(node: NodeReport, responses: readonly StatusResult[]): NodeRep
  */
 function buildMissingMemberReports(
   up: readonly NodeReport[],
-  members: readonly StatusMember[],
+  members: readonly MemberStatus[],
   silent: readonly StatusResult[],
   nodeIdsByAddress: ReadonlyMap<string, string>,
 ): readonly NodeReport[] {

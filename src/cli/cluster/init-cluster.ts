@@ -1,6 +1,7 @@
 /** Sends `init` to one of the endpoints, after it has checked that none of them belongs to a cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import * as v from 'valibot';
+import { withOutcome } from '../../admin/failures.ts';
+import { type ResponseOf, ROUTES } from '../../admin/routes.ts';
 import { describePeerMismatch, formatMemberIds } from '../../health/cluster-identity.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -10,16 +11,11 @@ import {
   formatEndpoint,
   parseEndpoints,
 } from '../../wire/names/endpoints.ts';
-import { type ConnectionSettings, fetchResponseBody } from './connection.ts';
+import type { ConnectionSettings } from './connection.ts';
 import { type StatusResult, fetchNodeStatus } from './fetch-status.ts';
+import { nodeClient } from './node-client.ts';
 
-const resultSchema = v.pipe(
-  v.string(),
-  v.parseJson(),
-  v.object({ clusterId: v.string(), isNew: v.boolean() }),
-);
-
-export type InitResult = v.InferOutput<typeof resultSchema>;
+export type InitResult = ResponseOf<'init'>;
 
 export interface InitClusterOptions {
   readonly timeoutMs: number;
@@ -42,11 +38,18 @@ export async function initCluster(
   options: InitClusterOptions,
 ): Promise<InitResult> {
   const untilMs = performance.now() + options.timeoutMs;
-  for (;;) {
-    const result = await tryInit(connection, options, untilMs);
-    if (!QuorateError.is(result)) return result;
+  for (let mayHaveFounded = false; ; ) {
+    const responses = await fetchEndpointStatuses(connection);
+    const result = await tryInit(connection, responses, options, untilMs);
+    // After a lost response, the cluster that the nodes now have is the one that this command has asked for.
+    if (!QuorateError.is(result)) return { ...result, isNew: result.isNew || mayHaveFounded };
+    mayHaveFounded ||=
+      result.outcome === 'unknown' && responses.every(({ status }) => status?.awaitsInit !== false);
     const isOver = performance.now() + RETRY_DELAY_MS >= untilMs || options.signal?.aborted === true;
-    if (isOver || !TRANSIENT_CODES.has(result.code)) throw result;
+    if (isOver || !TRANSIENT_CODES.has(result.code))
+      throw mayHaveFounded
+        ? withOutcome(result, 'unknown', result.details.hint ?? ROUTES.init.unknownHint)
+        : result;
     await sleep(RETRY_DELAY_MS);
   }
 }
@@ -63,10 +66,10 @@ export async function fetchEndpointStatuses(
 
 async function tryInit(
   connection: ConnectionSettings,
+  responses: readonly StatusResult[],
   options: InitClusterOptions,
   untilMs: number,
 ): Promise<InitResult | QuorateError> {
-  const responses = await fetchEndpointStatuses(connection);
   const [clusterId, ...others] = new Set(responses.flatMap(({ status }) => status?.clusterId ?? []));
   if (others.length > 0)
     return new QuorateError(
@@ -79,26 +82,13 @@ async function tryInit(
   const target = member?.client ?? chooseInitEndpoint(connection, responses);
   if (QuorateError.is(target)) return target;
   const timeoutMs = Math.max(0, Math.round(untilMs - performance.now()));
-  const uptime = options.minUptimeMs === undefined ? '' : `&minUptimeMs=${options.minUptimeMs}`;
-  const signal = AbortSignal.any([
-    AbortSignal.timeout(timeoutMs + RESPONSE_GRACE_MS),
-    ...(options.signal ? [options.signal] : []),
-  ]);
+  const { minUptimeMs, access: body = '', signal } = options;
+  const call = { node: target, body, signal, timeoutMs: timeoutMs + RESPONSE_GRACE_MS };
   try {
-    return v.parse(
-      resultSchema,
-      await fetchResponseBody(connection, target, `/v1/init?timeoutMs=${timeoutMs}${uptime}`, signal, {
-        body: options.access ?? '',
-      }),
-    );
-  } catch (cause) {
-    if (QuorateError.is(cause)) return cause;
-    const details = { hint: 'repeat init: it finishes what has begun' };
-    return new QuorateError('UNAVAILABLE', `${target} did not answer init`, {
-      cause,
-      outcome: 'unknown',
-      details,
-    });
+    return await nodeClient(connection).call('init', { timeoutMs, minUptimeMs }, call);
+  } catch (error) {
+    if (QuorateError.is(error)) return error;
+    throw error;
   }
 }
 

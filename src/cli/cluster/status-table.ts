@@ -2,7 +2,7 @@
 import type { ClusterHealth } from '../../health/diagnose.ts';
 import { formatDuration, formatFreeSpace, formatSize } from '../../health/format.ts';
 import { type ClusterReport, type NodeReport, currentMembers, displayStateOf } from '../../health/report.ts';
-import { isLowOnDisk, type ParsedStatus } from '../../health/status.ts';
+import { isLowOnDisk, type NodeStatus } from '../../admin/status.ts';
 import { formatFindings } from './format-findings.ts';
 import { formatZones } from './format-zones.ts';
 import { type Column, selectFittingColumns } from '../terminal/columns.ts';
@@ -10,7 +10,7 @@ import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 
 /** Formats the size of a node's values in memory, followed by the size of those that are only on disk, if any. */
-function formatValueSizes({ values: { memoryBytes, coldBytes } }: ParsedStatus): string {
+function formatValueSizes({ values: { memoryBytes, coldBytes } }: NodeStatus): string {
   return coldBytes === 0
     ? formatSize(memoryBytes)
     : `${formatSize(memoryBytes)} + ${formatSize(coldBytes)} on disk`;

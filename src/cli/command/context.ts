@@ -1,7 +1,7 @@
 /** The context in which a command that reads or writes data runs: a connection, an output, and standard input. */
 import type { Command } from 'commander';
 import type { Db } from '../../client/index.ts';
-import type { RequestContext } from '../cluster/json-request.ts';
+import type { RequestContext } from '../cluster/connection.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Output } from '../terminal/output.ts';
 

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { initCluster } from '../cluster/init-cluster.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
-import { isLinked } from '../../health/status.ts';
+import { isLinked } from '../../admin/status.ts';
 import { toEnvName } from '../../server/config/flag-and-env-names.ts';
 import {
   CLIENT_MEMORY_BYTES,

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../wire/errors.ts';
 import { flagWithoutEnv, parseDuration, choiceParser } from '../command/flags.ts';
-import { FAULT_MS, FAULTS, type FaultName } from '../../server/runtime/host/faults.ts';
+import { FAULT_MS, FAULTS, type FaultName } from '../../admin/faults.ts';
 import type { RunWithClient } from '../command/context.ts';
 
 interface DrillFlags {

@@ -1,52 +1,6 @@
 /** The drills that are stored in the cluster, and statistics over them. */
-import * as v from 'valibot';
+import type { DrillMeasurements, DrillRecord } from '../../admin/logbook.ts';
 import { sumCounts } from './client-impact.ts';
-
-const clientImpactSchema = v.object({
-  answered: v.number(),
-  failed: v.record(v.string(), v.number()),
-  gapMs: v.number(),
-  firstMs: v.nullable(v.number()),
-  slowestMs: v.number(),
-});
-
-/** The results of a drill, as measured by its test clients. For the nodes' own measurements, see docs/reference/metrics.md. */
-const measuredSchema = v.object({
-  noticedMs: v.nullable(v.number()),
-  electedMs: v.nullable(v.number()),
-  leader: v.nullable(v.string()),
-  /**
-   * The recovery time (RTO) that a client saw: the duration of the slowest call, or the longest gap between successful
-   * writes or between successful reads, whichever is greater.
-   */
-  rtoMs: v.number(),
-  /** The baseline for comparison: the longest gap between answers before the fault was injected. */
-  usualGapMs: v.number(),
-  /**
-   * Number of writes that were acknowledged during the whole drill. `lostWrites` counts those of them that are missing.
-   */
-  acknowledgedWrites: v.number(),
-  lostWrites: v.number(),
-  doubleWrites: v.number(),
-  staleReads: v.number(),
-  writes: clientImpactSchema,
-  reads: clientImpactSchema,
-  /** The longest time that the measuring process itself did not run. */
-  pausedMs: v.number(),
-});
-
-export const drillSchema = v.object({
-  at: v.string(),
-  fault: v.string(),
-  node: v.string(),
-  term: v.number(),
-  forMs: v.number(),
-  /** The measurements; null if the drill was interrupted before it stored them. */
-  measured: v.optional(v.nullable(measuredSchema), null),
-});
-
-export type DrillMeasurements = v.InferOutput<typeof measuredSchema>;
-export type DrillRecord = v.InferOutput<typeof drillSchema>;
 
 export interface DrillSummary {
   readonly count: number;

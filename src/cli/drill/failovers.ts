@@ -1,31 +1,13 @@
 /** The failovers that the cluster has on record, and what they say about its reliability. */
-import * as v from 'valibot';
-
-export const failoverSchema = v.object({
-  at: v.string(),
-  from: v.string(),
-  fromTerm: v.number(),
-  to: v.string(),
-  term: v.number(),
-  /** `noticedMs`, `electedMs` and `servedMs` are measured from the last contact with the old leader. */
-  noticedMs: v.nullable(v.number()),
-  electedMs: v.nullable(v.number()),
-  /**
-   * The duration of the outage: from the last contact with the old leader until the new leader could serve requests.
-   * The times are null, and `at` is the end of the outage, if no node that saw it begin was running at its end.
-   */
-  servedMs: v.nullable(v.number()),
-  /** Present if `quorate recover` has ended the outage. `from` is then the id of the cluster that was replaced. */
-  recovery: v.optional(
-    v.object({ isStartKnown: v.boolean(), isLossless: v.boolean(), completeUntilMs: v.nullable(v.number()) }),
-  ),
-});
-
-export type FailoverRecord = v.InferOutput<typeof failoverSchema>;
+import type { FailoverRecord } from '../../admin/logbook.ts';
 
 /** Returns how long the outage lasted; null if that is unknown. */
 export function outageMsOf({ servedMs, recovery }: FailoverRecord): number | null {
   return recovery?.isStartKnown === false ? null : servedMs;
+}
+
+function weightOf({ recovery, servedMs }: FailoverRecord): number {
+  return recovery === undefined ? (servedMs ?? -1) : Number.MAX_SAFE_INTEGER;
 }
 
 /**
@@ -33,8 +15,6 @@ export function outageMsOf({ servedMs, recovery }: FailoverRecord): number | nul
  * A recovery's record counts, or else the longest, because a node that was paused or restarted has seen only a part.
  */
 export function distinctOutages(records: readonly FailoverRecord[]): readonly FailoverRecord[] {
-  const weightOf = ({ recovery, servedMs }: FailoverRecord): number =>
-    recovery === undefined ? (servedMs ?? -1) : Number.MAX_SAFE_INTEGER;
   const kept: FailoverRecord[] = [];
   for (const record of records.toSorted((a, b) => weightOf(b) - weightOf(a))) {
     const isRepeated = kept.some(({ fromTerm, term }) => fromTerm < record.term && record.fromTerm < term);

@@ -1,17 +1,15 @@
 /** Reads the cluster's logbook, and adds the measurements of a drill to it. */
-import * as v from 'valibot';
-import { getFromAnyNode, type RequestContext, requestJson } from '../cluster/json-request.ts';
-import { type DrillMeasurements, type DrillRecord, drillSchema } from './drill-records.ts';
-import { distinctOutages, type FailoverRecord, failoverSchema } from './failovers.ts';
-
-const PATH = '/v1/logbook';
-const logbookSchema = v.object({ drill: v.array(v.unknown()), failover: v.array(v.unknown()) });
+import { clusterClient } from '../cluster/cluster-client.ts';
+import type { RequestContext } from '../cluster/connection.ts';
+import { type DrillMeasurements, type DrillRecord, drillSchema, wellFormed } from '../../admin/logbook.ts';
+import { distinctOutages } from './failovers.ts';
+import { type FailoverRecord, failoverSchema } from '../../admin/logbook.ts';
 
 /** Returns the drills, and the failovers that no drill caused, oldest first. Malformed records are skipped. */
 export async function readLogbook(
   context: RequestContext,
 ): Promise<{ readonly drills: readonly DrillRecord[]; readonly failovers: readonly FailoverRecord[] }> {
-  const logbook = v.parse(logbookSchema, (await getFromAnyNode(context, PATH)).json);
+  const logbook = await clusterClient(context).call('logbook', {});
   const drills = wellFormed(drillSchema, logbook.drill);
   const failovers = distinctOutages(wellFormed(failoverSchema, logbook.failover)).filter(
     (failover) => !drills.some((drill) => isCausedBy(drill, failover)),
@@ -29,24 +27,12 @@ function isCausedBy({ node, term, at, forMs }: DrillRecord, failover: FailoverRe
   return endedAtMs <= Date.parse(at) + forMs + DRILL_AFTERMATH_MS;
 }
 
-function wellFormed<T>(schema: v.GenericSchema<unknown, T>, records: readonly unknown[]): T[] {
-  return records.flatMap((record) => {
-    const parsed = v.safeParse(schema, record);
-    return parsed.success ? [parsed.output] : [];
-  });
-}
-
 /** `atMs` is the start of the drill, as the leader has recorded it. */
 export async function storeMeasurements(
   context: RequestContext,
   atMs: number,
   measured: DrillMeasurements,
 ): Promise<void> {
-  // The node of the drill may not have recovered.
-  const { endpoint } = await getFromAnyNode(context, PATH);
-  await requestJson(context, endpoint, {
-    path: PATH,
-    params: `&drill=${atMs}`,
-    body: JSON.stringify(measured),
-  });
+  const options = { body: JSON.stringify(measured), retryForMs: context.timeoutMs };
+  await clusterClient(context).call('measureDrill', { drill: atMs }, options);
 }

@@ -2,14 +2,16 @@
 import { colorize } from '../terminal/format-error.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts';
-import type { FaultRequest } from './fault-request.ts';
+import type { DrillRequest } from '../../admin/faults.ts';
 import { computeReliability, outageMsOf } from './failovers.ts';
-import type { FailoverRecord, ReliabilityStats } from './failovers.ts';
+import type { ReliabilityStats } from './failovers.ts';
+import type { FailoverRecord } from '../../admin/logbook.ts';
 import { countFailedCalls, summarizeDrills } from './drill-records.ts';
-import type { DrillRecord, DrillMeasurements, DrillSummary } from './drill-records.ts';
+import type { DrillSummary } from './drill-records.ts';
+import type { DrillRecord, DrillMeasurements } from '../../admin/logbook.ts';
 
 /** Returns a phrase for the fault, such as `is paused for 3000 ms`. */
-export function describeFault({ fault, forMs }: Pick<DrillRecord, 'fault' | 'forMs'> | FaultRequest): string {
+export function describeFault({ fault, forMs }: Pick<DrillRecord, 'fault' | 'forMs'> | DrillRequest): string {
   const effect = fault === 'leader-isolate' ? 'is isolated from the others' : 'is paused';
   return `${effect} for ${forMs} ms`;
 }

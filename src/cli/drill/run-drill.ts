@@ -11,14 +11,14 @@ import { QuorateError } from '../../wire/errors.ts';
 import { unhealthyReason } from '../../health/diagnose.ts';
 import { fetchClusterReport, fetchNodeStatus } from '../cluster/fetch-status.ts';
 import { type ClusterReport, type NodeReport, currentVoters } from '../../health/report.ts';
+import { nodeClient } from '../cluster/node-client.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import { measureClientImpact, longestGapBefore } from './client-impact.ts';
-import { injectFault, checkDrillAllowed } from './fault-request.ts';
-import type { FaultRequest } from './fault-request.ts';
+import type { DrillRequest } from '../../admin/faults.ts';
 import { ProbeClient } from './probe-client.ts';
 import { storeMeasurements } from './logbook.ts';
-import type { DrillRecord, DrillMeasurements } from './drill-records.ts';
+import type { DrillRecord, DrillMeasurements } from '../../admin/logbook.ts';
 import { describeFault, printDrill } from './print-results.ts';
 import type { CommandContext } from '../command/context.ts';
 
@@ -38,13 +38,13 @@ interface DrillTarget {
 
 export async function runDrill(
   session: CommandContext,
-  faultRequest: FaultRequest,
+  faultRequest: DrillRequest,
   dryRun: boolean,
 ): Promise<void> {
   const { connection, out, printNotice, setExitCode } = session;
   const report = await fetchClusterReport(connection, STATUS_TIMEOUT_MS);
   const leader = requireLeaderForDrill(report);
-  await checkDrillAllowed(connection, leader.client, faultRequest);
+  await nodeClient(connection).call('drill', { ...faultRequest, dryRun: true }, { node: leader.client });
   const description = `the leader ${leader.id} ${describeFault(faultRequest)}`;
   if (dryRun)
     return printNotice(`a drill is possible now: ${description}, and the other nodes elect a new leader`);
@@ -68,13 +68,16 @@ interface DrillResult {
 
 async function injectAndMeasure(
   { db, connection, printNotice, interrupt }: CommandContext,
-  faultRequest: FaultRequest,
+  faultRequest: DrillRequest,
   { report, leader }: DrillTarget,
 ): Promise<DrillResult> {
   const probe = await ProbeClient.start(db);
   try {
     await sleepUnlessInterrupted(BASELINE_MS, interrupt, 'not-applied');
-    const { atMs, ...facts } = await injectFault(connection, leader.client, faultRequest);
+    const { atMs, ...facts } = await nodeClient(connection).call('drill', faultRequest, {
+      node: leader.client,
+    });
+    if (atMs === null) throw new Error('only a dry run has no record');
     const faultAt = performance.now();
     const end = new AbortController();
     const watching = measureElection(connection, report, faultAt, end.signal);

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
-import type { ParsedStatus } from '../../health/status.ts';
+import type { NodeStatus } from '../../admin/status.ts';
 import { parseRulesFile } from '../../server/access/authorization/rules-parser.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { withInputFile } from '../terminal/files.ts';
@@ -70,7 +70,7 @@ async function readRules(file: string, io: Io): Promise<string> {
 async function waitForLeader(
   connection: ConnectionSettings,
   isNew: boolean,
-): Promise<readonly ParsedStatus[] | null> {
+): Promise<readonly NodeStatus[] | null> {
   const untilMs = performance.now() + LEADER_WAIT_MS;
   for (;;) {
     const responses = await fetchEndpointStatuses(connection);
@@ -82,6 +82,6 @@ async function waitForLeader(
   }
 }
 
-function hasLeader({ leader }: ParsedStatus): boolean {
+function hasLeader({ leader }: NodeStatus): boolean {
   return leader !== null;
 }

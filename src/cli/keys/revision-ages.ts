@@ -1,16 +1,11 @@
 /** Asks how long ago revisions were created. */
-import * as v from 'valibot';
-import { fetchResponseBody } from '../cluster/connection.ts';
+import { nodeClient } from '../cluster/node-client.ts';
 import type { CommandContext } from '../command/context.ts';
 
-/** The limit of `GET /v1/ages`. */
+/** The limit of the route `ages`. */
 const REVISIONS_IN_REQUEST = 100;
 /** Ages only add to a result, so a silent node must not delay it for long. */
 const MAX_WAIT_MS = 2_000;
-
-const answerSchema = v.object({
-  ages: v.array(v.nullable(v.object({ minMs: v.number(), maxMs: v.number() }))),
-});
 
 /**
  * Returns the approximate age in milliseconds of each revision that some node knows. It asks all nodes, because one
@@ -27,13 +22,8 @@ export async function fetchAgesMs(
   const ask = async (address: string): Promise<void> => {
     for (let first = 0; first < revisions.length; first += REVISIONS_IN_REQUEST) {
       const asked = revisions.slice(first, first + REVISIONS_IN_REQUEST);
-      const body = await fetchResponseBody(
-        connection,
-        address,
-        `/v1/ages?revisions=${asked.join()}`,
-        complete.signal,
-      );
-      const { ages } = v.parse(answerSchema, JSON.parse(body));
+      const options = { node: address, signal: complete.signal };
+      const { ages } = await nodeClient(connection).call('ages', { revisions: asked.join() }, options);
       for (const [index, revision] of asked.entries()) {
         const age = ages[index] ?? null;
         if (age !== null) agesMs.set(revision, Math.round((age.minMs + age.maxMs) / 2));

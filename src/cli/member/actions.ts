@@ -1,17 +1,19 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
 import { setTimeout as wait } from 'node:timers/promises';
-import * as v from 'valibot';
+import { type ArgumentsOf, isPassing } from '../../admin/client.ts';
+import { withOutcome } from '../../admin/failures.ts';
+import type { ResponseOf } from '../../admin/routes.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, hasTlsScheme, parseEndpoints } from '../../wire/names/endpoints.ts';
+import { clusterClient } from '../cluster/cluster-client.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import { memberSchema, registrationSchema } from '../../health/status.ts';
 import { awaitedMembersOf, currentMembers, currentPlacement } from '../../health/report.ts';
 import type { ClusterReport } from '../../health/report.ts';
-import type { StatusMember } from '../../health/status.ts';
+import type { MemberStatus } from '../../admin/status.ts';
+import { nodeClient } from '../cluster/node-client.ts';
 import type { Output } from '../terminal/output.ts';
-import { type ConnectionSettings, fetchResponseBody } from '../cluster/connection.ts';
-import { requireLeader } from '../transfer/transfer.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 
 interface MemberChange {
   readonly type: 'add' | 'remove';
@@ -38,12 +40,7 @@ export type NoticePrinter = (line: string, kind: 'warning' | 'progress') => void
 const JOINING_NOTICE =
   'the node is being added, and is ready once it has fetched the data; quorate member remove ID undoes it';
 
-const listSchema = v.looseObject({
-  members: v.array(memberSchema),
-  invited: v.optional(v.array(v.string()), []),
-  registrations: v.optional(v.array(registrationSchema), []),
-});
-type MemberList = v.InferOutput<typeof listSchema>;
+type MemberList = ResponseOf<'members'>;
 
 /** Prints the committed members. If no leader confirms them, prints the newest known list and calls `warn`. */
 export async function listMembers(
@@ -84,13 +81,7 @@ async function fetchCommittedMembers(
     voters.find(({ id }) => id === report.leader) ??
     voters[0] ??
     report.nodes.find(({ status }) => status !== null);
-  const body = await fetchResponseBody(
-    connection,
-    node?.client ?? '',
-    '/v1/members',
-    AbortSignal.timeout(timeoutMs),
-  );
-  return v.parse(listSchema, JSON.parse(body));
+  return await nodeClient(connection).call('members', {}, { node: node?.client ?? '', timeoutMs });
 }
 
 /** Returns the newest list of any voter. Throws if no voter answered: a removed node has only an outdated list. */
@@ -108,7 +99,7 @@ function newestKnownMembers(
     throw new QuorateError('UNAVAILABLE', `no voter answers (${reason})`, { details: { hint } });
   }
   warn(`warning: this is the list of ${furthest.id}, and no leader has confirmed it (${reason})`);
-  return v.parse(listSchema, furthest);
+  return furthest;
 }
 
 /**
@@ -130,6 +121,10 @@ export async function changeMembers(
   let acceptedAt: number | null = null;
   let votersBefore: number | null = null;
   let lastReason = '';
+  const onRetry = ({ message }: QuorateError): void => {
+    if (message !== lastReason) printNotice(`waiting: ${message}`, 'progress');
+    lastReason = message;
+  };
   let timeout = AbortSignal.timeout(timeoutMs);
   for (;;) {
     try {
@@ -146,7 +141,8 @@ export async function changeMembers(
       }
       if (acceptedAt !== null && change.type === 'add' && !isHere && Date.now() - acceptedAt > JOIN_WAIT_MS)
         return await printJoinInstructions(out, members, change.id);
-      await requestMemberChange(known, report, change, timeoutMs);
+      const admin = clusterClient({ connection: known, timeoutMs }, report);
+      await admin.call('changeMembers', paramsOf(change), { retryForMs: timeoutMs, onRetry });
       if (acceptedAt === null && change.type === 'add' && !isChangeComplete(report, change))
         printNotice(JOINING_NOTICE.replaceAll('ID', change.id), 'progress');
       acceptedAt ??= Date.now();
@@ -154,10 +150,11 @@ export async function changeMembers(
       if (change.type === 'remove' || unreached === undefined) timeout = AbortSignal.timeout(timeoutMs);
       else if (timeout.aborted) throw unreachableMemberError(unreached);
     } catch (error) {
-      if (timeout.aborted || !isTransientError(error)) throw error;
-      const reason = error instanceof Error ? error.message : String(error);
-      if (reason !== lastReason) printNotice(`waiting: ${reason}`, 'progress');
-      lastReason = reason;
+      if (!QuorateError.is(error)) throw error;
+      // The client has repeated the request already, and a further call would not know that it may be applied.
+      if (timeout.aborted || !isPassing(error) || error.outcome === 'unknown')
+        throw acceptedAt === null ? error : withOutcome(error, 'applied');
+      onRetry(error);
     }
     await wait(POLL_INTERVAL_MS);
   }
@@ -170,17 +167,9 @@ export async function commitChange(
   timeoutMs: number,
   change: CommittedChange,
 ): Promise<void> {
-  for (const timeout = AbortSignal.timeout(timeoutMs); ; await wait(POLL_INTERVAL_MS)) {
-    try {
-      const report = await fetchClusterReport(connection, Math.min(timeoutMs, STATUS_TIMEOUT_MS));
-      const body = await requestMemberChange(connection, report, change, timeoutMs);
-      const { id } = v.parse(v.looseObject({ id: v.string() }), JSON.parse(body));
-      return await out.printOne({ json: { id }, raw: id, cells: [describeResult(change, id)] });
-    } catch (error) {
-      const wasRefused = QuorateError.is(error) && error.outcome === 'not-applied';
-      if (timeout.aborted || !wasRefused || !isTransientError(error)) throw error;
-    }
-  }
+  const admin = clusterClient({ connection, timeoutMs });
+  const { id } = await admin.call('changeMembers', paramsOf(change), { retryForMs: timeoutMs });
+  await out.printOne({ json: { id }, raw: id, cells: [describeResult(change, id)] });
 }
 
 function describeResult(change: CommittedChange, id: string): string {
@@ -194,27 +183,12 @@ function describeResult(change: CommittedChange, id: string): string {
   }
 }
 
-async function requestMemberChange(
-  connection: ConnectionSettings,
-  report: ClusterReport,
-  change: MemberChange | CommittedChange,
-  timeoutMs: number,
-): Promise<string> {
-  const query = new URLSearchParams({
+function paramsOf(change: MemberChange | CommittedChange): ArgumentsOf<'changeMembers'> {
+  return {
     ...('id' in change ? { [change.type]: change.id } : {}),
     ...('peer' in change ? { peer: change.peer } : {}),
-    ...('isReplica' in change && change.isReplica ? { replica: 'true' } : {}),
-  });
-  const [leader, path] = [requireLeader(report).client, `/v1/members?${query.toString()}`];
-  return await fetchResponseBody(connection, leader, path, AbortSignal.timeout(timeoutMs), 'POST');
-}
-
-/**
- * Whether the error is temporary: another change is in progress, the node has not asked to join yet, or the leader is
- * busy or being replaced.
- */
-function isTransientError(error: unknown): boolean {
-  return !QuorateError.is(error) || error.code === 'CONFLICT' || error.retryable;
+    replica: 'isReplica' in change && change.isReplica,
+  };
 }
 
 /** The number of voters that may fail while the others are still a majority. */
@@ -238,7 +212,7 @@ function urlWithReachableNodes({ endpoints }: ConnectionSettings, { nodes }: Clu
   return `${hasTlsScheme(endpoints) ? 'quorates' : 'quorate'}://${[...new Set([...given, ...found])].join()}`;
 }
 
-function unreachableMemberError({ id, peer, role }: StatusMember): QuorateError {
+function unreachableMemberError({ id, peer, role }: MemberStatus): QuorateError {
   const [what, hint] =
     role === 'voter'
       ? [
@@ -255,7 +229,7 @@ function unreachableMemberError({ id, peer, role }: StatusMember): QuorateError 
 
 async function printChangeResult(
   out: Output,
-  members: readonly StatusMember[],
+  members: readonly MemberStatus[],
   { type, id }: MemberChange,
 ): Promise<void> {
   const ids = members.map((member) => member.id);
@@ -269,7 +243,7 @@ async function printChangeResult(
 
 async function printJoinInstructions(
   out: Output,
-  members: readonly StatusMember[],
+  members: readonly MemberStatus[],
   id: string,
 ): Promise<void> {
   const ids = members.map((member) => member.id);

@@ -127,8 +127,7 @@ class EnterCutover implements Cutover, Disposable {
 }
 
 export async function abortImport(context: MigrationContext): Promise<void> {
-  const response = await new ImportChannel(context).send({ type: 'importAbort' });
-  const wasRunning = Reflect.get(Object(response), 'wasRunning') === true;
+  const { wasRunning = false } = await new ImportChannel(context).send({ type: 'importAbort' });
   const line = wasRunning
     ? 'the import was given up; the cluster is empty and serves clients'
     : 'no import is running';

@@ -1,16 +1,17 @@
 /** The actions of `placement …`: ask the leader for a placement, and watch until the cluster has followed it. */
 import { setTimeout as wait } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import * as v from 'valibot';
-import { type ClusterReport, statusesOf } from '../../health/report.ts';
-import { type ParsedStatus, placementSchema } from '../../health/status.ts';
+import type { ArgumentsOf } from '../../admin/client.ts';
+import type { ResponseOf } from '../../admin/routes.ts';
+import { type ClusterReport, statusesOf, currentMembers } from '../../health/report.ts';
+import type { NodeStatus, MemberStatus } from '../../admin/status.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Placement } from '../../wire/names/zones.ts';
+import { clusterClient } from '../cluster/cluster-client.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import { type ConnectionSettings, fetchResponseBody } from '../cluster/connection.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { Output } from '../terminal/output.ts';
-import { requireLeader } from '../transfer/transfer.ts';
 import { printPlacement } from './print-placement.ts';
 
 export interface PlacementContext {
@@ -33,11 +34,6 @@ const STEADY_MS = 10_000;
 /** A leader hands over to a steady voter in a more preferred zone within about a second. */
 const LEADER_WAIT_MS = 3_000;
 
-const responseSchema = v.looseObject({
-  placement: v.nullable(placementSchema),
-  voters: v.optional(v.array(v.string()), []),
-});
-
 export async function showPlacement(context: PlacementContext): Promise<void> {
   const report = await fetchReport(context);
   const statuses = statusesOf(report.nodes).toSorted((one, other) => other.membersIndex - one.membersIndex);
@@ -51,22 +47,20 @@ export async function showPlacement(context: PlacementContext): Promise<void> {
 
 export async function setPlacement(context: PlacementContext, flags: PlacementFlags): Promise<void> {
   const { voters, leader, replaceAfter, dryRun = false } = flags;
-  const query = new URLSearchParams({ voters });
-  if (leader !== undefined) query.set('leader', leader);
-  if (replaceAfter !== undefined) query.set('replaceAfterMs', replaceAfter);
-  if (dryRun) query.set('dryRun', '');
-  const { response, before } = await requestPlacement(context, query);
+  const response = await requestPlacement(context, { voters, leader, replaceAfterMs: replaceAfter, dryRun });
   if (!dryRun) return await awaitPlacement(context, response.placement);
-  const members = before.members.map((member) => ({
-    ...member,
-    role: response.voters.includes(member.id) ? 'voter' : 'replica',
-  }));
+  const members = currentMembers(await fetchReport(context)).map(
+    (member): MemberStatus => ({
+      ...member,
+      role: response.voters?.includes(member.id) === true ? 'voter' : 'replica',
+    }),
+  );
   context.warn('dry run: nothing has changed');
   await printPlacement(context.out, { placement: response.placement, members, leader: null });
 }
 
 export async function clearPlacement(context: PlacementContext): Promise<void> {
-  await requestPlacement(context, new URLSearchParams({ clear: '' }));
+  await requestPlacement(context, { clear: true });
   await awaitPlacement(context, null);
 }
 
@@ -74,39 +68,21 @@ async function fetchReport({ connection, timeoutMs }: PlacementContext): Promise
   return await fetchClusterReport(connection, Math.min(timeoutMs, STATUS_TIMEOUT_MS));
 }
 
-function leaderStatusOf({ nodes, leader }: ClusterReport): ParsedStatus | undefined {
-  return statusesOf(nodes).find(({ id }) => id === leader);
+/** Returns the leader's status, or that of one of its followers if this machine cannot reach it. */
+function leaderStatusOf({ nodes, leader, term }: ClusterReport): NodeStatus | undefined {
+  const led = statusesOf(nodes).filter((status) => status.term === term && status.leader !== null);
+  return (
+    led.find(({ id }) => id === leader) ??
+    led.toSorted((one, other) => other.membersIndex - one.membersIndex)[0]
+  );
 }
 
-/** Sends the request to the leader. Repeats it until the timeout while the leader changes or a member is missing. */
+/** Repeats the request until the timeout while the leader changes or a member is missing. */
 async function requestPlacement(
   context: PlacementContext,
-  query: URLSearchParams,
-): Promise<{
-  readonly response: v.InferOutput<typeof responseSchema>;
-  readonly before: Pick<ParsedStatus, 'members'>;
-}> {
-  const { connection, timeoutMs } = context;
-  const timeout = AbortSignal.timeout(timeoutMs);
-  const path = `/v1/placement?${query.toString()}`;
-  for (;;) {
-    try {
-      const report = await fetchReport(context);
-      const { client } = requireLeader(report);
-      const body = await fetchResponseBody(connection, client, path, AbortSignal.timeout(timeoutMs), 'POST');
-      const members = leaderStatusOf(report)?.members ?? [];
-      return { response: v.parse(responseSchema, JSON.parse(body)), before: { members } };
-    } catch (cause) {
-      const error = QuorateError.is(cause) ? cause : noResponseError(cause);
-      if (timeout.aborted || !(error.retryable || error.code === 'CONFLICT' || error !== cause)) throw error;
-    }
-    await wait(POLL_INTERVAL_MS);
-  }
-}
-
-function noResponseError(cause: unknown): QuorateError {
-  const details = { hint: 'quorate placement shows whether the placement has changed' };
-  return new QuorateError('UNAVAILABLE', 'the leader did not answer', { cause, outcome: 'unknown', details });
+  params: ArgumentsOf<'place'>,
+): Promise<ResponseOf<'place'>> {
+  return await clusterClient(context).call('place', params, { retryForMs: context.timeoutMs });
 }
 
 /** Waits until the voters match the committed placement and the leader has had time to move, and prints the result. */
@@ -114,18 +90,21 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
   const timeout = AbortSignal.timeout(context.timeoutMs + STEADY_MS);
   let leaderTimeout: AbortSignal | null = null;
   for (;;) {
-    const status = leaderStatusOf(await fetchReport(context));
+    // The change is stored, so a moment in which no node answers must not look like its failure.
+    const status = await fetchReport(context).then(leaderStatusOf, () => undefined);
     // A new leader may not know yet that the placement is committed, so another one does not end the wait.
     const lack = status === undefined ? 'no leader answers' : describeMismatch(status, placement);
     if (status !== undefined && lack === null) {
-      const [preferred = status.zone] = placement?.leaderZones ?? [];
+      const zone =
+        status.role === 'leader' ? status.zone : status.members.find(({ id }) => id === status.leader)?.zone;
+      const [preferred = zone] = placement?.leaderZones ?? [];
       leaderTimeout ??= AbortSignal.timeout(LEADER_WAIT_MS);
-      if (status.zone === preferred || leaderTimeout.aborted) {
-        if (status.zone !== preferred)
+      if (zone === preferred || leaderTimeout.aborted) {
+        if (zone !== preferred)
           context.warn(
-            `${status.id} leads until a voter in zone ${preferred} has been free of trouble for a while`,
+            `${status.leader} leads until a voter in zone ${preferred} has been free of trouble for a while`,
           );
-        return await printPlacement(context.out, { ...status, leader: status.id });
+        return await printPlacement(context.out, status);
       }
     } else if (timeout.aborted) {
       const hint =
@@ -140,10 +119,9 @@ async function awaitPlacement(context: PlacementContext, placement: Placement | 
 }
 
 /** Returns how the members that this node knows differ from the placement, or null if they match it. */
-function describeMismatch(status: ParsedStatus, placement: Placement | null): string | null {
+function describeMismatch(status: NodeStatus, placement: Placement | null): string | null {
   if (!isDeepStrictEqual(status.placement, placement)) return `${status.id} has another placement`;
-  if (status.role === 'leader' && status.hasVote === false)
-    return `${status.id} is still handing over the leadership`;
+  if (status.role === 'leader' && !status.hasVote) return `${status.id} is still handing over the leadership`;
   const { members } = status;
   if (placement === null) {
     const waiting = members.find(({ role, linked }) => role === 'learner' && linked);

@@ -6,12 +6,12 @@ import {
   ZONE_LOSS_TEXTS,
   zoneLosses,
 } from '../../wire/names/zones.ts';
-import type { StatusMember } from '../../health/status.ts';
+import type { MemberStatus } from '../../admin/status.ts';
 import type { Output } from '../terminal/output.ts';
 
 export interface PlacementView {
   readonly placement: Placement | null;
-  readonly members: readonly Pick<StatusMember, 'id' | 'zone' | 'role'>[];
+  readonly members: readonly Pick<MemberStatus, 'id' | 'zone' | 'role'>[];
   /** null if there is no leader, or if it is not known who will lead. */
   readonly leader: string | null;
 }

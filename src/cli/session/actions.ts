@@ -30,14 +30,34 @@ async function* toSessionRows(sessions: AsyncIterable<SessionState>): AsyncGener
   }
 }
 
+/**
+ * After a lost response the SDK repeats a close, which then finds no session. So a session also counts as closed if it
+ * was listed before and no longer is. The set is empty for a login that may not list sessions.
+ */
+async function listedIds(db: Db): Promise<ReadonlySet<bigint>> {
+  const ids = new Set<bigint>();
+  try {
+    for await (const { id } of db.sessions.list()) ids.add(id);
+  } catch (error) {
+    if (!QuorateError.is(error) || error.code !== 'PERMISSION_DENIED') throw error;
+  }
+  return ids;
+}
+
 export async function closeSession(db: Db, out: Output, id: bigint): Promise<void> {
-  if (!(await db.sessions.close(id))) throw new QuorateError('NOT_FOUND', `session ${id} does not exist`);
+  const wasListed = (await listedIds(db)).has(id);
+  const isClosed = (await db.sessions.close(id)) || (wasListed && !(await listedIds(db)).has(id));
+  if (!isClosed) throw new QuorateError('NOT_FOUND', `session ${id} does not exist`);
   await out.printOne({ json: { session: id.toString() }, raw: id.toString(), cells: ['closed'] });
 }
 
 export async function closeSessionsOfPrincipal(db: Db, out: Output, principal: string): Promise<void> {
-  const closed = await removeInBatches(filterByPrincipal(db.sessions.list(), principal), ({ id }) =>
-    db.sessions.close(id),
-  );
+  const asked: bigint[] = [];
+  await removeInBatches(filterByPrincipal(db.sessions.list(), principal), ({ id }) => {
+    asked.push(id);
+    return db.sessions.close(id);
+  });
+  const left = await listedIds(db);
+  const closed = asked.filter((id) => !left.has(id)).length;
   await out.printOne({ json: { closed }, raw: String(closed), cells: [`closed ${closed} sessions`] });
 }

@@ -1,5 +1,6 @@
 /** `snapshot save --log`: connects the log archiver to the nodes, the clocks and standard error. */
 import { buffer } from 'node:stream/consumers';
+import { MAX_TIMEOUT_MS } from '../../admin/params.ts';
 import {
   type ArchiverEvent,
   LogArchiver,
@@ -7,12 +8,11 @@ import {
 } from '../../server/restore/archive/log-archiver.ts';
 import { LOG_FILE_LIMITS } from '../../server/restore/archive/log-writer.ts';
 import { keptAlive } from '../cluster/connection.ts';
+import { nodeClient } from '../cluster/node-client.ts';
 import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
-import { download, type DownloadOptions } from './download.ts';
+import { type DownloadOptions } from './download.ts';
 import { findSources } from './save.ts';
 
-/** The highest `timeoutMs` that a node accepts. */
-const MAX_NODE_TIMEOUT_MS = 60_000;
 /** How long an interrupted job may go on, to archive what was acknowledged before the interruption. */
 const LAST_STEP_MS = 2_000;
 
@@ -21,7 +21,7 @@ export function createLogArchiver(
   options: DownloadOptions,
   job: Pick<LogArchiverOptions, 'folder' | 'maxSnapshotPauseMs' | 'saveSnapshot'>,
 ): LogArchiver {
-  const connection = keptAlive(options.connection);
+  const admin = nodeClient(keptAlive(options.connection));
   const interrupt = delayed(options.interrupt, LAST_STEP_MS);
   return new LogArchiver({
     ...job,
@@ -32,8 +32,10 @@ export function createLogArchiver(
       options.interrupt.aborted ? [] : await findSources({ ...options, timeoutMs }).catch(throwJobError),
     isReplaced: (clusterId) => options.follower?.isReplaced(clusterId) === true,
     fetchPage: (node, after, timeoutMs) => {
-      const path = `/v1/log?after=${after}&timeoutMs=${Math.min(timeoutMs, MAX_NODE_TIMEOUT_MS)}`;
-      return buffer(download(node, path, { connection, timeoutMs, interrupt })).catch(throwJobError);
+      const params = { after, timeoutMs: Math.min(timeoutMs, MAX_TIMEOUT_MS) };
+      return buffer(admin.download('log', params, { node, timeoutMs, signal: interrupt })).catch(
+        throwJobError,
+      );
     },
     now: () => performance.now(),
     timeOfDayMs: () => Date.now(),

@@ -2,7 +2,7 @@
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import { requestJson } from '../cluster/json-request.ts';
+import { nodeClient } from '../cluster/node-client.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { type DownloadOptions, downloadSnapshot } from './download.ts';
@@ -31,15 +31,17 @@ async function confirmBackup(client: string, options: DownloadOptions): Promise<
   if (options.isLocal !== true) await reportOutcome(client, 'saved', options);
 }
 
-/** Sends `POST /v1/backup`. Returns false if that fails, which does not affect the backup itself. */
+/** Tells a node the outcome. Returns false if that fails, which does not affect the backup itself. */
 export async function reportOutcome(
   client: string,
   outcome: 'saved' | 'usable' | ErrorCode,
   options: DownloadOptions,
 ): Promise<boolean> {
-  const schedule = options.everyMs === undefined ? '' : `&everyMs=${Math.ceil(options.everyMs)}`;
-  const request = { path: '/v1/backup', params: `&outcome=${outcome}${schedule}`, body: '' };
-  const [sent] = await Promise.allSettled([requestJson(options, client, request)]);
+  const { connection, timeoutMs, everyMs } = options;
+  const params = { outcome, everyMs: everyMs === undefined ? undefined : Math.ceil(everyMs) };
+  const [sent] = await Promise.allSettled([
+    nodeClient(connection).call('reportBackup', params, { node: client, timeoutMs }),
+  ]);
   return sent.status === 'fulfilled';
 }
 

@@ -10,7 +10,8 @@ import {
   currentVoters,
 } from '../../health/report.ts';
 import type { ClusterFollower } from '../cluster/follow-cluster.ts';
-import { type ConnectionSettings, fetchResponseBody } from '../cluster/connection.ts';
+import type { ConnectionSettings } from '../cluster/connection.ts';
+import { nodeClient } from '../cluster/node-client.ts';
 import { type NodeCounters, parseCounters, type RequestRates, ratesBetween } from './counters.ts';
 
 export interface ClusterSample {
@@ -46,7 +47,7 @@ async function fetchCounters(
   timeoutMs: number,
 ): Promise<NodeCounters | null> {
   try {
-    const metrics = await fetchResponseBody(connection, client, '/metrics', AbortSignal.timeout(timeoutMs));
+    const metrics = await nodeClient(connection).call('metrics', {}, { node: client, timeoutMs });
     return parseCounters(metrics, performance.now());
   } catch {
     // The metrics request failed, so show no metrics for this node. If the node is down, the next refresh shows that.
@@ -127,7 +128,7 @@ function computeNodeStats(
   if (status === null) return { id, client, lag: null, rates: null, syncMs: null, memoryBytes: null };
   const counters = now.counters.get(id);
   const earlier = before?.counters.get(id);
-  const syncs = status.recent?.syncs;
+  const syncs = status.recent.syncs;
   return {
     id,
     client,

@@ -1,7 +1,7 @@
 /** Keeps the latest status of each member, from which `src/health` derives the findings that the page shows. */
 import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
-import { isLinked, type ParsedStatus } from '../../health/status.ts';
+import { isLinked, type NodeStatus } from '../../admin/status.ts';
 import { type Lineage, relationTo } from '../../wire/names/lineage.ts';
 
 /**
@@ -25,7 +25,7 @@ export interface MemberView {
   /** The member's client address as HOST:PORT; empty while it is unknown. */
   readonly address: string;
   /** The latest status from this member, however old; null if it has never answered. */
-  readonly report: ParsedStatus | null;
+  readonly report: NodeStatus | null;
   /**
    * `hidden`: the member runs, but the page cannot read its status, for example because the browser cannot resolve its
    * host name. `unknown`: its first response is still pending.
@@ -47,7 +47,7 @@ interface PollState {
   /** Set while a node of another cluster answers at the member's address: the id of that cluster. */
   otherClusterId?: string | undefined;
   address: string;
-  report: ParsedStatus | null;
+  report: NodeStatus | null;
   failure: PollFailure | null;
   /** The number of requests in a row without a response. */
   misses: number;
@@ -88,7 +88,7 @@ export class ClusterTracker {
   }
 
   /** Records a status from the node that served the page, and thereby learns that node's id. */
-  recordHomeStatus(report: ParsedStatus, now: number, requestTime?: NodeReport['requestTime']): void {
+  recordHomeStatus(report: NodeStatus, now: number, requestTime?: NodeReport['requestTime']): void {
     this.#home = report.id;
     if (this.#followed.clusterId === null || relationTo(this.#followed, report) === 'unrelated')
       this.#followed = report;
@@ -97,7 +97,7 @@ export class ClusterTracker {
   }
 
   /** Whether the status comes from another cluster than the one that the page shows. */
-  isOtherCluster(report: ParsedStatus): boolean {
+  isOtherCluster(report: NodeStatus): boolean {
     return relationTo(this.#followed, report) !== 'same';
   }
 
@@ -108,7 +108,7 @@ export class ClusterTracker {
     for (const contact of this.#polls.values()) contact.report = null;
   }
 
-  recordStatus(id: string, report: ParsedStatus, now: number, requestTime?: NodeReport['requestTime']): void {
+  recordStatus(id: string, report: NodeStatus, now: number, requestTime?: NodeReport['requestTime']): void {
     if (relationTo(this.#followed, report) === 'successor') this.#follow(report);
     if (this.isOtherCluster(report))
       return this.recordFailure(id, 'rejecting', now, report.clusterId ?? undefined);
@@ -185,7 +185,7 @@ export class ClusterTracker {
   }
 
   /** The member list that the responding nodes report. If no node responds, their last reports are used instead. */
-  get #currentMembers(): Readonly<ParsedStatus['members']> {
+  get #currentMembers(): Readonly<NodeStatus['members']> {
     const recordStatus = [...this.#polls].filter(([, { report }]) => report !== null);
     const present = recordStatus.filter(([, { failure }]) => failure === null);
     const nodes = (present.length === 0 ? recordStatus : present).map(([id, { address, report }]) => ({

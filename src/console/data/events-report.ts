@@ -1,5 +1,5 @@
-/** The fields that the page reads from a node's `/v1/events`. Times are converted to `performance.now()` times. */
-import { asObject, asArray, asNumber, asString, type JsonObject } from './json.ts';
+/** The events and the load of a node. Times are converted to `performance.now()` times. */
+import type { EventsResponse } from '../../admin/activity.ts';
 
 export interface EventsReport {
   /** Lower and upper bound of the node's start time. The bounds differ by the round-trip time of the request. */
@@ -17,7 +17,7 @@ export interface NodeEvent {
   readonly at: number;
   readonly level: string;
   readonly message: string;
-  readonly about: JsonObject;
+  readonly about: EventsResponse['events'][number]['about'];
 }
 
 /** The requests that a node answered between `from` and `to`, counted by latency bucket. */
@@ -34,43 +34,28 @@ export interface RequestTimes {
   readonly receivedAt: number;
 }
 
-/** Parses a node's response to `/v1/events`. Returns null if the JSON is not such a response. */
-export function parseEventsReport(
-  json: unknown,
+export function toEventsReport(
+  { uptimeMs, events, load, bucketsMs }: EventsResponse,
   node: string,
   { sentAt, receivedAt }: RequestTimes,
-): EventsReport | null {
-  const fields = asObject(json);
-  const uptimeMs = asNumber(fields['uptimeMs']);
-  if (uptimeMs === null) return null;
+): EventsReport {
   const startedAt = (sentAt + receivedAt) / 2 - uptimeMs;
-  const at = (value: unknown): number => startedAt + (asNumber(value) ?? 0);
-  const events = asArray(fields['events'])
-    .map(asObject)
-    .map((event) => ({
-      node,
-      at: at(event['atMs']),
-      level: asString(event['level']),
-      message: asString(event['message']),
-      about: asObject(event['about']),
-    }));
-  const load = asArray(fields['load'])
-    .map(asObject)
-    .map((sample) => ({
-      from: at(sample['atMs']) - (asNumber(sample['forMs']) ?? 0),
-      to: at(sample['atMs']),
-      reads: asNumberArray(sample['reads']),
-      writes: asNumberArray(sample['writes']),
-    }));
   return {
     startedWithin: [sentAt - uptimeMs, receivedAt - uptimeMs],
     uptimeMs,
-    events,
-    load,
-    bucketsMs: asNumberArray(fields['bucketsMs']),
+    events: events.map(({ atMs, level, message, about }) => ({
+      node,
+      at: startedAt + atMs,
+      level,
+      message,
+      about,
+    })),
+    load: load.map(({ atMs, forMs, reads, writes }) => ({
+      from: startedAt + atMs - forMs,
+      to: startedAt + atMs,
+      reads,
+      writes,
+    })),
+    bucketsMs,
   };
-}
-
-function asNumberArray(value: unknown): readonly number[] {
-  return asArray(value).map((each) => asNumber(each) ?? 0);
 }

@@ -3,7 +3,6 @@
  * its leader is only its view: the list says that the leader was lost if that has ended the leader's term.
  */
 import { agreedLeaderlessMs, SAME_MOMENT_MS } from '../../health/leaderless.ts';
-import { asNumber, asString } from './json.ts';
 import type { NodeEvent } from './events-report.ts';
 import { formatList, formatMilliseconds } from './format.ts';
 
@@ -35,11 +34,11 @@ export function mergeEvents(events: readonly NodeEvent[]): readonly ClusterEvent
 }
 
 function kindOf({ about }: NodeEvent): string {
-  return asString(about['event']);
+  return String(about['event'] ?? '');
 }
 
 function termOf({ about }: NodeEvent): number {
-  return asNumber(about['term']) ?? 0;
+  return Number(about['term'] ?? 0);
 }
 
 /** Removes the reports of nodes that missed their leader and found it again: nothing happened to that leader. */
@@ -85,12 +84,12 @@ function describeEvent(
 ): string {
   const { message, about } = first;
   const nodes = formatList([...new Set(reports.map(({ node }) => node))].toSorted());
-  const leader = asString(about['leader']);
-  const peer = asString(about['peer']);
-  switch (about['event']) {
+  const leader = String(about['leader'] ?? '');
+  const peer = String(about['peer'] ?? '');
+  switch (String(about['event'])) {
     case 'leader': {
       const leaderlessMs = agreedLeaderlessMs(
-        reports.map((each) => ({ at: each.at, leaderlessMs: asNumber(each.about['leaderlessMs']) ?? 0 })),
+        reports.map((each) => ({ at: each.at, leaderlessMs: Number(each.about['leaderlessMs'] ?? 0) })),
       );
       const gap = leaderlessMs === 0 ? '' : ` after ${formatMilliseconds(leaderlessMs)} without a leader`;
       return `${leader} leads${gap} (term ${termOf(first)})`;

@@ -1,8 +1,7 @@
 /** Polls every node once a second, and keeps what the nodes answer. */
-import { parseStatus } from '../../health/status.ts';
 import { ClusterTracker } from './cluster-tracker.ts';
 import { EventHistory } from './event-history.ts';
-import { parseEventsReport } from './events-report.ts';
+import { toEventsReport } from './events-report.ts';
 import type { NodeHttpClient } from './node-http-client.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -60,10 +59,10 @@ export class HealthMonitor {
   async #pollNode(id: string | null, address: string | null): Promise<void> {
     const { cluster } = this;
     const fromMs = Date.now();
-    const response = await this.#nodes.fetchJson(address, 'v1/status');
+    const response = await this.#nodes.poll(address, 'status', {});
     const period = { fromMs, untilMs: Date.now() };
     const now = performance.now();
-    const report = 'json' in response ? parseStatus(response.json) : null;
+    const report = 'json' in response ? response.json : null;
     const node = report?.id ?? id;
     const isFirst = cluster.homeNodeId === null;
     if (report !== null && address === null) cluster.recordHomeStatus(report, now, period);
@@ -79,9 +78,9 @@ export class HealthMonitor {
 
   async #pollEvents(node: string, address: string | null): Promise<void> {
     const sentAt = performance.now();
-    const response = await this.#nodes.fetchJson(address, `v1/events?sinceMs=${this.history.sinceMs(node)}`);
+    const response = await this.#nodes.poll(address, 'events', { sinceMs: this.history.sinceMs(node) });
     const receivedAt = performance.now();
-    const report = 'json' in response ? parseEventsReport(response.json, node, { sentAt, receivedAt }) : null;
+    const report = 'json' in response ? toEventsReport(response.json, node, { sentAt, receivedAt }) : null;
     if (report !== null && !this.history.add(node, report, receivedAt)) await this.#pollEvents(node, address);
   }
 }

@@ -1,5 +1,4 @@
 /** Reconstructs from the nodes' events which node was the leader at which time. */
-import { asNumber, asString } from './json.ts';
 import type { NodeEvent } from './events-report.ts';
 
 export interface LeaderPeriod {
@@ -41,8 +40,8 @@ export function toLeaderPeriods(
 ): readonly LeaderPeriod[] {
   const byTerm = new Map<number, OpenLeaderPeriod>();
   for (const { node, at, about } of events) {
-    const leader = asString(about['leader']);
-    const term = asNumber(about['term']);
+    const leader = String(about['leader'] ?? '');
+    const term = typeof about['term'] === 'number' ? about['term'] : null;
     if (leader === '' || term === null) continue;
     const period = byTerm.get(term) ?? { leader, from: at, lostAt: new Map(), transferredAt: null };
     byTerm.set(term, period);

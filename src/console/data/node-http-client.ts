@@ -1,9 +1,16 @@
 /** Sends all HTTP requests of the page, with the login if the user has entered one. */
+import { AdminClient, type ArgumentsOf, type SendRequest } from '../../admin/client.ts';
+import { whyNoAnswer } from '../../admin/failures.ts';
+import { type ResponseOf, ROUTES, type RouteName } from '../../admin/routes.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { PollFailure } from './cluster-tracker.ts';
-import { ADMIN_REQUEST_HEADER } from '../../wire/versions.ts';
-import { asObject, asString } from './json.ts';
 
-export type FetchResult = { readonly json: unknown } | { readonly failure: PollFailure };
+export type PollResult<Name extends RouteName> =
+  | { readonly json: ResponseOf<Name> }
+  | { readonly failure: PollFailure };
+
+/** Stands for the address of the node that served the page. */
+export const HOME_NODE = 'this node';
 
 /**
  * Request timeout: long enough for a busy node or a slow connection, and short enough to notice soon that a machine is
@@ -16,50 +23,66 @@ const AUTH_ERROR_CODES: ReadonlySet<unknown> = new Set(['UNAUTHENTICATED', 'PERM
 export type Login = { readonly accessToken: string } | { readonly user: string; readonly password: string };
 
 export class NodeHttpClient {
-  /** Kept only in memory, and lost when the page is closed. */
-  readonly #headers: Readonly<Record<string, string>>;
+  readonly admin: AdminClient;
   readonly #onRefused: () => void;
 
-  /** `onRefused` is called when the node that served the page does not accept the login. */
+  /**
+   * The login is kept only in memory, and lost when the page is closed. `onRefused` is called when the node that served
+   * the page does not accept it.
+   */
   constructor(login: Login | null, onRefused: () => void = () => {}) {
-    this.#headers = login === null ? {} : { authorization: authorizationOf(login) };
+    this.admin = new AdminClient({ send: senderFor(login) });
     this.#onRefused = onRefused;
   }
 
-  /** Sends an administrative request, without a timeout. Rejects with the node's message if it refuses. */
-  async administer(address: string | null, method: 'GET' | 'POST', path: string): Promise<Response> {
-    const headers = { ...this.#headers, [ADMIN_REQUEST_HEADER]: '1' };
-    const response = await fetch(urlOf(address, path), { method, cache: 'no-store', headers });
-    if (response.ok) return response;
-    throw new Error(asString(asObject(await response.json())['message']));
-  }
-
-  /** Fetches JSON from a node. `address` is the node's HOST:PORT, or null for the node that served this page. */
-  async fetchJson(address: string | null, path: string): Promise<FetchResult> {
+  /** Reads from a node, and never rejects. `address` is its HOST:PORT, or null for the node that served this page. */
+  async poll<Name extends RouteName>(
+    address: string | null,
+    name: Name,
+    params: ArgumentsOf<Name>,
+  ): Promise<PollResult<Name>> {
+    const node = address ?? HOME_NODE;
     try {
-      const response = await fetch(urlOf(address, path), {
-        signal: AbortSignal.timeout(TIMEOUT_MS),
-        cache: 'no-store',
-        headers: this.#headers,
-      });
-      const json: unknown = await response.json();
-      if (response.ok) return { json };
-      if (response.status === 401 && address === null) this.#onRefused();
-      return { failure: AUTH_ERROR_CODES.has(asObject(json)['code']) ? 'locked' : 'rejecting' };
+      return { json: await this.admin.call(name, params, { node, timeoutMs: TIMEOUT_MS }) };
     } catch (error) {
-      if (error instanceof Error && error.name === 'TimeoutError') return { failure: 'late' };
-      return { failure: (await isReachable(address)) ? 'rejecting' : 'silent' };
+      if (!QuorateError.is(error)) throw error;
+      if (whyNoAnswer(error) === 'late') return { failure: 'late' };
+      if (whyNoAnswer(error) === 'unreachable')
+        return { failure: (await isReachable(node)) ? 'rejecting' : 'silent' };
+      if (error.code === 'UNAUTHENTICATED' && address === null) this.#onRefused();
+      return { failure: AUTH_ERROR_CODES.has(error.code) ? 'locked' : 'rejecting' };
     }
   }
+}
+
+function senderFor(login: Login | null): SendRequest {
+  const authorization = login === null ? {} : { authorization: authorizationOf(login) };
+  return async ({ node, method, target, headers, body, signal }) => {
+    const response = await fetch(urlOf(node, target), {
+      method,
+      signal,
+      cache: 'no-store',
+      headers: { ...headers, ...authorization },
+      body: body?.slice() ?? null,
+    });
+    return { status: response.status, body: piecesOf(response) };
+  };
+}
+
+/** Not every browser can iterate over a stream. */
+async function* piecesOf({ body }: Response): AsyncGenerator<Uint8Array> {
+  if (body === null) return;
+  const reader = body.getReader();
+  for (let piece = await reader.read(); !piece.done; piece = await reader.read()) yield piece.value;
 }
 
 /**
  * Whether the node responds at all. A browser reports a CORS rejection and a network failure as the same error, so this
  * sends a `no-cors` request, which fails only in the second case.
  */
-async function isReachable(address: string | null): Promise<boolean> {
+async function isReachable(node: string): Promise<boolean> {
   try {
-    await fetch(urlOf(address, 'livez'), {
+    await fetch(urlOf(node, ROUTES.live.path), {
       mode: 'no-cors',
       signal: AbortSignal.timeout(TIMEOUT_MS),
       cache: 'no-store',
@@ -71,12 +94,14 @@ async function isReachable(address: string | null): Promise<boolean> {
 }
 
 /**
- * Returns the URL of a path on a node. A null `address` means the node that served the page. That node is reached at
+ * Returns the URL of a path on a node. The node that served the page is reached at
  * the page's own URL, because the browser may reach it only through a tunnel. Other nodes are reached at their address,
  * with the page's protocol (HTTP or HTTPS).
  */
-function urlOf(address: string | null, path: string): string {
-  return address === null ? new URL(path, document.baseURI).href : `${location.protocol}//${address}/${path}`;
+function urlOf(node: string, path: string): string {
+  return node === HOME_NODE
+    ? new URL(`.${path}`, document.baseURI).href
+    : `${location.protocol}//${node}${path}`;
 }
 
 function authorizationOf(login: Login): string {

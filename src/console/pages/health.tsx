@@ -1,12 +1,13 @@
 /** The first page: the health of the cluster, its last minutes, and the buttons for a transfer and a backup. */
 import type { VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
+import { ROUTES } from '../../admin/routes.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import { mergeEvents } from '../data/events.ts';
 import { formatBytes } from '../data/format.ts';
 import { type HealthSummary, summarizeHealth } from '../data/health-summary.ts';
-import { asObject, asString } from '../data/json.ts';
 import { type LeaderPeriod, toLeaderPeriods } from '../data/leader-periods.ts';
+import { HOME_NODE } from '../data/node-http-client.ts';
 import { useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
 import { download } from '../parts/value.tsx';
@@ -17,6 +18,8 @@ import { Events, Leaders, minutesShown, timelineOf } from '../views/timeline-vie
 import { ZonesTable } from '../views/zones-view.tsx';
 
 const EVENTS_SHOWN = 40;
+/** A page cannot see the interim responses that a node sends while it writes a snapshot. */
+const BACKUP_WAIT_MS = 3_600_000;
 
 export function HealthPage(): VNode {
   const { health, rights } = useSession();
@@ -107,12 +110,12 @@ function Timeline({
 function TransferButton({ leader }: { readonly leader: string | null }): VNode {
   const { nodes, health } = useSession();
   const { ask } = useFeedback();
-  const node = health.responding().find(({ id }) => id === leader);
+  const node = health.responding().find(({ id }) => id === leader) ?? health.responding()[0];
   const voters = health.cluster.members.filter(
     ({ id, role, condition }) => id !== leader && role === 'voter' && condition !== 'down',
   );
   const onClick = (): void => {
-    let query = '';
+    let to = '';
     ask({
       title: 'Transfer the leadership?',
       body: (
@@ -120,10 +123,10 @@ function TransferButton({ leader }: { readonly leader: string | null }): VNode {
           <p>{leader} hands over to another node. Requests wait for a moment.</p>
           <label>
             New leader
-            <select onChange={(event) => (query = event.currentTarget.value)}>
+            <select onChange={(event) => (to = event.currentTarget.value)}>
               <option value="">The most suitable node</option>
               {voters.map(({ id }) => (
-                <option value={`?to=${encodeURIComponent(id)}`}>{id}</option>
+                <option value={id}>{id}</option>
               ))}
             </select>
           </label>
@@ -131,13 +134,19 @@ function TransferButton({ leader }: { readonly leader: string | null }): VNode {
       ),
       verb: 'Transfer',
       act: async () => {
-        const response = await nodes.administer(node?.address ?? null, 'POST', `v1/transfer${query}`);
-        return `${asString(asObject(await response.json())['leader'])} leads now.`;
+        const response = await nodes.admin.call('transfer', to === '' ? {} : { to }, {
+          node: node?.address ?? HOME_NODE,
+        });
+        return `${response.leader} leads now.`;
       },
     });
   };
   return (
-    <button type="button" disabled={node === undefined || voters.length === 0} onClick={onClick}>
+    <button
+      type="button"
+      disabled={leader === null || node === undefined || voters.length === 0}
+      onClick={onClick}
+    >
       Transfer leadership
     </button>
   );
@@ -147,8 +156,11 @@ function BackupButton(): VNode {
   const { nodes, health } = useSession();
   const { ask } = useFeedback();
   const act = async (): Promise<string> => {
-    const response = await nodes.administer(health.responding()[0]?.address ?? null, 'GET', 'v1/snapshot');
-    const backup = await response.blob();
+    const options = { node: health.responding()[0]?.address ?? HOME_NODE, timeoutMs: BACKUP_WAIT_MS };
+    const pieces: Blob[] = [];
+    for await (const piece of nodes.admin.download('snapshot', {}, options))
+      pieces.push(new Blob([piece.slice()]));
+    const backup = new Blob(pieces, { type: ROUTES.snapshot.response });
     const name = `quorate-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}Z.snapshot`;
     download(backup, name);
     return `Downloaded ${name} (${formatBytes(backup.size)}).`;

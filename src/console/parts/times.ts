@@ -1,27 +1,27 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { formatDuration } from '../data/format.ts';
-import { asArray, asNumber, asObject } from '../data/json.ts';
 import { useSession } from './live.ts';
 
 /** Returns in words when each revision was created. It asks all nodes, because one that has restarted knows less. */
 export function useTimes(revisions: readonly number[]): readonly string[] {
   const { nodes, health } = useSession();
   const addresses = health.responding().map(({ address }) => address);
-  const path = `v1/ages?revisions=${revisions.join(',')}`;
+  const list = revisions.join();
   const [known, setKnown] = useState<
     ReadonlyMap<number, { readonly atMs: number; readonly spreadMs: number }>
   >(new Map());
-  const [answeredPath, setAnsweredPath] = useState('');
-  const latestPath = useRef(path);
+  const [answeredList, setAnsweredList] = useState('');
+  const latestList = useRef(list);
   useEffect(() => {
     if (revisions.length === 0) return;
-    latestPath.current = path;
+    latestList.current = list;
     const answers = (addresses.length === 0 ? [null] : addresses).map((address) =>
-      nodes.fetchJson(address, path).then((response) => {
-        const ages = asArray(asObject('json' in response ? response.json : null)['ages']).map(asObject);
+      nodes.poll(address, 'ages', { revisions: list }).then((response) => {
+        const ages = 'json' in response ? response.json.ages : [];
         const found = revisions.flatMap((revision, index) => {
-          const [minMs, maxMs] = [asNumber(ages[index]?.['minMs']), asNumber(ages[index]?.['maxMs'])];
-          if (minMs === null || maxMs === null) return [];
+          const age = ages[index] ?? null;
+          if (age === null) return [];
+          const { minMs, maxMs } = age;
           return [
             [revision, { atMs: Date.now() - (minMs + maxMs) / 2, spreadMs: (maxMs - minMs) / 2 }] as const,
           ];
@@ -31,18 +31,18 @@ export function useTimes(revisions: readonly number[]): readonly string[] {
           (old) =>
             new Map([
               ...found,
-              ...[...old].filter(([revision]) => latestPath.current !== path || revisions.includes(revision)),
+              ...[...old].filter(([revision]) => latestList.current !== list || revisions.includes(revision)),
             ]),
         );
       }),
     );
     void Promise.all(answers).then(() =>
-      setAnsweredPath((old) => (latestPath.current === path ? path : old)),
+      setAnsweredList((old) => (latestList.current === list ? list : old)),
     );
-  }, [path, addresses.length]);
+  }, [list, addresses.length]);
   return revisions.map((revision) => {
     const time = known.get(revision);
-    if (time === undefined) return answeredPath === path ? 'time unknown' : '…';
+    if (time === undefined) return answeredList === list ? 'time unknown' : '…';
     const spread = time.spreadMs < 2_000 ? '' : ` ± ${formatDuration(time.spreadMs)}`;
     return `about ${formatDuration(Date.now() - time.atMs)} ago, ${new Date(time.atMs).toLocaleString()}${spread}`;
   });

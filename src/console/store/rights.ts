@@ -1,8 +1,8 @@
 /** What the login may do, so that the page offers only that. The nodes still decide each request. */
+import type { ResponseOf } from '../../admin/routes.ts';
 import { compareKeys, keyText, rangeBoundBytes } from '../../client/arguments/keys.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 import { parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
-import { asArray, asObject, asString } from '../data/json.ts';
 import { linkTo } from './address.ts';
 
 /** What a list shows: ordinary keys, or the locks, queues and so on of one kind. */
@@ -25,12 +25,14 @@ export class LoginRights {
   readonly #principal: string;
   readonly #rights: readonly Right[];
 
-  /** `json` is the answer to `GET /v1/rights`. Without one, the page offers everything. */
-  constructor(json: unknown = { rights: [{ right: 'all' }] }) {
-    this.#principal = asString(asObject(json)['principal']);
-    this.#rights = asArray(asObject(json)['rights'])
-      .map(asObject)
-      .map(({ right, start, end }) => ({ right: asString(right), start: decode(start), end: decode(end) }));
+  /** Without a node's answer, the page offers everything. */
+  constructor({ principal, rights }: ResponseOf<'rights'> = { principal: '', rights: [{ right: 'all' }] }) {
+    this.#principal = principal;
+    this.#rights = rights.map(({ right, start, end }) => ({
+      right,
+      start: decode(start ?? ''),
+      end: decode(end ?? ''),
+    }));
   }
 
   has(wanted: 'snapshot' | 'all'): boolean {
@@ -86,6 +88,6 @@ function ownerOf(start: Uint8Array): ReturnType<typeof parseWaitQueue> {
   return parseWaitQueue(`${keyText(start)}*#`);
 }
 
-function decode(base64: unknown): Uint8Array {
-  return Uint8Array.from(atob(asString(base64)), (character) => character.charCodeAt(0));
+function decode(base64: string): Uint8Array {
+  return Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
 }

@@ -17,7 +17,7 @@ export interface Session {
 /** Returns null if the node refuses the login. Calls `onEnded` if it does so later, for example after a revocation. */
 export async function openSession(login: Login | null, onEnded: () => void): Promise<Session | null> {
   const first = { isRefused: false };
-  const answer = await new NodeHttpClient(login, () => (first.isRefused = true)).fetchJson(null, 'v1/rights');
+  const answer = await new NodeHttpClient(login, () => (first.isRefused = true)).poll(null, 'rights', {});
   if (first.isRefused) return null;
   const [scheme, port] = location.protocol === 'https:' ? ['quorates', '443'] : ['quorate', '80'];
   const url = `${scheme}://${location.hostname}:${location.port || port}`;

@@ -1,5 +1,4 @@
 /** Collects who is connected to each node, and sums up what each principal uses. */
-import { asArray, asNumber, asObject, asString } from '../data/json.ts';
 import { firstOf } from './key-listing.ts';
 import type { Session } from './session.ts';
 
@@ -28,7 +27,7 @@ export async function readUsage({ db, nodes, health }: Session, signal: AbortSig
     Promise.all(
       responding.map(async ({ id, address }) => ({
         id,
-        response: await nodes.fetchJson(address, 'v1/clients'),
+        response: await nodes.poll(address, 'clients', {}),
       })),
     ),
   ]);
@@ -36,9 +35,9 @@ export async function readUsage({ db, nodes, health }: Session, signal: AbortSig
     leases.more || sessions.more ? [`Only the first ${MAX_COUNTED} leases and sessions are counted.`] : [];
   const clients = health.cluster.members.flatMap(({ id: node }) => {
     const response = answers.find(({ id }) => id === node)?.response;
-    const answer = asObject(response !== undefined && 'json' in response ? response.json : null);
-    if (answer['omitted'] !== 0) gaps.push(`Clients of ${node} may be missing.`);
-    return asArray(answer['clients']).map((json) => parseClient(node, json));
+    const answer = response !== undefined && 'json' in response ? response.json : null;
+    if (answer?.omitted !== 0) gaps.push(`Clients of ${node} may be missing.`);
+    return answer?.clients.map((client) => ({ ...client, node })) ?? [];
   });
   const principals = new Map<string, PrincipalUsage>();
   const rowOf = (principal: string): PrincipalUsage => {
@@ -62,17 +61,4 @@ export async function readUsage({ db, nodes, health }: Session, signal: AbortSig
 
 function busiestFirst(a: Figures, b: Figures): number {
   return b.reads + b.writes - a.reads - a.writes;
-}
-
-function parseClient(node: string, json: unknown): ConnectedClient {
-  const fields = asObject(json);
-  const figures = { ...NONE };
-  for (const figure of FIGURES) figures[figure] = asNumber(fields[figure]) ?? 0;
-  return {
-    ...figures,
-    node,
-    principal: asString(fields['principal']),
-    address: asString(fields['address']),
-    name: asString(fields['name']),
-  };
 }

@@ -1,6 +1,6 @@
 import { formatDuration as formatAge } from '../../health/format.ts';
 import { isLastingRole } from '../../health/report.ts';
-import { isLinked, type ParsedStatus } from '../../health/status.ts';
+import { isLinked, type NodeStatus } from '../../admin/status.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import type { VNode } from 'preact';
 import { formatBytes, formatCount, formatDuration } from '../data/format.ts';
@@ -76,7 +76,7 @@ function nodeRow(member: MemberView, leader: string | null, now: number): VNode 
 }
 
 /** Returns the age of a replica's state, and for other members the number of entries that they lack. */
-function lagText({ role, behind }: MemberView, { stateAgeMs }: ParsedStatus): string {
+function lagText({ role, behind }: MemberView, { stateAgeMs }: NodeStatus): string {
   return role === 'replica' && stateAgeMs !== null ? formatAge(stateAgeMs) : formatCount(behind);
 }
 
@@ -102,7 +102,7 @@ function stateBadgeOf(
 }
 
 /** Returns the state of a node other than the leader of the newest term. */
-function stateLabelOf({ phase, role, isBehind, leader }: ParsedStatus): string {
+function stateLabelOf({ phase, role, isBehind, leader }: NodeStatus): string {
   if (phase !== 'serving') return capitalised(phase);
   if (role === 'leader') return 'Deposed';
   if (leader === null) return 'No leader';

@@ -9,9 +9,10 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { ErrorDetails } from '../../wire/errors.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import type { NodeStatus } from '../status/node-status.ts';
+import type { NodeStatus } from '../../admin/status.ts';
 import { writeToLogbook } from '../runtime/events/logbook.ts';
-import type { FaultName, FaultInjector } from '../runtime/host/faults.ts';
+import type { FaultInjector } from '../runtime/host/faults.ts';
+import type { DrillRequest } from '../../admin/faults.ts';
 
 /**
  * The minimum time between the starts of two drills (failover tests), even if the leader has changed in between. It is
@@ -19,11 +20,6 @@ import type { FaultName, FaultInjector } from '../runtime/host/faults.ts';
  */
 export const MIN_DRILL_INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 2_000;
-
-export interface DrillRequest {
-  readonly fault: FaultName;
-  readonly forMs: Millis;
-}
 
 export interface DrillTarget {
   /** Injects faults into this node. Undefined if drills are not allowed. */

@@ -1,23 +1,29 @@
 import type { EventEmitter } from 'node:events';
+import type { ClientUsage } from '../../admin/activity.ts';
+import { withOutcome } from '../../admin/failures.ts';
+import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import type { ClientInfo, OpenConnection } from '../../api/connection.ts';
 import { type KvClient, LocalClient } from '../../api/local-client.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { Principal, Sender } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
+import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Logbook, LogbookRecord } from '../../kv/logbook/logbook-table.ts';
+import type { LeaderRequests } from '../cluster/members/leader-requests.ts';
+import type { LogPage } from '../restore/archive/log-page.ts';
+import type { RecoveryRequest } from '../restore/recovery/steps.ts';
 import { BackupJobs } from '../runtime/events/backup-jobs.ts';
 import { scheduleAfter } from '../runtime/events/backup-schedule.ts';
 import { writeToLogbook } from '../runtime/events/logbook.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
+import type { HostClock } from '../runtime/host/node-host.ts';
 import { type DrillTarget, Drills } from './drills.ts';
-import type { HttpBodies } from '../protocols/http/bodies.ts';
 import type { AccessRight } from '../../kv/access/required-rights.ts';
-import type { AuditSink } from '../runtime/host/audit.ts';
+import type { AuditSink, AuditRecord } from '../runtime/host/audit.ts';
 import type { RequestRejection } from '../access/authorization/rejections.ts';
 import type { TransferOutcome } from '../runtime/core/loop-types.ts';
-import type { MemberChange } from '../../wire/messages/member-change.ts';
 import type { InitOptions, InitResult } from '../cluster/founding/init-requests.ts';
 import { formatMetrics } from '../runtime/metrics/exposition.ts';
 import { collectMetrics } from '../status/metric-definitions.ts';
@@ -29,28 +35,46 @@ import type { RunningCore } from '../runtime/core/running-core.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
 import type { DescriptorStats } from '../maintenance/space/descriptor-monitor.ts';
-import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
+import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
-import type { EventsResponse, RecentEvents } from '../runtime/events/recent-events.ts';
-import type { HttpNode } from './http-node.ts';
+import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { refusalOf } from '../status/phases.ts';
 
-interface HttpCore extends Pick<RunningCore, 'post' | 'meters'>, Pick<HttpNode, 'clientUsage' | 'ageOf'> {
-  takeSnapshot(principal: Principal): Promise<PinnedSnapshot>;
-  readonly readLog: HttpNode['readLog'];
+/** The sender of a request. It has no address if a follower has passed the request on. */
+export type AdminCaller = Omit<ClientInfo, 'protocol'>;
+
+export interface CommittedEntries extends Pick<LogPage, 'after' | 'entries'> {
+  /** The last entry that the node could have read. */
+  readonly lastIndex: LogIndex;
 }
 
-/** What HTTP needs from the node. */
-export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
+/** How long ago a revision was created, at least and at most. Time without a leader does not count. */
+export interface RevisionAge {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+interface AdminCore extends Pick<RunningCore, 'post' | 'meters'> {
+  takeSnapshot(principal: Principal): Promise<PinnedSnapshot>;
+  readLog(after: LogIndex, maxBytes: number): Promise<CommittedEntries>;
+  /** Returns what each open connection of this node uses. */
+  clientUsage(): readonly ClientUsage[];
+  /** Returns null if this node does not know when the revision was created. */
+  ageOf(revision: Revision): RevisionAge | null;
+}
+
+/** What administration needs from the node. */
+export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   /** Returns the running core; null until the node has joined its cluster, and while a snapshot is being installed. */
-  core(): (HttpCore & ReturnType<DrillTarget['core']>) | null;
+  core(): (AdminCore & ReturnType<DrillTarget['core']>) | null;
   init(options: InitOptions): Promise<InitResult>;
-  readonly recover: HttpNode['recover'];
-  changeMembers(
-    change: MemberChange,
-    caller: Omit<ClientInfo, 'protocol'>,
-    timeoutMs: number,
-  ): Promise<boolean>;
+  /** Carries out one step of `quorate recover`. */
+  recover(request: RecoveryRequest): Promise<SurvivorReport>;
+  /** Throws while the node has no peers. */
+  leaderRequests(): Pick<LeaderRequests, 'changeMembers' | 'callRoute'>;
+  readonly clock: Pick<HostClock, 'schedule'>;
+  /** Resolves when the principal may parse or build a large body in one step. The time of that step is measured. */
+  waitForLongStep(principal: Principal): Promise<void>;
   readonly connect: OpenConnection;
   status(): NodeStatus;
   /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
@@ -74,107 +98,77 @@ export interface HttpBackendDeps extends Pick<DrillTarget, 'faults'> {
   };
 }
 
-/** Carries out what the HTTP routes ask of the node. Each read or write gets a connection of its own. */
-export class HttpBackend
-  implements
-    Omit<
-      HttpNode,
-      | 'principal'
-      | 'credential'
-      | 'require'
-      | 'rights'
-      | 'readAccess'
-      | 'accessSaved'
-      | 'audit'
-      | 'init'
-      | 'recover'
-      | 'client'
-      | 'takeSnapshot'
-      | 'readLog'
-      | 'clientUsage'
-      | 'ageOf'
-      | 'recordArchivedIndex'
-      | 'recordBackupFailure'
-      | 'changeMembers'
-    >
-{
+/** Acts on the node for the handlers of routes, the etcd port and the node itself. */
+export class NodeAdmin {
   /** Makes the reads and writes of the node itself. */
-  readonly ownClient: KvClient = this.#clientFor({ principal: 'node', protocol: 'http' });
+  readonly ownClient: KvClient = this.clientFor({ principal: 'node' });
   readonly limits: NodeLimits;
   readonly drills: Drills;
   readonly backupJobs = new BackupJobs();
-  readonly bodies: HttpBodies;
-  readonly #owner: HttpBackendDeps;
+  readonly node: NodeAdminDeps;
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
   /** Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be refused. */
   #stoppedBy: QuorateError | null = null;
   /** Resolves with whether the read has succeeded. Probes need no login, so all of them share one read. */
   #probeRead: Promise<boolean> | null = null;
 
-  constructor(owner: HttpBackendDeps, limits: NodeLimits, bodies: HttpBodies) {
-    this.bodies = bodies;
-    this.#owner = owner;
+  constructor(node: NodeAdminDeps, limits: NodeLimits) {
+    this.node = node;
     this.limits = limits;
     this.drills = new Drills({
-      faults: owner.faults,
-      status: () => owner.status(),
-      core: () => owner.core(),
+      faults: node.faults,
+      status: () => node.status(),
+      core: () => node.core(),
       client: this.ownClient,
     });
   }
 
-  /** Returns the interface through which an HTTP route acts on the node on behalf of a client. */
-  forCaller(caller: Omit<ClientInfo, 'protocol'>): HttpNode {
-    const { principal, credential = '', address } = caller;
-    return {
-      principal,
-      credential,
-      limits: this.limits,
-      drills: this.drills,
-      bodies: this.bodies,
-      require: (right, operation) => this.#require(caller, right, operation),
-      rights: () => this.#rightsOf(caller),
-      readAccess: (timeoutMs) => this.#readAccess(timeoutMs, principal),
-      accessSaved: () => this.#owner.accessSaved(),
-      readLogbook: (timeoutMs) => this.readLogbook(timeoutMs),
-      audit: (action) => this.#owner.audit?.record({ audit: 'admin', principal, address, ...action }),
-      status: () => this.status(),
-      statusForProbe: () => this.statusForProbe(),
-      eventsSince: (sinceMs) => this.eventsSince(sinceMs),
-      metrics: () => this.metrics(),
-      clientUsage: () => this.#owner.core()?.clientUsage() ?? [],
-      ageOf: (revision) => this.#owner.core()?.ageOf(revision) ?? null,
-      isConsole: (origin, host) => this.isConsole(origin, host),
-      client: (response) => this.#clientFor({ principal, credential, address, protocol: 'http' }, response),
-      init: (options) => this.#owner.init(options),
-      recover: (request) => this.#owner.recover(request),
-      transfer: (to) => this.transfer(to),
-      catchUp: (timeoutMs) => this.catchUp(timeoutMs),
-      changeMembers: (change, timeoutMs) => this.#owner.changeMembers(change, caller, timeoutMs),
-      takeSnapshot: (timeoutMs) => this.takeSnapshot(timeoutMs, caller),
-      readLog: async (after, maxBytes) => {
-        this.#require(caller, { right: 'snapshot' }, 'log');
-        return await this.#requireCore().readLog(after, maxBytes);
-      },
-      recordArchivedIndex: (index) => this.backupJobs.recordArchived(index, this.status().uptimeMs),
-      recordBackupFailure: (code) => this.backupJobs.recordFailure(code, this.status().uptimeMs),
-      recordBackupTime: (everyMs) => this.recordBackupTime(everyMs),
-    };
+  /** Adds an administrative action to the audit trail. */
+  audit(
+    { principal, address }: AdminCaller,
+    action: Pick<AuditRecord, 'operation' | 'target' | 'outcome' | 'code'>,
+  ): void {
+    this.node.audit?.record({ audit: 'admin', principal, address, ...action });
   }
 
-  #rightsOf(sender: Sender): readonly AccessRight[] {
-    const { state } = this.#owner.access;
+  /** Performs an administrative action, and adds it to the audit trail with its outcome. */
+  async runAudited<T>(
+    caller: AdminCaller,
+    operation: string,
+    fullTarget: string,
+    act: () => Promise<T>,
+  ): Promise<T> {
+    const target = fullTarget.slice(0, MAX_TARGET_LENGTH);
+    try {
+      const result = await act();
+      this.audit(caller, { operation, target, outcome: 'applied' });
+      return result;
+    } catch (error) {
+      // Any error other than a QuorateError comes from the connection. The outcome is then unknown, because the client
+      // may have received part of the response.
+      const { code, outcome } = QuorateError.is(error)
+        ? error
+        : ({ code: 'ABORTED', outcome: 'unknown' } as const);
+      this.audit(caller, { operation, target, outcome, code });
+      throw error;
+    }
+  }
+
+  /** Returns the sender's rights by this node's rules. Throws UNAVAILABLE while the node has none. */
+  rightsOf(sender: Sender): readonly AccessRight[] {
+    const { state } = this.node.access;
     if (state === null)
       throw new QuorateError('UNAVAILABLE', 'the node does not know the rules yet; use another node');
     return state.rightsOf(sender)?.granted ?? [{ right: 'all' }];
   }
 
-  #require(sender: Omit<ClientInfo, 'protocol'>, right: AccessRight, operation: string): void {
-    const denial = this.#owner.access.check(sender, right, operation);
+  /** Throws PERMISSION_DENIED if the sender lacks the right. `operation` names the request in the audit trail. */
+  require(sender: AdminCaller, right: AccessRight, operation: string): void {
+    const denial = this.node.access.check(sender, right, operation);
     if (denial === null) return;
     const { code, message, details = {} } = denial;
     const { principal, address } = sender;
-    this.#owner.audit?.record({
+    this.node.audit?.record({
       audit: 'rejected',
       principal,
       address,
@@ -186,9 +180,13 @@ export class HttpBackend
   }
 
   status(): NodeStatus {
-    return this.#owner.status();
+    return this.node.status();
   }
 
+  /**
+   * Returns the status by which a probe judges readiness. A busy node often has committed entries that it has not applied
+   * yet. If it applies them soon, it is ready, and the status does not show those that were committed meanwhile.
+   */
   async statusForProbe(): Promise<NodeStatus> {
     const status = this.status();
     const isOnlyApplying =
@@ -205,18 +203,15 @@ export class HttpBackend
     return (await this.#probeRead) ? withoutBacklog(this.status()) : this.status();
   }
 
-  eventsSince(sinceMs: number): EventsResponse {
-    return this.#owner.events.since(sinceMs);
-  }
-
+  /** Whether a request with these `Origin` and `Host` headers comes from the console of a member. */
   isConsole(origin: string, host: string | undefined): boolean {
     const isMember = (member: string): boolean => this.status().members.some(({ id }) => id === member);
-    return this.#owner.events.consoleOrigins.isConsole(origin, host, isMember);
+    return this.node.events.consoleOrigins.isConsole(origin, host, isMember);
   }
 
   metrics(): string {
-    const meters = this.#owner.core()?.meters ?? new NodeMetrics();
-    const { descriptors, peers, etcd } = this.#owner.ports();
+    const meters = this.node.core()?.meters ?? new NodeMetrics();
+    const { descriptors, peers, etcd } = this.node.ports();
     return formatMetrics(
       collectMetrics({
         status: this.status(),
@@ -228,16 +223,18 @@ export class HttpBackend
         lastDrillAt: this.drills.lastAt,
         lastBackupAt: this.lastBackup?.atMs ?? 0,
         archivedIndex: this.backupJobs.archivedIndex,
-        problems: this.#owner.events.problems,
-        auditDropped: this.#owner.audit?.dropped ?? 0,
+        problems: this.node.events.problems,
+        auditDropped: this.node.audit?.dropped ?? 0,
       }),
     );
   }
 
-  #clientFor(info: ClientInfo, response?: EventEmitter): KvClient {
+  /** Each read or write of this client gets a connection of its own, and is abandoned if `response` closes first. */
+  clientFor({ principal, credential, address }: AdminCaller, response?: EventEmitter): KvClient {
+    const info = { principal, credential, address, protocol: 'http' } as const;
     const call = async <T>(request: (client: KvClient) => Promise<T>): Promise<T> => {
       this.#requireServingCore();
-      const client = new LocalClient((adapter) => this.#owner.connect(info, adapter));
+      const client = new LocalClient((adapter) => this.node.connect(info, adapter));
       response?.once('close', () => {
         if (client.pendingCount > 0) client.disconnect(new QuorateError('ABORTED', 'the client has hung up'));
       });
@@ -270,15 +267,17 @@ export class HttpBackend
 
   #requireServingCore(): Pick<RunningCore, 'post'> {
     if (this.#stoppedBy !== null) throw this.#stoppedBy;
-    const refusal = refusalOf(this.#owner.condition());
+    const refusal = refusalOf(this.node.condition());
     if (refusal !== null) throw new QuorateError(refusal.code, refusal.message);
     return this.#requireCore();
   }
 
-  async takeSnapshot(
-    timeoutMs: number | 'local',
-    caller: Omit<ClientInfo, 'protocol'>,
-  ): Promise<PinnedSnapshot> {
+  /**
+   * Takes a snapshot that contains every write that was acknowledged before the call. To ensure that, it first performs
+   * a linearizable read; `timeoutMs` applies only to that read. The snapshot must be released.
+   * With `local` it takes what this node has applied, which needs no majority.
+   */
+  async takeSnapshot(caller: AdminCaller, timeoutMs: number | 'local'): Promise<PinnedSnapshot> {
     const { id, shortOfSpace } = this.status();
     if (shortOfSpace.includes(id)) {
       throw new QuorateError(
@@ -288,37 +287,41 @@ export class HttpBackend
     }
     if (timeoutMs === 'local') this.#requireServingCore();
     else await this.catchUp(timeoutMs);
-    if (!this.#owner.hasState())
+    if (!this.node.hasState())
       throw new QuorateError(
         'UNAVAILABLE',
         `${id} is replaying its log or fetching its data; use another node`,
       );
     if (this.status().isImporting) throw errorFromFailure({ code: 'IMPORTING' });
     // The node may have been behind when it first checked the right.
-    this.#require(caller, { right: 'snapshot' }, 'snapshot');
+    this.require(caller, { right: 'snapshot' }, 'snapshot');
     return await this.#requireCore().takeSnapshot(caller.principal);
   }
 
-  async #readAccess(timeoutMs: number, principal: Sender['principal']): Promise<AccessState> {
+  /** Resolves with rules that include every change that was answered before the call. It checks no right. */
+  async readAccess({ principal }: AdminCaller, timeoutMs: number): Promise<AccessState> {
     await this.catchUp(timeoutMs);
     // One read barrier releases many callers, and each may go on to list thousands of names.
-    await this.bodies.waitForLongStep(principal);
-    const { state } = this.#owner.access;
+    await this.node.waitForLongStep(principal);
+    const { state } = this.node.access;
     if (state === null) throw new Error('a node has answered a read without having the access rules');
     return state;
   }
 
+  /** Like `readAccess`, for the logbook. */
   async readLogbook(timeoutMs: number): Promise<Logbook> {
     await this.catchUp(timeoutMs);
-    const core = this.#owner.core();
+    const core = this.node.core();
     if (core === null) throw new QuorateError('UNAVAILABLE', 'the node is stopping; use another node');
     return core.machine.logbook;
   }
 
+  /** Resolves with this node's revision, once it has applied all that was answered before the call. */
   async catchUp(timeoutMs: number): Promise<Revision> {
     return (await this.ownClient.read({ ...BARRIER, timeoutMs })).revision;
   }
 
+  /** Records that a client has received a complete snapshot. `everyMs` is the interval that the client has named. */
   async recordBackupTime(everyMs: number | null): Promise<void> {
     const { wallClock } = this.status();
     if (wallClock === null) return;
@@ -327,23 +330,26 @@ export class HttpBackend
       const record = { kind: 'backup', atMs: wallClock.nowMs, details } as const;
       await writeToLogbook(this.ownClient, record, RECORD_TIMEOUT_MS);
     } catch (error) {
-      this.#owner.events.log.warn({ err: error }, 'a backup was fetched, but its time could not be stored');
+      this.node.events.log.warn({ err: error }, 'a backup was fetched, but its time could not be stored');
     }
   }
 
   /** The record of the last backup that a client has fetched from any node. */
   get lastBackup(): LogbookRecord | undefined {
-    return this.#owner.core()?.machine.logbook.backup.at(-1);
+    return this.node.core()?.machine.logbook.backup.at(-1);
   }
 
-  /** Checks the right with rules that include every change that was answered before the call. */
-  async authorizeMemberChange(sender: Omit<ClientInfo, 'protocol'>, timeoutMs: number): Promise<void> {
-    await this.catchUp(timeoutMs);
-    this.#require(sender, { right: 'all' }, 'members');
+  /**
+   * Reads the applied entries after the index `after`, up to the one that reaches `maxBytes`. Rejects with COMPACTED or
+   * FUTURE_REVISION if that index is not in the log.
+   */
+  async readLog(caller: AdminCaller, after: LogIndex, maxBytes: number): Promise<CommittedEntries> {
+    this.require(caller, { right: 'snapshot' }, 'log');
+    return await this.#requireCore().readLog(after, maxBytes);
   }
 
-  #requireCore(): Pick<HttpCore, 'post' | 'takeSnapshot' | 'readLog'> {
-    const core = this.#owner.core();
+  #requireCore(): Pick<AdminCore, 'post' | 'takeSnapshot' | 'readLog'> {
+    const core = this.node.core();
     if (core !== null) return core;
     throw new QuorateError(
       'UNAVAILABLE',
@@ -354,10 +360,12 @@ export class HttpBackend
   /** Rejects the open leadership transfers, because the consensus core has stopped. */
   rejectOpenTransfers(reason: QuorateError): void {
     if (reason.code === 'SHUTTING_DOWN') this.#stoppedBy = reason;
-    for (const outcome of this.#transfers) outcome.reject(reason);
+    for (const outcome of this.#transfers) outcome.reject(withOutcome(reason, 'unknown'));
   }
 }
 
+/** Targets in audit records are truncated to this many characters, because the client chooses the text. */
+const MAX_TARGET_LENGTH = 100;
 const RECORD_TIMEOUT_MS = 10_000;
 const PROBE_TIMEOUT_MS = 2_000;
 

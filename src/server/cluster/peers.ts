@@ -33,7 +33,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { linkOptions, ownPeerAddress } from './members/link-options.ts';
 import { clusterIdOf, isSuccessorOf, lineageOf } from './members/genesis-members.ts';
-import { type MemberChangeNode, MemberChangeRequests } from './members/leader-requests.ts';
+import { type LeaderTasks, LeaderRequests } from './members/leader-requests.ts';
 import { isAddress } from './members/peer-address.ts';
 import { JoinResponder } from './join-responder.ts';
 import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';
@@ -64,7 +64,7 @@ export interface PeersOwner {
   succeeded(successor: Genesis, roster: readonly MemberRecord[]): void;
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   timeoutMultiplier(): number;
-  readonly authorizeChange: MemberChangeNode['authorize'];
+  readonly leaderTasks: LeaderTasks;
   /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
   failed(error: unknown): void;
 }
@@ -79,7 +79,7 @@ interface PeersParts {
 
 export class Peers {
   readonly members: ClusterMembers;
-  readonly changes: MemberChangeRequests;
+  readonly leaderRequests: LeaderRequests;
   readonly founding: BootstrapRunner;
   readonly forks: ForkDetector;
   readonly canvasser: Canvasser;
@@ -127,10 +127,10 @@ export class Peers {
       explain: createDecisionLogger('debug', recentEvents.log),
     });
     const randomId = (): string => Buffer.from(host.randomBytes(16)).toString('hex');
-    this.changes = new MemberChangeRequests({
+    this.leaderRequests = new LeaderRequests({
       clock: host.clock,
       core: () => effects.core(),
-      authorize: effects.authorizeChange,
+      ...effects.leaderTasks,
       begin: (change) => this.members.change(change, effects.core()),
       send: (peer, message) => {
         this.send(peer, message);
@@ -315,7 +315,7 @@ export class Peers {
   }
 
   async close(): Promise<void> {
-    this.changes.close();
+    this.leaderRequests.close();
     this.canvasser.stop();
     this.#joinScheduler.stop();
     await this.#links.close();
@@ -441,7 +441,7 @@ export class Peers {
     for (const message of messages) {
       this.#metrics.recordReceived(name, message, now);
       this.founding.receive(name, message);
-      this.changes.receive(peer, message);
+      this.leaderRequests.receive(peer, message);
       if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.core());
     }
     this.#effects.post({ type: 'peerMessages', peer, messages });

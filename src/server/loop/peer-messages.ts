@@ -67,8 +67,8 @@ export function receivePeerMessages(
       case 'piece':
       case 'snapshotRequest':
       case 'joinRequest':
-      case 'memberChange':
-      case 'memberChangeResponse':
+      case 'leaderRequest':
+      case 'leaderResponse':
       case 'durableWrites':
       case 'admitted':
       case 'successor':

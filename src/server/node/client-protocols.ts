@@ -3,14 +3,15 @@ import type { OpenConnection } from '../../api/connection.ts';
 import { AuthFailureLog } from '../access/authentication/auth-failures.ts';
 import { Authenticator } from '../access/authentication/authenticator.ts';
 import type { NodeAccess } from '../access/authentication/node-access.ts';
+import { HttpBodies } from '../protocols/http/bodies.ts';
 import { serveWebSocket } from '../protocols/websocket/websocket-adapter.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { NodeHandlers } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
-import type { HttpBackend } from '../admin/node-admin.ts';
+import type { NodeAdmin } from '../admin/node-admin.ts';
 import { serveHttp } from '../protocols/http/routes.ts';
-import { changeAccess } from '../protocols/http/serve-access.ts';
+import { changeAccess } from '../admin/access.ts';
 import type { ClientServices } from './client-services.ts';
 import { EtcdPort, isGatewayRequest } from '../protocols/etcd/etcd-port.ts';
 import type { NodeCore } from './node-core.ts';
@@ -27,7 +28,7 @@ interface ClientProtocolParts {
   readonly log: Logger;
   readonly access: NodeAccess;
   readonly clients: ClientServices;
-  readonly http: HttpBackend;
+  readonly admin: NodeAdmin;
   readonly connect: OpenConnection;
   /** Returns null while the node does not serve. */
   readonly core: () => NodeCore | null;
@@ -42,15 +43,15 @@ export interface ClientProtocols {
 }
 
 export function createClientProtocols(parts: ClientProtocolParts): ClientProtocols {
-  const { settings, host, access, clients, http, connect } = parts;
+  const { settings, host, access, clients, admin, connect } = parts;
   const authenticator = new Authenticator({
     ...host,
     access,
     isNodeName: (name) => parts.members()?.hasHeardOf(name) ?? settings.peers.some(({ id }) => id === name),
     failures: new AuthFailureLog(parts.log, host.audit),
-    catchUp: (timeoutMs) => http.catchUp(timeoutMs),
+    catchUp: (timeoutMs) => admin.catchUp(timeoutMs),
     change: (changes, ifRevision) =>
-      changeAccess(http.ownClient, changes, { ifRevision, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),
+      changeAccess(admin.ownClient, changes, { ifRevision, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),
   });
   const etcd = new EtcdPort({
     name: settings.id,
@@ -60,26 +61,27 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     leaderState: () => leaderStateOf(parts.core(), host.clock.now()),
     isReady: () => isCoreReady(parts.core()),
     watchProgressMs: settings.watchProgressMs,
-    askedBy: (caller) => http.forCaller(caller),
+    admin,
     authenticator,
     clock: host.clock,
     io: clients.scheduler.io,
     memory: clients.memory,
     isSecure: access.hasTls,
     limits: settings.limits,
-    status: () => http.status(),
+    status: () => admin.status(),
   });
+  const bodies = new HttpBodies(clients.memory, clients.scheduler.io);
   const handlers: ClientProtocols['handlers'] = {
     onClient: (socket, caller) =>
       serveWebSocket(socket, { ...caller, protocol: 'websocket' }, connect, clients.intake),
     onHttp: (request, response, caller) => {
       if (isGatewayRequest(request)) etcd.handleRequest(request, response, caller);
-      else void serveHttp(request, response, http.forCaller(caller));
+      else void serveHttp(response, { admin, bodies, caller });
     },
-    isConsole: (origin, name) => http.isConsole(origin, name),
+    isConsole: (origin, name) => admin.isConsole(origin, name),
     onHttp2: (...connection) => etcd.serve(...connection),
     connect,
-    httpClient: (caller, response) => http.forCaller(caller).client(response),
+    httpClient: (caller, response) => admin.clientFor(caller, response),
   };
   return { authenticator, etcd, handlers };
 }

@@ -3,7 +3,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { CommittedEntries } from '../admin/http-node.ts';
+import type { CommittedEntries } from '../admin/node-admin.ts';
 
 export interface CommittedLog {
   readonly clusterId: string;

@@ -22,7 +22,7 @@ import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { NEVER_SCRUBBED } from '../maintenance/integrity/scrubber.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
-import type { MemberStatus, NodeStatus, TablesStatus } from '../status/node-status.ts';
+import type { MemberStatus, NodeStatus, TablesStatus } from '../../admin/status.ts';
 import { isCommittedVoter, isPlacedMember, notReadyReason, type Readiness } from '../status/readiness.ts';
 import type { CoreLifecycle } from './core-lifecycle.ts';
 import type { NodeCore } from './node-core.ts';

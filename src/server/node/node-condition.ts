@@ -1,6 +1,6 @@
 /** Says why a node does not serve: its phase, and what it waits for. */
 import { describeRetirement } from '../restore/recovery/survivor.ts';
-import type { NodeCondition } from '../status/node-status.ts';
+import type { NodeCondition } from '../../admin/status.ts';
 import { directoryOf, isStopping, lifecycleOf, type NodeState, peersOf } from './node-state.ts';
 
 export function conditionOf(

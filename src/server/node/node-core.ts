@@ -18,8 +18,8 @@ import {
   SNAPSHOT_WRITE_RATE,
 } from '../maintenance/snapshots/background-rate-limiter.ts';
 import { coreTuning, stallTimeoutMs } from '../config/core-tuning.ts';
-import type { ClientUsage } from '../loop/clients/client-usage.ts';
-import type { RevisionAge } from '../admin/http-node.ts';
+import type { ClientUsage } from '../../admin/activity.ts';
+import type { RevisionAge } from '../admin/node-admin.ts';
 import type { RunningCore } from '../runtime/core/running-core.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import { toLoopError, createBugLogger } from './node-errors.ts';
@@ -33,7 +33,7 @@ import type { AppliedLogState } from '../maintenance/snapshots/maker.ts';
 import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
 import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';
-import type { CommittedEntries } from '../admin/http-node.ts';
+import type { CommittedEntries } from '../admin/node-admin.ts';
 import { readCommittedEntries } from './committed-log.ts';
 import type { CoreNode, CoreOwner, CoreStores } from './core-types.ts';
 import { EventDriver } from '../loop/event-driver.ts';

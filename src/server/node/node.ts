@@ -15,6 +15,7 @@ import { logIdOf } from '../../storage/index.ts';
 import { DAMAGED_RULES, NodeAccess } from '../access/authentication/node-access.ts';
 import { StoredAccess } from '../access/authentication/stored-access.ts';
 import { encodeFirstRules } from '../access/authorization/first-rules.ts';
+import { leaderTasksOf } from '../admin/call-route.ts';
 import { ReconnectDelays } from '../loop/clients/reconnect-delays.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/founding/init-requests.ts';
@@ -23,21 +24,22 @@ import { Peers } from '../cluster/peers.ts';
 import { withBoundPorts } from '../config/bound-ports.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
+import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
 import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import type { BoundListeners, NodeHandlers, PortLimits } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/core/loop-types.ts';
 import { RecentEvents } from '../runtime/events/recent-events.ts';
-import { HttpBodies } from '../protocols/http/bodies.ts';
-import { HttpBackend } from '../admin/node-admin.ts';
+import { NodeAdmin } from '../admin/node-admin.ts';
 import { FailoverRecorder } from '../runtime/events/failover-recorder.ts';
 import { describeRetirement, Survivor } from '../restore/recovery/survivor.ts';
-import type { RecoveryRequest, SurvivorReport } from '../restore/recovery/steps.ts';
+import type { RecoveryRequest } from '../restore/recovery/steps.ts';
+import type { SurvivorReport } from '../../admin/survivor-report.ts';
 import { DescriptorMonitor } from '../maintenance/space/descriptor-monitor.ts';
 import { DiskMonitor } from '../maintenance/space/disk-monitor.ts';
 import { HeapMonitor } from '../maintenance/space/heap-monitor.ts';
-import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
+import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import { type ClientProtocols, createClientProtocols } from './client-protocols.ts';
 import { type ClientServices, createClientServices } from './client-services.ts';
 import { CoreLifecycle } from './core-lifecycle.ts';
@@ -77,7 +79,7 @@ export class RunningNode {
   readonly #reconnects = new ReconnectDelays();
   readonly #access: NodeAccess;
   readonly #storedAccess: StoredAccess;
-  readonly #http: HttpBackend;
+  readonly #admin: NodeAdmin;
   readonly #protocols: ClientProtocols;
   readonly #inits: InitRequests;
   /** Null without a time of day, as in the simulator. */
@@ -100,7 +102,7 @@ export class RunningNode {
     this.#log = this.#recentEvents.log;
     const { limits } = settings;
     this.#clients = createClientServices(limits, host, (event) => this.core?.post(event));
-    const { memory, scheduler } = this.#clients;
+    const { io } = this.#clients.scheduler;
     this.survivor = new Survivor({
       settings: () => this.#settings,
       host,
@@ -118,7 +120,7 @@ export class RunningNode {
       save: async (record) => await this.#directory?.saveAccess(record),
       failed: (error) => this.#fail(error),
     });
-    this.#http = new HttpBackend(
+    this.#admin = new NodeAdmin(
       {
         core: () => this.core,
         connect: this.#connect,
@@ -133,10 +135,11 @@ export class RunningNode {
         ports: () => ({ descriptors: this.#descriptors, peers: this.#peers, etcd: this.#protocols.etcd }),
         init: (options) => this.init(options),
         recover: (request) => this.#recover(request),
-        changeMembers: (...request) => this.changeMembers(...request),
+        leaderRequests: () => this.#leaderRequests(),
+        clock: host.clock,
+        waitForLongStep: new AsyncWorkMeter(io, io.clock).waitInQueue,
       },
       settings.limits,
-      new HttpBodies(memory, scheduler.io),
     );
     this.#inits = new InitRequests(host.clock, {
       identity: () => this.#directory?.identity ?? null,
@@ -149,13 +152,13 @@ export class RunningNode {
       log: this.#log,
       access: this.#access,
       clients: this.#clients,
-      http: this.#http,
+      admin: this.#admin,
       connect: this.#connect,
       core: () => this.core,
       members: () => this.#peers?.members,
     });
     const { clock, wallNow } = host;
-    const recorder = { clock, log: this.#log, client: this.#http.ownClient, core: () => this.core };
+    const recorder = { clock, log: this.#log, client: this.#admin.ownClient, core: () => this.core };
     this.#failovers = wallNow === undefined ? null : new FailoverRecorder({ ...recorder, wallNow });
     this.#disk = new DiskMonitor({
       settings,
@@ -308,8 +311,8 @@ export class RunningNode {
     this.#clients.intake.close();
     this.#clients.port.closeAll(reason);
     this.#protocols.etcd.followNode();
-    this.#http.rejectOpenTransfers(reason);
-    this.#peers?.changes.poll();
+    this.#admin.rejectOpenTransfers(reason);
+    this.#peers?.leaderRequests.poll();
   }
 
   #watchDescriptors(port: BoundListeners['client']): void {
@@ -360,7 +363,7 @@ export class RunningNode {
         forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForkPoint(forked)),
         succeeded: (...successor) =>
           this.#rejoinCluster(peers, () => directory.yieldToSuccessor(...successor)),
-        authorizeChange: (...request) => this.#http.authorizeMemberChange(...request),
+        leaderTasks: leaderTasksOf(this.#admin),
         timeoutMultiplier: () => this.#lifecycle?.core?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,
         failed: (error) => this.#fail(error),
       },
@@ -446,7 +449,7 @@ export class RunningNode {
     this.#followAccess();
     this.#clients.port.flush();
     this.#protocols.etcd.followNode();
-    this.#peers?.changes.poll();
+    this.#peers?.leaderRequests.poll();
     const { core } = this;
     if (core !== null) this.#recentEvents.turn(core);
     if (core !== null) this.#failovers?.turn(core);
@@ -459,10 +462,14 @@ export class RunningNode {
     }
   }
 
-  /** Changes the members or the placement through the leader. See `MemberChangeRequests.request`. */
+  /** Changes the members or the placement through the leader. See `LeaderRequests.changeMembers`. */
   async changeMembers(change: MemberChange, sender: Sender, timeoutMs: number): Promise<boolean> {
+    return await this.#leaderRequests().changeMembers(change, sender, timeoutMs);
+  }
+
+  #leaderRequests(): Peers['leaderRequests'] {
     if (this.#peers === null) throw new QuorateError('NO_QUORUM', 'the node does not serve yet');
-    return await this.#peers.changes.request(change, sender, timeoutMs);
+    return this.#peers.leaderRequests;
   }
 
   get #condition(): NodeCondition {
@@ -485,8 +492,8 @@ export class RunningNode {
       caFingerprints: this.#host.caFingerprints?.() ?? null,
       certificateValidMs: this.#host.certificateValidMs?.() ?? null,
       unauthenticated: Object.fromEntries(this.#protocols.authenticator.failures.counts),
-      lastBackup: this.#http.lastBackup,
-      backupJobs: this.#http.backupJobs,
+      lastBackup: this.#admin.lastBackup,
+      backupJobs: this.#admin.backupJobs,
       started: this.#started,
     });
   }

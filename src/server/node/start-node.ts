@@ -11,7 +11,7 @@ import { Deferred } from '../runtime/host/deferred.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { RunningNode } from '../node/node.ts';
 import { openNode } from '../node/open-node.ts';
-import type { NodeStatus } from '../status/node-status.ts';
+import type { NodeStatus } from '../../admin/status.ts';
 import { checkLogOptions, openStderrLog } from './embedded-log.ts';
 import { foundAndAwaitReady } from './founding.ts';
 

@@ -13,6 +13,7 @@
  * network is listed, the client is the first address.
  */
 import type { IncomingMessage } from 'node:http';
+import { ROUTES } from '../../admin/routes.ts';
 import { ANONYMOUS_GATEWAY_PATHS, ANONYMOUS_GRPC_PATHS } from '../../etcd/contract/anonymous-paths.ts';
 import { ETCD_ERRORS } from '../../etcd/contract/etcd-errors.ts';
 import { isCertificate } from '../../kv/access/credentials.ts';
@@ -20,7 +21,7 @@ import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../tr
 import { QuorateError } from '../../wire/errors.ts';
 import type { Authentication, Identity } from '../runtime/host/listening.ts';
 import { CONSOLE_PATHS } from './http/console-files.ts';
-import { PROBES } from './http/probes.ts';
+import { CHECK_PATHS } from './http/probes.ts';
 import { HttpTarget } from './http/request-target.ts';
 import { anonymous } from '../access/authentication/authenticator.ts';
 import { DAMAGED_RULES } from '../access/authentication/node-access.ts';
@@ -28,11 +29,9 @@ import { TrustedProxies } from './proxies.ts';
 import { extractToken, parsePasswordToken } from '../access/authentication/tokens.ts';
 
 /** These need no login. Load balancers have no credentials, and the console's page shows nothing by itself. */
-export const OPEN_PATHS: ReadonlySet<string> = new Set([
-  ...PROBES.keys(),
-  '/startupz',
-  '/leader',
-  '/version',
+const OPEN_PATHS: ReadonlySet<string> = new Set([
+  ...Object.values(ROUTES).flatMap(({ path, right }) => (right === 'none' ? path : [])),
+  ...CHECK_PATHS.keys(),
   ...ANONYMOUS_GATEWAY_PATHS,
   ...ANONYMOUS_GRPC_PATHS,
   ...CONSOLE_PATHS,

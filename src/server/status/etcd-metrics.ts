@@ -5,7 +5,7 @@ import type { MethodMetrics } from '../runtime/metrics/grpc-metrics.ts';
 import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
 import { SHORTAGE_START_SHARE } from '../maintenance/space/heap-monitor.ts';
 import type { MetricDefinition, MetricSources } from './metric-types.ts';
-import type { NodeStatus } from './node-status.ts';
+import type { NodeStatus } from '../../admin/status.ts';
 
 /** The names that Go gives to the status codes of gRPC, in the order of their numbers. */
 const GRPC_CODE_NAMES = [

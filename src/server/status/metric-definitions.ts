@@ -1,6 +1,5 @@
 /** The table of all metrics of a node. docs/reference/metrics.md is generated from it. Metric names must stay stable. */
-import type { TableOccupancy } from '../../kv/tables/principal-quotas.ts';
-import type { NodeStatus } from './node-status.ts';
+import type { NodeStatus, TablesStatus } from '../../admin/status.ts';
 import { type MetricFamily, histogramSamples, type MetricSample } from '../runtime/metrics/exposition.ts';
 import { STAGES } from '../runtime/metrics/stage-timer.ts';
 import { etcdMetricsFrom } from './etcd-metrics.ts';
@@ -385,7 +384,7 @@ function tolerableVoterFailures({ members }: NodeStatus): number {
 
 function tableSamples(
   { tables }: NodeStatus,
-  value: (use: TableOccupancy) => number,
+  value: (use: TablesStatus['leases']) => number,
 ): readonly MetricSample[] {
   if (tables === null) return [];
   const { sessions, leases, fences } = tables;

@@ -4,7 +4,7 @@ import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
 import type { ProcessStats } from '../runtime/metrics/process-stats.ts';
 import type { DescriptorStats } from '../maintenance/space/descriptor-monitor.ts';
-import type { NodeStatus } from './node-status.ts';
+import type { NodeStatus } from '../../admin/status.ts';
 
 export interface MetricSources {
   readonly status: NodeStatus;

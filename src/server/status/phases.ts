@@ -1,5 +1,5 @@
 /** What a node answers to clients and to probes in each phase. `NodeStatus.phase` describes the phases. */
-import type { NodeCondition, NodeStatus } from './node-status.ts';
+import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 
 /** The error for a client that the node does not serve. */
 export interface Refusal {

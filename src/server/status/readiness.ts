@@ -5,7 +5,7 @@
 import { membersOf } from '../../raft/members/quorum.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { NodeStatus } from './node-status.ts';
+import type { NodeStatus } from '../../admin/status.ts';
 import { mayLackVote } from '../../wire/names/registrations.ts';
 import { probeFailure } from './phases.ts';
 

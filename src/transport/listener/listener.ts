@@ -24,11 +24,7 @@ import {
   detachFromHttpServer,
   extractHttp2Preface,
 } from '../node-internals/http2-preface.ts';
-import {
-  isChunked,
-  isParseError,
-  stopParserAfterLastRequest,
-} from '../node-internals/http-parser.ts';
+import { isChunked, isParseError, stopParserAfterLastRequest } from '../node-internals/http-parser.ts';
 import { LISTENER_LIMITS } from './listener-options.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
 import { resumeAsPlainHttp, isForWebSocket, afterResponse } from './non-websocket-upgrade.ts';

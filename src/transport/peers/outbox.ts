@@ -123,8 +123,8 @@ export function estimatedBytes(message: PeerMessage): number {
       return HEAD_BYTES + (message.firstRules?.length ?? 0);
     case 'outline':
       return HEAD_BYTES + message.outline.terms.length * TERM_RUN_BYTES;
-    case 'memberChange':
-    case 'memberChangeResponse':
+    case 'leaderRequest':
+    case 'leaderResponse':
     case 'forked':
     case 'initPoll':
     case 'initResponse':

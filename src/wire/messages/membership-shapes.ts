@@ -15,13 +15,14 @@ import {
   record,
   SchemaMismatchError,
   unionByTypeShape,
+  text,
 } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
 import { isWellFormedPlacement, memberRecord, usesZones } from '../log/membership-codec.ts';
 import { asMemberId } from '../names/member-id.ts';
 import { areWellFormedRegistrations } from '../names/registrations.ts';
-import { MEMBER_REFUSALS, type MemberChange } from './member-change.ts';
-import type { MemberChangeResult } from './peer-protocol.ts';
+import { MEMBER_REFUSALS } from './member-change.ts';
+import { type LeaderResult, type LeaderTask, MAX_ROUTE_TEXT_LENGTH } from './peer-protocol.ts';
 import { count, errorCode, errorDetails, freeText, name, outcome } from './shared-shapes.ts';
 
 export const memberId: Shape<MemberId> = {
@@ -132,16 +133,17 @@ function withInvitedNodeNames(value: Membership, names: readonly string[]): Memb
   return names.length === 0 ? value : { ...value, invited: names };
 }
 
-export const memberChange: Shape<MemberChange> = unionByTypeShape<MemberChange>({
+export const leaderTask: Shape<LeaderTask> = unionByTypeShape<LeaderTask>({
   add: { tag: 1, fields: { id: name, isReplica: bool } },
   register: { tag: 2, fields: { id: name, peerUrls, isReplica: bool } },
   remove: { tag: 3, fields: { id: name } },
   promote: { tag: 4, fields: { id: name } },
   update: { tag: 5, fields: { id: name, peerUrls } },
   place: { tag: 6, fields: { placement: nullable(placementShape) } },
+  route: { tag: 7, fields: { name, query: text(MAX_ROUTE_TEXT_LENGTH) } },
 });
 
-export const memberChangeResult: Shape<MemberChangeResult> = unionByTypeShape<MemberChangeResult>({
+export const leaderResult: Shape<LeaderResult> = unionByTypeShape<LeaderResult>({
   committed: { tag: 1, fields: { hasChanged: bool, index: count } },
   notLeader: { tag: 2, fields: {} },
   failed: {
@@ -154,4 +156,5 @@ export const memberChangeResult: Shape<MemberChangeResult> = unionByTypeShape<Me
       details: errorDetails,
     },
   },
+  responded: { tag: 4, fields: { json: text(MAX_ROUTE_TEXT_LENGTH) } },
 });

@@ -12,14 +12,7 @@ import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
 import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
-import {
-  ids,
-  memberChange,
-  memberChangeResult,
-  memberId,
-  membership,
-  zoneName,
-} from './membership-shapes.ts';
+import { ids, leaderTask, leaderResult, memberId, membership, zoneName } from './membership-shapes.ts';
 import { RESOURCES } from './peer-protocol.ts';
 import type {
   ForwardResult,
@@ -392,11 +385,11 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
     },
   },
   admitted: { tag: 34, fields: { genesis, membership, index: count } },
-  memberChange: {
+  leaderRequest: {
     tag: 50,
-    fields: { request: hexId, change: memberChange, principal: principalShape, credential, timeoutMs: count },
+    fields: { request: hexId, task: leaderTask, principal: principalShape, credential, timeoutMs: count },
   },
-  memberChangeResponse: { tag: 51, fields: { request: hexId, result: memberChangeResult } },
+  leaderResponse: { tag: 51, fields: { request: hexId, result: leaderResult } },
   successor: { tag: 37, fields: { genesis } },
   standing: {
     tag: 38,

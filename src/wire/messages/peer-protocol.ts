@@ -59,16 +59,16 @@ export type PeerMessage =
    * refused.
    */
   | { readonly type: 'forwarded'; readonly batch: number; readonly results: readonly ForwardResult[] }
-  /** A follower forwards a client's change of members to the leader. `request` is a random id. */
+  /** A follower forwards a client's administrative request to the leader. `request` is a random id. */
   | {
-      readonly type: 'memberChange';
+      readonly type: 'leaderRequest';
       readonly request: string;
-      readonly change: MemberChange;
+      readonly task: LeaderTask;
       readonly principal: Principal;
       readonly credential: string;
       readonly timeoutMs: number;
     }
-  | { readonly type: 'memberChangeResponse'; readonly request: string; readonly result: MemberChangeResult }
+  | { readonly type: 'leaderResponse'; readonly request: string; readonly result: LeaderResult }
   /** A follower asks the leader for a read index. One request covers all reads that are waiting when it is sent. */
   | { readonly type: 'readIndex'; readonly batch: number }
   | { readonly type: 'readIndexResponse'; readonly batch: number; readonly index: LogIndex | null }
@@ -330,7 +330,21 @@ export type ForwardResult =
       readonly outcome: Outcome;
     };
 
-export type MemberChangeResult =
+/** A request to a route that the leader handles (src/admin). `query` is the text after `?`. */
+export interface RouteCall {
+  readonly type: 'route';
+  readonly name: string;
+  readonly query: string;
+}
+
+/** The most characters in the query of a `RouteCall`, and in its response. */
+export const MAX_ROUTE_TEXT_LENGTH = 16 * 1024;
+
+export type LeaderTask = MemberChange | RouteCall;
+
+export type LeaderResult =
+  /** The response to a `RouteCall`. */
+  | { readonly type: 'responded'; readonly json: string }
   /** The log has the change at `index` or before it. `hasChanged` is false if this request had nothing to change. */
   | { readonly type: 'committed'; readonly hasChanged: boolean; readonly index: LogIndex }
   /** The node does not lead and has not begun the change, so another node may be asked. */

@@ -50,9 +50,8 @@ test('a drill that would cost the cluster its majority is refused by the command
     `a drill is possible now: the leader ${leader.id} is paused for 1000 ms, and the other nodes elect a new leader\n`,
   );
 
-  const follower = await order(one.client);
-  expect(follower.status).toBe(409);
-  expect(follower.body).toContain(`${one.id} is not the leader; ${leader.id} is`);
+  const follower = await order(one.client, 'fault=leader-pause&dryRun');
+  expect(follower).toEqual({ status: 200, body: expect.stringContaining(`"node":"${leader.id}"`) });
   expect(await order(leader.client, 'fault=leader-pause&forMs=5001')).toMatchObject({ status: 400 });
   expect(await order(leader.client, 'fault=fire')).toMatchObject({ status: 400 });
 

@@ -51,7 +51,7 @@ test('that file contains no code of a node or of the other commands', async () =
   const sources = (await readFile(MAIN, 'utf8')).split('\n').filter((line) => line.startsWith('// dist/'));
   const folders = sources.flatMap((source) => /dist\/((?:cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? []);
   const needed =
-    /^(?:cli|cli\/(?:cluster|command|data|fence|keys|lease|session|terminal|txn|watch)|client|ops|server|server\/runtime|wire)$/u;
+    /^(?:admin|cli|cli\/(?:cluster|command|data|fence|keys|lease|session|terminal|txn|watch)|client|ops|server|server\/runtime|wire)$/u;
   expect(folders).toContain('client');
   expect(folders.filter((folder) => !needed.test(folder))).toEqual([]);
 });

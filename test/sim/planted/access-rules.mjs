@@ -8,8 +8,8 @@ export const ACCESS_RULES = [
     effect:
       'Members, transfers, snapshots and the status need no right. Every named principal saves all keys.',
     file: 'src/server/admin/node-admin.ts',
-    find: 'const denial = this.#owner.access.check(sender, right, operation);',
-    replace: "const denial = this.#owner.access.check({ principal: 'node' }, right, operation);",
+    find: 'const denial = this.node.access.check(sender, right, operation);',
+    replace: "const denial = this.node.access.check({ principal: 'node' }, right, operation);",
     finder: { test: 'test/unit/server/admin/node-admin.test.ts' },
   },
   {

@@ -21,7 +21,7 @@ export const ADAPTERS = [
   {
     name: 'adapter-http-condition-dropped',
     effect: 'A PUT with ifRevision is unconditional. It overwrites the write of another client.',
-    file: 'src/server/protocols/http/params.ts',
+    file: 'src/server/protocols/http/key-options.ts',
     find: "if (modRevision !== null) conditions.push({ type: 'revision', modRevision });",
     replace: '',
     finder: { simulator: { protocols: 'all', size: 3, watches: 'never', minutes: 0.2 } },

@@ -2,8 +2,6 @@
 import { expect, test } from 'vitest';
 
 import { buildProgram } from '../../../src/cli/program.ts';
-import { OPEN_PATHS } from '../../../src/server/protocols/client-gate.ts';
-import { ROUTE_LIST } from '../../../src/server/protocols/http/route-list.ts';
 import { paths, readText, textFiles } from '../../tidy/repository.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
 import { commandsPage } from './commands-page.ts';
@@ -12,6 +10,7 @@ import { errorsPage } from './errors-page.ts';
 import { untiedFigures, withPresentFigures } from './figures.ts';
 import { httpPage } from './http-page.ts';
 import { metricsPage } from './metrics-page.ts';
+import { openApiText } from './openapi.ts';
 import { settingsPage } from './settings-page.ts';
 import { unknownCommands } from './typed-commands.ts';
 
@@ -31,16 +30,8 @@ test('docs/reference/http.md has every route, parameter and status', async () =>
   await expect(httpPage()).toMatchFileSnapshot('../../../docs/reference/http.md');
 });
 
-test('the list of routes has the paths that routes.ts serves, and says which need no login', () => {
-  const served: readonly string[] =
-    readText('src/server/protocols/http/routes.ts').match(/(?<=')\/[\w/]+(?=')/gu) ?? [];
-  const routes = ROUTE_LIST.map(({ request, right }) => ({
-    path: request.replace(/^\w+ /u, '').replace('KEY', '').replace('CHECK', 'linearizable_read'),
-    right,
-  }));
-  expect(served.filter((each) => !routes.some(({ path }) => path === each))).toEqual([]);
-  expect(routes.filter(({ path }) => !served.includes(path) && !OPEN_PATHS.has(path))).toEqual([]);
-  expect(routes.filter(({ path, right }) => OPEN_PATHS.has(path) !== (right === 'none'))).toEqual([]);
+test('docs/reference/openapi.json describes every route', async () => {
+  await expect(openApiText()).toMatchFileSnapshot('../../../docs/reference/openapi.json');
 });
 
 test('the figures of the README are those of the pages that record the measurements', async () => {

@@ -2,16 +2,16 @@ import { describe, expect, test } from 'vitest';
 import { diagnose, writeRejectionReason, unhealthyReason } from '../../../src/health/diagnose.ts';
 import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
 import { type ClusterReport, clusterReportOf } from '../../../src/health/report.ts';
-import type { ParsedStatus } from '../../../src/health/status.ts';
+import type { NodeStatus } from '../../../src/admin/status.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { printStatus } from '../../../src/cli/cluster/status-table.ts';
-import { knownStatus } from '../../support/known-status.ts';
+import { knownStatus, type StatusChanges } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';
 
 const MIB = 1_024 * 1_024;
 
 /** The report of three healthy nodes with n1 as the leader, with the given changes for each. */
-function report(...states: readonly Partial<ParsedStatus>[]): ClusterReport {
+function report(...states: readonly StatusChanges[]): ClusterReport {
   const nodes = ['n1', 'n2', 'n3'].map((id, place) => {
     const values = { memoryBytes: 3 * MIB, coldBytes: 0 };
     const status = knownStatus(id, {
@@ -37,7 +37,7 @@ async function table(columns: number, of: ClusterReport): Promise<readonly strin
 }
 
 /** The member list of a node that knows only its own address. */
-function membersFor(self: string): ParsedStatus['members'] {
+function membersFor(self: string): NodeStatus['members'] {
   return ['n1', 'n2', 'n3'].map((id) => ({
     id,
     client: id === self ? `at-${id}:1` : '',
@@ -45,6 +45,7 @@ function membersFor(self: string): ParsedStatus['members'] {
     zone: null,
     role: 'voter',
     linked: true,
+    isStalled: false,
   }));
 }
 
@@ -60,7 +61,7 @@ function heard(
 }
 
 /** Returns a column of the table with its heading. */
-async function column(place: number, ...states: readonly Partial<ParsedStatus>[]): Promise<unknown> {
+async function column(place: number, ...states: readonly StatusChanges[]): Promise<unknown> {
   const io = fakeIo();
   await printStatus(
     new Output(io.stdout, { format: 'table', color: false, lines: true }),
@@ -75,7 +76,7 @@ describe('the status of a cluster', () => {
   test.each(['table', 'raw', 'json'] as const)(
     'shows the leader of an older term as deposed, as %s',
     async (format) => {
-      const statesWith = async (second: Partial<ParsedStatus>): Promise<unknown> => {
+      const statesWith = async (second: Partial<NodeStatus>): Promise<unknown> => {
         const io = fakeIo();
         const { nodes } = report(
           { members: membersFor('n1') },

@@ -1,6 +1,6 @@
 import { buildReport } from '../../../src/cli/cluster/fetch-status.ts';
 import type { ClusterReport } from '../../../src/health/report.ts';
-import type { ParsedStatus } from '../../../src/health/status.ts';
+import type { NodeStatus } from '../../../src/admin/status.ts';
 import { knownStatus } from '../../support/known-status.ts';
 
 export const IDS = ['n1', 'n2', 'n3'];
@@ -11,9 +11,17 @@ const REQUEST_TIME = { fromMs: 1_000_000, untilMs: 1_000_010 };
 
 export type Change = Readonly<Record<string, unknown>>;
 
-function memberOf(id: string): ParsedStatus['members'][number] {
+function memberOf(id: string): NodeStatus['members'][number] {
   const host = `10.0.0.${id.slice(1)}`;
-  return { id, peer: `${host}:7401`, client: `${host}:7400`, linked: true, role: 'voter', zone: null };
+  return {
+    id,
+    peer: `${host}:7401`,
+    client: `${host}:7400`,
+    linked: true,
+    role: 'voter',
+    zone: null,
+    isStalled: false,
+  };
 }
 
 /** What a healthy node of these tests reports beyond `knownStatus`. */

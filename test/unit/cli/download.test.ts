@@ -3,9 +3,14 @@ import { createServer, type RequestListener } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { download, downloadSnapshot } from '../../../src/cli/snapshot/download.ts';
+import { nodeClient } from '../../../src/cli/cluster/node-client.ts';
+import { downloadSnapshot } from '../../../src/cli/snapshot/download.ts';
 
 const OPTIONS = { connection: { endpoints: '' }, timeoutMs: 50, interrupt: new AbortController().signal };
+
+function download(node: string, timeoutMs: number): AsyncGenerator<Uint8Array> {
+  return nodeClient(OPTIONS.connection).download('log', { after: 0 }, { node, timeoutMs });
+}
 
 async function serve(respond: RequestListener): Promise<string> {
   const server = createServer(respond).listen(0, '127.0.0.1');
@@ -24,14 +29,14 @@ test('a snapshot download succeeds although the node takes longer than --timeout
 test('a download fails if the node falls silent', async () => {
   const node = await serve((_request, response) => void response.write('a part'));
   const failure = { code: 'UNAVAILABLE', message: expect.stringContaining('no data received for 50 ms') };
-  await expect(text(download(node, '/', OPTIONS))).rejects.toMatchObject(failure);
+  await expect(text(download(node, 50))).rejects.toMatchObject(failure);
 });
 
 test('a download waits for a reader that is slower than the timeout', { tags: ['long'] }, async () => {
   const body = Buffer.alloc(8 << 20);
   const node = await serve((_request, response) => void response.end(body));
   let bytes = 0;
-  for await (const piece of download(node, '/', { ...OPTIONS, timeoutMs: 1_000 })) {
+  for await (const piece of download(node, 1_000)) {
     if (bytes === 0) await pause(1_500);
     bytes += piece.length;
   }

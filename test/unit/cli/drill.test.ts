@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import type { ClusterReport } from '../../../src/health/report.ts';
-import type { ParsedStatus } from '../../../src/health/status.ts';
+import type { NodeStatus } from '../../../src/admin/status.ts';
 import { measureClientImpact, longestGapBefore } from '../../../src/cli/drill/client-impact.ts';
 import type { ProbeCall } from '../../../src/cli/drill/client-impact.ts';
 import { computeReliability, distinctOutages } from '../../../src/cli/drill/failovers.ts';
-import type { FailoverRecord } from '../../../src/cli/drill/failovers.ts';
+import type { FailoverRecord } from '../../../src/admin/logbook.ts';
 import { requireLeaderForDrill, drillRejectionReason } from '../../../src/cli/drill/run-drill.ts';
 import { summarizeDrills } from '../../../src/cli/drill/drill-records.ts';
-import type { DrillRecord } from '../../../src/cli/drill/drill-records.ts';
+import type { DrillRecord } from '../../../src/admin/logbook.ts';
 import { formatCoarseDuration, printFailureHistory } from '../../../src/cli/drill/print-results.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { knownStatus } from '../../support/known-status.ts';
@@ -195,13 +195,13 @@ test.each([
   expect(formatCoarseDuration(ms)).toBe(words);
 });
 
-function status(id: string, but: Partial<ParsedStatus>): ParsedStatus {
+function status(id: string, but: Partial<NodeStatus>): NodeStatus {
   return knownStatus(id, { term: 3, commitIndex: 9_000, appliedIndex: 9_000, ...but });
 }
 
 function cluster(
   count: number,
-  but: Readonly<Record<string, Partial<ParsedStatus> | null>> = {},
+  but: Readonly<Record<string, Partial<NodeStatus> | null>> = {},
 ): ClusterReport {
   const nodes = Array.from({ length: count }, (_, index) => {
     const id = `n${index + 1}`;

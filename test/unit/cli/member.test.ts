@@ -2,6 +2,7 @@ import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { changeMembers } from '../../../src/cli/member/actions.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
+import { knownStatus } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';
 
 interface Member {
@@ -20,7 +21,9 @@ class Leader {
     const rejection = this.hears(this.asked);
     response.statusCode = rejection === null ? 200 : 409;
     response.end(
-      JSON.stringify(rejection === null ? { hasChanged: true } : { code: rejection, message: 'no' }),
+      JSON.stringify(
+        rejection === null ? { ...this.#status(), hasChanged: true } : { code: rejection, message: 'no' },
+      ),
     );
   });
   readonly id: string;
@@ -58,9 +61,7 @@ class Leader {
 
   #status(): object {
     const { id, members, placement } = this;
-    const words = { phase: 'serving', waitingFor: '', cluster: 'test', clusterId: 'c', role: 'leader' };
-    const counts = { term: 1, commitIndex: 7, appliedIndex: 7, revision: 5, keyCount: 3 };
-    return { id, leader: id, members, placement, ...words, ...counts };
+    return knownStatus(id, { leader: id, role: 'leader', members, placement });
   }
 }
 

@@ -3,7 +3,7 @@ import { mergeEvents } from '../../../src/console/data/events.ts';
 import { toLoadSeries } from '../../../src/console/data/load-series.ts';
 import { EventHistory } from '../../../src/console/data/event-history.ts';
 import {
-  parseEventsReport,
+  toEventsReport,
   type NodeEvent,
   type EventsReport,
 } from '../../../src/console/data/events-report.ts';
@@ -136,13 +136,16 @@ test('a leader that one follower lost and found again remains the leader', () =>
 });
 
 function told(uptimeMs: number, sentAt: number, heardAt: number, messages: readonly string[]): EventsReport {
-  const events = messages.map((message) => ({ atMs: uptimeMs - 1, level: 'info', message }));
-  const report = parseEventsReport({ uptimeMs, events, load: [], bucketsMs: [1] }, 'n1', {
+  const events = messages.map((message) => ({
+    atMs: uptimeMs - 1,
+    level: 'info' as const,
+    message,
+    about: {},
+  }));
+  return toEventsReport({ uptimeMs, events, load: [], bucketsMs: [1] }, 'n1', {
     sentAt,
     receivedAt: heardAt,
   });
-  if (report === null) throw new Error('that is such a response');
-  return report;
 }
 
 test('a slow answer is not mistaken for a restart, and the events of a restarted node are fetched from the start', () => {

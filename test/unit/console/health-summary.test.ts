@@ -3,11 +3,11 @@ import { ClusterTracker } from '../../../src/console/data/cluster-tracker.ts';
 import { summarizeHealth } from '../../../src/console/data/health-summary.ts';
 import { diagnose } from '../../../src/health/diagnose.ts';
 import { clusterReportOf } from '../../../src/health/report.ts';
-import type { ParsedStatus, StatusMember } from '../../../src/health/status.ts';
+import type { NodeStatus, MemberStatus } from '../../../src/admin/status.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
 const AT_RISK = 'if one more node fails';
-const DEAD_LEADER: Partial<ParsedStatus> = { leader: null, term: 4 };
+const DEAD_LEADER: Partial<NodeStatus> = { leader: null, term: 4 };
 
 test.each<[string, ClusterTracker, string, string, readonly string[]]>([
   [
@@ -152,10 +152,11 @@ test('a page whose first request fails says so instead of waiting forever', () =
   expect(summarizeHealth(cluster)).toMatchObject({ tone: 'good', findings: [] });
 });
 
-function membersWith(parts: Readonly<Record<string, string>>): StatusMember[] {
+function membersWith(parts: Readonly<Record<string, MemberStatus['role']>>): MemberStatus[] {
   return Object.entries(parts).map(([id, role]) => ({
     id,
     role,
+    isStalled: false,
     peer: `${id}.example:7401`,
     client: `${id}.example:7400`,
     zone: null,
@@ -164,7 +165,7 @@ function membersWith(parts: Readonly<Record<string, string>>): StatusMember[] {
 }
 
 test('a silent learner does not reduce the reported fault tolerance, and a removed node is no longer listed', () => {
-  const founders = { n1: 'voter', n2: 'voter', n3: 'voter' };
+  const founders = { n1: 'voter', n2: 'voter', n3: 'voter' } as const;
   const cluster = clusterOf(
     reportOf('n1', { members: membersWith({ ...founders, n4: 'learner' }) }),
     reportOf('n2'),

@@ -1,6 +1,6 @@
 /** The responses of the nodes of a three-node cluster to `/v1/status`, as the page reads them. */
 import { ClusterTracker } from '../../../src/console/data/cluster-tracker.ts';
-import type { ParsedStatus } from '../../../src/health/status.ts';
+import type { NodeStatus } from '../../../src/admin/status.ts';
 import { knownStatus } from '../../support/known-status.ts';
 
 const IDS = ['n1', 'n2', 'n3'];
@@ -11,9 +11,9 @@ const IDS = ['n1', 'n2', 'n3'];
  */
 export function reportOf(
   id: string,
-  change: Partial<ParsedStatus> = {},
+  change: Partial<NodeStatus> = {},
   without: readonly string[] = [],
-): ParsedStatus {
+): NodeStatus {
   const members = IDS.map((each) => {
     const linked = !without.includes(each);
     return { id: each, peer: `${each}.example:7401`, client: linked ? `${each}.example:7400` : '', linked };
@@ -28,7 +28,7 @@ export function reportOf(
 }
 
 /** The cluster as seen by a page from n1. null means that the node does not answer. */
-export function clusterOf(...said: readonly (ParsedStatus | null)[]): ClusterTracker {
+export function clusterOf(...said: readonly (NodeStatus | null)[]): ClusterTracker {
   const cluster = new ClusterTracker();
   cluster.recordHomeStatus(reportOf('n1'), 0);
   said.forEach((report, place) => {

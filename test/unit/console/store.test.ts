@@ -34,13 +34,19 @@ test.each([
 ] as const)(
   'the right to read each %s from %j to %j is offered as %j',
   (subject, start, end, label, link) => {
-    const rights = new LoginRights({ rights: [{ right: 'read', start: btoa(start), end: btoa(end) }] });
+    const rights = new LoginRights({
+      principal: 'user:app',
+      rights: [{ right: 'read', start: btoa(start), end: btoa(end) }],
+    });
     expect(rights.readableParts(subject)).toEqual([{ label, link }]);
     expect([rights.readableParts('election'), rights.mayWrite(start)]).toEqual([[], false]);
   },
 );
 
 test('a login may write from the start of its range to before its end', () => {
-  const rights = new LoginRights({ rights: [{ right: 'write', start: btoa('b'), end: btoa('d') }] });
+  const rights = new LoginRights({
+    principal: 'user:app',
+    rights: [{ right: 'write', start: btoa('b'), end: btoa('d') }],
+  });
   expect(['a', 'b', 'c', 'd'].filter((key) => rights.mayWrite(key))).toEqual(['b', 'c']);
 });

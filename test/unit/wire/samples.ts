@@ -353,16 +353,16 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   initAgreed: { type: 'initAgreed', firstRules: 'kA==', voters: [{ id: 'n1', incarnation: 'a'.repeat(32) }] },
   outline: { type: 'outline', outline },
   forked: { type: 'forked', index: 11 },
-  memberChange: {
-    type: 'memberChange',
+  leaderRequest: {
+    type: 'leaderRequest',
     request: 'b'.repeat(32),
-    change: { type: 'register', id: '8e9e05c52164694d', peerUrls: ['http://10.0.0.4:2380'], isReplica: true },
+    task: { type: 'register', id: '8e9e05c52164694d', peerUrls: ['http://10.0.0.4:2380'], isReplica: true },
     principal: 'user:ops',
     credential: 'certificate:1F',
     timeoutMs: 5_000,
   },
-  memberChangeResponse: {
-    type: 'memberChangeResponse',
+  leaderResponse: {
+    type: 'leaderResponse',
     request: 'b'.repeat(32),
     result: {
       type: 'failed',

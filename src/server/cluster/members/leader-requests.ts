@@ -1,11 +1,12 @@
 /**
- * Carries out the changes of members that clients ask for, over HTTP or the etcd API. On the leader, a change waits for
- * the one before it, and is answered when its final membership is committed. A follower forwards the change:
+ * Carries out the administrative requests that only the leader can: changes of members, and the routes with
+ * `to: 'leader'`. On the leader, a change waits for the one before it, and is answered when its final membership is
+ * committed. A follower forwards the request over its peer connection, so a client cannot name another sender:
  *
  *   the leader                          the follower
  *   has committed it, or refuses it     passes the answer on, once its own list of members shows the change
  *   no longer leads, and has not begun  asks the next leader
- *   disconnects, or does not answer     reports the outcome `unknown`, and never sends the change again
+ *   disconnects, or does not answer     reports the outcome `unknown`, and never sends the request again
  *
  * Both nodes check the client's rights. The node that the client has asked writes the audit record.
  */
@@ -14,26 +15,37 @@ import type { MemberId, Millis } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { MEMBER_REFUSALS, type MemberChange } from '../../../wire/messages/member-change.ts';
-import type { MemberChangeResult, PeerMessage } from '../../../wire/messages/peer-protocol.ts';
+import {
+  type LeaderResult,
+  type PeerMessage,
+  type LeaderTask,
+  MAX_ROUTE_TEXT_LENGTH,
+  type RouteCall,
+} from '../../../wire/messages/peer-protocol.ts';
 import { Deferred } from '../../runtime/host/deferred.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { LeaderView } from '../../runtime/core/leader-view.ts';
 import { checkMemberChange, isChangeApplied } from './member-change-plans.ts';
 
-/** The most changes that may be open on one node, including those that followers have forwarded to it. */
-const MAX_OPEN_CHANGES = 64;
+/** The most requests that may be open on one node, including those that followers have forwarded to it. */
+const MAX_OPEN_REQUESTS = 64;
 
-export interface MemberChangeCore {
+export interface LeaderRequestCore {
   readonly raft: Pick<Raft, 'status' | 'membershipAt'>;
   readonly loop: { readonly view: Pick<LeaderView, 'self' | 'isLeader' | 'reachableLeader' | 'linkIdOf'> };
 }
 
-export interface MemberChangeNode {
+export interface LeaderTasks {
+  /** Waits until this node has applied all that is committed. Then rejects unless the sender has the right. */
+  readonly authorize: (sender: Sender, timeoutMs: Millis, task: LeaderTask) => Promise<void>;
+  /** Runs the handler of the route on this node, and resolves with the JSON of its response. */
+  readonly handle: (call: RouteCall, sender: Sender) => Promise<string>;
+}
+
+export interface LeaderRequestNode extends LeaderTasks {
   readonly clock: Pick<HostClock, 'now'>;
   /** Returns null while the Raft core is not running. */
-  core(): MemberChangeCore | null;
-  /** Waits until this node has applied all that is committed. Then rejects unless the sender may change members. */
-  authorize(sender: Sender, timeoutMs: Millis): Promise<void>;
+  core(): LeaderRequestCore | null;
   /** Begins the change. Returns false if the log has it already. Throws the errors of `planMemberChange`. */
   begin(change: MemberChange): boolean;
   /** Sends the message at once, or drops it if the peer is not connected. */
@@ -42,27 +54,27 @@ export interface MemberChangeNode {
   newRequestId(): string;
 }
 
-interface OpenChange {
-  readonly change: MemberChange;
+interface OpenRequest {
+  readonly task: LeaderTask;
   readonly sender: Sender;
   readonly deadline: Millis;
 }
 
-interface ForwardedChange {
+interface ForwardedRequest {
   readonly leader: MemberId;
-  result: MemberChangeResult | null;
+  result: LeaderResult | null;
 }
 
-export class MemberChangeRequests {
-  readonly #node: MemberChangeNode;
-  /** The changes that this node has forwarded, by the id of the request. */
-  readonly #forwarded = new Map<string, ForwardedChange>();
+export class LeaderRequests {
+  readonly #node: LeaderRequestNode;
+  /** The requests that this node has forwarded, by their ids. */
+  readonly #forwarded = new Map<string, ForwardedRequest>();
   #openCount = 0;
   #isClosed = false;
-  /** Resolves at the next call of `poll`; null while no change waits. */
+  /** Resolves at the next call of `poll`; null while no request waits. */
   #nextPoll: Deferred<void> | null = null;
 
-  constructor(node: MemberChangeNode) {
+  constructor(node: LeaderRequestNode) {
     this.#node = node;
   }
 
@@ -71,10 +83,28 @@ export class MemberChangeRequests {
    * the errors of `planMemberChange`, or with the outcome `unknown` if the change may have begun and the leader was
    * lost or `timeoutMs` has passed.
    */
-  async request(change: MemberChange, sender: Sender, timeoutMs: Millis): Promise<boolean> {
+  async changeMembers(change: MemberChange, sender: Sender, timeoutMs: Millis): Promise<boolean> {
     checkMemberChange(change);
-    const open = { change, sender, deadline: this.#node.clock.now() + timeoutMs };
-    return await this.#admit(open, async () => {
+    const result = await this.#request(change, sender, timeoutMs);
+    if (result.type === 'committed') return result.hasChanged;
+    throw new QuorateError('INTERNAL', `a change of members was answered with ${result.type}`);
+  }
+
+  /** Resolves with the JSON of the leader's response. Rejects with its error, or with the outcome `unknown`. */
+  async callRoute(call: RouteCall, sender: Sender, timeoutMs: Millis): Promise<string> {
+    if (call.query.length > MAX_ROUTE_TEXT_LENGTH)
+      throw new QuorateError(
+        'REQUEST_TOO_LARGE',
+        `the parameters have more than ${MAX_ROUTE_TEXT_LENGTH} characters`,
+      );
+    const result = await this.#request(call, sender, timeoutMs);
+    if (result.type === 'responded') return result.json;
+    throw new QuorateError('INTERNAL', `${call.name} was answered with ${result.type}`);
+  }
+
+  #request(task: LeaderTask, sender: Sender, timeoutMs: Millis): Promise<LeaderResult> {
+    const open = { task, sender, deadline: this.#node.clock.now() + timeoutMs };
+    return this.#admit(open, async () => {
       for (;;) {
         const core = this.#core;
         if (core === null)
@@ -82,37 +112,37 @@ export class MemberChangeRequests {
         const { isLeader, reachableLeader: leader } = core.loop.view;
         if (isLeader || leader !== null) {
           const result = leader === null ? await this.#lead(open) : await this.#forward(open, leader, core);
-          if (result.type === 'committed') return result.hasChanged;
           if (result.type === 'failed') throw errorOf(result);
+          if (result.type !== 'notLeader') return result;
         }
         if (this.#remainingMs(open) === 0)
-          throw new QuorateError('NO_QUORUM', `no leader took the change of members within ${timeoutMs} ms`);
+          throw new QuorateError('NO_QUORUM', `no leader took ${nounOf(task)} within ${timeoutMs} ms`);
         await this.#polled();
       }
     });
   }
 
-  /** Handles the messages of forwarded changes, and ignores all others. */
+  /** Handles the messages of forwarded requests, and ignores all others. */
   receive(peer: MemberId, message: PeerMessage): void {
-    if (message.type === 'memberChange') {
-      const { request, change, principal, credential, timeoutMs } = message;
+    if (message.type === 'leaderRequest') {
+      const { request, task, principal, credential, timeoutMs } = message;
       const open = {
-        change,
+        task,
         sender: { principal, credential },
         deadline: this.#node.clock.now() + timeoutMs,
       };
-      const respond = (result: MemberChangeResult): void =>
-        this.#node.send(peer, { type: 'memberChangeResponse', request, result });
+      const respond = (result: LeaderResult): void =>
+        this.#node.send(peer, { type: 'leaderResponse', request, result });
       if (this.#core?.loop.view.isLeader !== true) return respond({ type: 'notLeader' });
       this.#admit(open, () => this.#lead(open)).then(respond, (error: unknown) => respond(failureOf(error)));
-    } else if (message.type === 'memberChangeResponse') {
+    } else if (message.type === 'leaderResponse') {
       const forwarded = this.#forwarded.get(message.request);
       if (forwarded?.leader === peer) forwarded.result = message.result;
     }
   }
 
   /**
-   * Lets the waiting changes check their progress. Called after each turn of the event loop, and when the core stops.
+   * Lets the waiting requests check their progress. Called after each turn of the event loop, and when the core stops.
    * Heartbeats and election timeouts cause turns, so the deadlines need no timer.
    */
   poll(): void {
@@ -125,54 +155,68 @@ export class MemberChangeRequests {
     this.poll();
   }
 
-  get #core(): MemberChangeCore | null {
+  get #core(): LeaderRequestCore | null {
     return this.#isClosed ? null : this.#node.core();
   }
 
-  async #admit<T>(open: OpenChange, work: () => Promise<T>): Promise<T> {
-    if (this.#openCount >= MAX_OPEN_CHANGES)
+  async #admit<T>(open: OpenRequest, work: () => Promise<T>): Promise<T> {
+    if (this.#openCount >= MAX_OPEN_REQUESTS)
       throw new QuorateError(
         'OVERLOADED',
-        `${MAX_OPEN_CHANGES} changes of members are waiting; try again later`,
+        `${MAX_OPEN_REQUESTS} requests for the leader are waiting; try again later`,
       );
     this.#openCount += 1;
     try {
       // A leader that was replaced without noticing would otherwise answer "nothing to change" from an old membership.
-      await this.#node.authorize(open.sender, Math.max(1, this.#remainingMs(open)));
+      await this.#node.authorize(open.sender, Math.max(1, this.#remainingMs(open)), open.task);
       return await work();
     } finally {
       this.#openCount -= 1;
     }
   }
 
-  async #lead(open: OpenChange): Promise<MemberChangeResult> {
+  async #lead(open: OpenRequest): Promise<LeaderResult> {
+    const { task, sender } = open;
+    if (task.type === 'route') return await this.#handle(task, sender);
     for (let hasBegun = false; ; await this.#polled()) {
       const raft = this.#core?.raft;
-      if (raft === undefined) return leadershipLost({ hasBegun });
+      if (raft === undefined) return leadershipLost(task, { hasBegun });
       const { role, committed, mayReconfigure } = raft.status();
       const leads = role === 'leader';
       // A leader that removes itself steps down as soon as the change is committed.
-      if ((leads || hasBegun) && isChangeApplied(open.change, raft.membershipAt(committed).membership))
+      if ((leads || hasBegun) && isChangeApplied(task, raft.membershipAt(committed).membership))
         return { type: 'committed', hasChanged: hasBegun, index: committed };
-      if (!leads) return leadershipLost({ hasBegun });
-      if (this.#remainingMs(open) === 0) throw timeoutError({ hasBegun });
-      if (mayReconfigure) hasBegun = this.#node.begin(open.change) || hasBegun;
+      if (!leads) return leadershipLost(task, { hasBegun });
+      if (this.#remainingMs(open) === 0) throw timeoutError(task, { hasBegun });
+      if (mayReconfigure) hasBegun = this.#node.begin(task) || hasBegun;
     }
   }
 
-  async #forward(open: OpenChange, leader: MemberId, core: MemberChangeCore): Promise<MemberChangeResult> {
+  async #handle(call: RouteCall, sender: Sender): Promise<LeaderResult> {
+    if (this.#core?.loop.view.isLeader !== true) return { type: 'notLeader' };
+    const json = await this.#node.handle(call, sender);
+    if (json.length <= MAX_ROUTE_TEXT_LENGTH) return { type: 'responded', json };
+    throw new QuorateError(
+      'RESULT_TOO_LARGE',
+      'the response is too large to pass on; ask the leader itself',
+      { outcome: 'applied' },
+    );
+  }
+
+  async #forward(open: OpenRequest, leader: MemberId, core: LeaderRequestCore): Promise<LeaderResult> {
     const { view } = core.loop;
-    const { change, sender } = open;
+    const { task, sender } = open;
     const { principal, credential = '' } = sender;
     const [request, link] = [this.#node.newRequestId(), view.linkIdOf(leader)];
-    const forwarded: ForwardedChange = { leader, result: null };
+    const forwarded: ForwardedRequest = { leader, result: null };
     this.#forwarded.set(request, forwarded);
     try {
       const timeoutMs = this.#remainingMs(open);
-      this.#node.send(leader, { type: 'memberChange', request, change, principal, credential, timeoutMs });
+      this.#node.send(leader, { type: 'leaderRequest', request, task, principal, credential, timeoutMs });
       for (; forwarded.result === null; await this.#polled()) {
-        if (this.#core !== core || view.linkIdOf(leader) !== link) return leadershipLost({ hasBegun: true });
-        if (this.#remainingMs(open) === 0) throw timeoutError({ hasBegun: true });
+        if (this.#core !== core || view.linkIdOf(leader) !== link)
+          return leadershipLost(task, { hasBegun: true });
+        if (this.#remainingMs(open) === 0) throw timeoutError(task, { hasBegun: true });
       }
     } finally {
       this.#forwarded.delete(request);
@@ -189,7 +233,7 @@ export class MemberChangeRequests {
     return result;
   }
 
-  #remainingMs({ deadline }: OpenChange): Millis {
+  #remainingMs({ deadline }: OpenRequest): Millis {
     return Math.max(0, Math.ceil(deadline - this.#node.clock.now()));
   }
 
@@ -199,7 +243,7 @@ export class MemberChangeRequests {
   }
 }
 
-type Failure = Extract<MemberChangeResult, { type: 'failed' }>;
+type Failure = Extract<LeaderResult, { type: 'failed' }>;
 
 function failureOf(error: unknown): Failure {
   const { code, message, outcome, details } = QuorateError.is(error)
@@ -216,17 +260,25 @@ function errorOf({ code, message, outcome, reason, details }: Failure): QuorateE
   });
 }
 
-const MAY_COMMIT = 'it may still be committed, so check quorate member list';
+function nounOf(task: LeaderTask): string {
+  return task.type === 'route' ? `the request "${task.name}"` : 'the change of members';
+}
 
-function leadershipLost({ hasBegun }: { readonly hasBegun: boolean }): MemberChangeResult {
+function describeDoubt(task: LeaderTask): string {
+  return task.type === 'route'
+    ? 'it may have taken effect'
+    : 'it may still be committed, so check quorate member list';
+}
+
+function leadershipLost(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): LeaderResult {
   if (!hasBegun) return { type: 'notLeader' };
-  const message = `the leader was lost during the change of members; ${MAY_COMMIT}`;
+  const message = `the leader was lost during ${nounOf(task)}; ${describeDoubt(task)}`;
   return failureOf(new QuorateError('UNAVAILABLE', message, { outcome: 'unknown' }));
 }
 
-function timeoutError({ hasBegun }: { readonly hasBegun: boolean }): QuorateError {
+function timeoutError(task: LeaderTask, { hasBegun }: { readonly hasBegun: boolean }): QuorateError {
   if (hasBegun)
-    return new QuorateError('TIMEOUT', `the change of members did not end in time; ${MAY_COMMIT}`);
+    return new QuorateError('TIMEOUT', `${nounOf(task)} did not end in time; ${describeDoubt(task)}`);
   const message = 'another change of members or of the leader was in progress until the timeout; try again';
   return new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
 }

@@ -1,26 +1,5 @@
 /** Sums up the open connections of a node for `GET /v1/clients`. */
-import type { Principal } from '../../../kv/contract/principal.ts';
-
-/** The connections that have the same principal, address and name. */
-export interface ClientUsage {
-  readonly principal: Principal;
-  readonly address: string;
-  /** The `clientName` of the SDK; empty for clients of HTTP and of etcd's API. */
-  readonly name: string;
-  readonly connections: number;
-  readonly watches: number;
-  readonly openRequests: number;
-  /** The requests that these connections have sent since they were opened. */
-  readonly reads: number;
-  readonly writes: number;
-}
-
-export interface ClientsResponse {
-  /** The clients with the most requests first. */
-  readonly clients: readonly ClientUsage[];
-  /** The number of further clients. */
-  readonly omitted: number;
-}
+import type { ClientsResponse, ClientUsage } from '../../../admin/activity.ts';
 
 const MAX_CLIENTS = 1_000;
 const FIGURES = ['connections', 'watches', 'openRequests', 'reads', 'writes'] as const;

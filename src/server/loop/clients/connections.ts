@@ -20,7 +20,7 @@ import { RequestAuditor } from './request-auditor.ts';
 import { requiredRightsForQuery, requiredRightsForWatch } from '../../../kv/access/required-rights.ts';
 import { AdmissionControl } from './admission.ts';
 import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
-import type { ClientUsage } from './client-usage.ts';
+import type { ClientUsage } from '../../../admin/activity.ts';
 import { respondToHello, notMemberRejection } from './handshake.ts';
 import type { LeaderView } from '../../runtime/core/leader-view.ts';
 import type { MemberDirectory } from './member-directory.ts';

@@ -3,65 +3,58 @@
  * rights, and write the same audit records, as the HTTP routes.
  */
 import { randomBytes } from 'node:crypto';
-import { EventEmitter } from 'node:events';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { ClusterActions } from '../../../etcd/index.ts';
-import { QuorateError } from '../../../wire/errors.ts';
 import { isPasswordHash } from '../../../kv/access/change-codec.ts';
 import type { AccessRight } from '../../../kv/access/required-rights.ts';
 import { userNameOf } from '../../../kv/contract/principal.ts';
-import { describeMemberChange } from '../../cluster/members/member-change-plans.ts';
+import { callRoute, requestWithoutHttp } from '../../admin/call-route.ts';
+import { changeMember } from '../../admin/members.ts';
+import type { AdminCaller, NodeAdmin } from '../../admin/node-admin.ts';
 import { newMemberNumber } from '../../cluster/members/member-numbers.ts';
-import { runAudited } from '../../admin/run-audited.ts';
-import type { HttpNode } from '../../admin/http-node.ts';
-import { changeAccess } from '../http/serve-access.ts';
-import { enforceMinDownloadRate, saveBackup } from '../http/serve-backup.ts';
+import { changeAccess } from '../../admin/access.ts';
+import { enforceMinDownloadRate, saveBackup } from '../../admin/backups.ts';
 
 const NEEDS_ALL_RIGHTS: AccessRight = { right: 'all' };
 
-export function createClusterActions(node: HttpNode): Omit<ClusterActions, 'logIn' | 'hashPassword'> {
+export function createClusterActions(
+  admin: NodeAdmin,
+  caller: AdminCaller,
+): Omit<ClusterActions, 'logIn' | 'hashPassword'> {
+  const request = requestWithoutHttp(admin, caller);
   return {
     readAccess: async (timeoutMs) => ({
-      state: await node.readAccess(timeoutMs),
-      user: userNameOf(node.principal),
+      state: await admin.readAccess(caller, timeoutMs),
+      user: userNameOf(caller.principal),
     }),
     isBcryptHash: (text) => text.startsWith('$2') && isPasswordHash(text),
     changeAccess: async (wanted, timeoutMs) => {
       // As in etcd, the change goes on if its client leaves.
-      await changeAccess(node.client(new EventEmitter()), [wanted], { ifRevision: 0, timeoutMs });
+      await changeAccess(request.client, [wanted], { ifRevision: 0, timeoutMs });
     },
-    requireObserveRight: (method) => node.require({ right: 'observe' }, method),
-    requireAdminRight: (operation) => node.require(NEEDS_ALL_RIGHTS, operation),
-    transfer: async (to) => {
-      node.require(NEEDS_ALL_RIGHTS, 'transfer');
-      await runAudited(node, 'transfer', to, async () => {
-        const outcome = await node.transfer(to);
-        if (!outcome.ok) throw new QuorateError('TRANSFER_REJECTED', outcome.reason);
-      });
-    },
+    requireObserveRight: (method) => admin.require(caller, { right: 'observe' }, method),
+    requireAdminRight: (operation) => admin.require(caller, NEEDS_ALL_RIGHTS, operation),
+    transfer: async (to) => void (await callRoute('transfer', new URLSearchParams({ to }), request)),
     newMemberNumber: () => newMemberNumber(randomBytes(8)),
     changeMembers: async (change, timeoutMs) => {
-      node.require(NEEDS_ALL_RIGHTS, 'members');
-      const act = (): Promise<boolean> => node.changeMembers(change, timeoutMs);
-      return await runAudited(node, 'members', describeMemberChange(change), act);
+      admin.require(caller, NEEDS_ALL_RIGHTS, 'members');
+      return await changeMember(request, change, timeoutMs);
     },
     saveSnapshot: async (timeoutMs, send) => {
-      node.require({ right: 'snapshot' }, 'snapshot');
-      await runAudited(node, 'snapshot', 'all keys', async () => {
-        await saveBackup(node, { timeoutMs, everyMs: null }, async ({ bytes, pieces }) => {
-          let left = bytes;
-          await pipeline(
-            Readable.from(pieces),
-            enforceMinDownloadRate(),
-            async (source: AsyncIterable<Uint8Array>) => {
-              for await (const piece of source) {
-                left -= piece.length;
-                await send(piece, left);
-              }
-            },
-          );
-        });
+      admin.require(caller, { right: 'snapshot' }, 'snapshot');
+      await saveBackup(request, { timeoutMs, everyMs: null }, async ({ bytes, pieces }) => {
+        let left = bytes;
+        await pipeline(
+          Readable.from(pieces),
+          enforceMinDownloadRate(),
+          async (source: AsyncIterable<Uint8Array>) => {
+            for await (const piece of source) {
+              left -= piece.length;
+              await send(piece, left);
+            }
+          },
+        );
       });
     },
   };

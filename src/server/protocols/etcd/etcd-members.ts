@@ -2,7 +2,7 @@
 import type { EtcdMember } from '../../../etcd/index.ts';
 import { hasAddress } from '../../../wire/names/registrations.ts';
 import { memberNumberOf, type Numbering } from '../../cluster/members/member-numbers.ts';
-import type { NodeStatus } from '../../status/node-status.ts';
+import type { NodeStatus } from '../../../admin/status.ts';
 
 type Members = Pick<NodeStatus, 'clusterId' | 'members' | 'invited' | 'registrations'>;
 

@@ -14,14 +14,14 @@ import type {
 } from '../../../etcd/index.ts';
 import type { ClientPrincipal, Principal } from '../../../kv/contract/principal.ts';
 import type { Authenticator } from '../../access/authentication/authenticator.ts';
+import type { NodeAdmin } from '../../admin/node-admin.ts';
 import type { ClientMemory } from '../../loop/clients/client-memory.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { AuthenticateCall, Caller, LoginClient } from '../../runtime/host/listening.ts';
-import type { HttpNode } from '../../admin/http-node.ts';
 import { type GrpcTraffic, MethodMetrics } from '../../runtime/metrics/grpc-metrics.ts';
 import type { IoLane } from '../../scheduling/io-lane.ts';
 import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
-import type { NodeStatus } from '../../status/node-status.ts';
+import type { NodeStatus } from '../../../admin/status.ts';
 import { notReadyReason, withoutBacklog } from '../../status/readiness.ts';
 import { createClusterActions } from './etcd-actions.ts';
 import type { RunningCore } from '../../runtime/core/running-core.ts';
@@ -40,7 +40,7 @@ export interface EtcdPortDeps {
   readonly leaderState: () => LeaderState;
   readonly isReady: () => boolean;
   readonly watchProgressMs: number;
-  readonly askedBy: (caller: Caller) => HttpNode;
+  readonly admin: NodeAdmin;
   readonly authenticator: Authenticator;
   readonly limits: EtcdNode['limits'];
   readonly clock: HostClock;
@@ -129,7 +129,7 @@ export class EtcdPort implements EtcdNode {
       watchCredentials: follow,
       connect: (adapter) => this.#deps.connect({ principal, credential, address, protocol: 'etcd' }, adapter),
       actions: () => ({
-        ...createClusterActions(this.#deps.askedBy(caller)),
+        ...createClusterActions(this.#deps.admin, caller),
         logIn: (name, password, call) =>
           this.#deps.authenticator.logIn(name, password, loginClientOf(call, address)),
         hashPassword: (password, call) =>

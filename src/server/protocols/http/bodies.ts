@@ -8,7 +8,6 @@ import type { ServerResponse, IncomingMessage } from 'node:http';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { ClientMemory, Reservation } from '../../loop/clients/client-memory.ts';
-import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
 import type { IoLane } from '../../scheduling/io-lane.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 
@@ -31,14 +30,11 @@ interface BodyInProgress {
 
 export class HttpBodies {
   readonly memory: ClientMemory;
-  /** Resolves when the principal may parse or build a large body in one step. The time of that step is measured. */
-  readonly waitForLongStep: (principal: Principal) => Promise<void>;
   readonly #lane: IoLane;
 
   constructor(memory: ClientMemory, lane: IoLane) {
     this.memory = memory;
     this.#lane = lane;
-    this.waitForLongStep = new AsyncWorkMeter(lane, lane.clock).waitInQueue;
   }
 
   /** Resolves when the next piece of a request's body may be read. */

@@ -1,5 +1,6 @@
 /** `/v1/kv/…`: one operation for each request. Values are raw bytes, and everything else is JSON. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { type ParamsOf, ROUTES } from '../../../admin/routes.ts';
 import type { KvClient, LocalReadResponse } from '../../../api/local-client.ts';
 import type {
   Bytes,
@@ -14,28 +15,23 @@ import type {
 import { isRecordQueryResult } from '../../../kv/contract/query-kinds.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { prefixRange } from '../../../wire/keys/ranges.ts';
-import { sendBody, sendError, sendNotAllowed } from './responses.ts';
+import { parseReadLevel } from '../../../wire/messages/read-level.ts';
+import type { HttpExchange } from './exchange.ts';
+import { sendBody, sendError } from './responses.ts';
 import type { ResponseBody } from './bodies.ts';
 import {
-  checkParamNames,
   conditionsOf,
   revisionFilterOf,
-  booleanParam,
-  bigintParam,
-  invalidArgumentError,
   leaseOf,
-  readLevelOf,
-  timeoutOf,
   ttlOf,
   ttlOrKeepOf,
-  integerParam,
-} from './params.ts';
+  type RevisionBounds,
+} from './key-options.ts';
+import { invalidArgumentError, parseQuery } from '../../../admin/params.ts';
 import { bytesJson, recordsBody, valueBody } from './record-bodies.ts';
 import { type HttpTarget, percentDecode } from './request-target.ts';
 import { readBody } from './bodies.ts';
-import type { HttpNode } from '../../admin/http-node.ts';
 
-const PATH_PREFIX = '/v1/kv/';
 const JSON_TYPE = 'application/json';
 /** The special revision number with which a query reads the current state instead of a past revision. */
 const CURRENT_REVISION = 0;
@@ -54,25 +50,18 @@ export interface KeyResponse {
   readonly content: { readonly type: string; readonly body: ResponseBody } | QuorateError;
 }
 
-const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
-
-export async function serveKey(
-  request: IncomingMessage,
-  response: ServerResponse,
-  url: HttpTarget,
-  node: HttpNode,
-): Promise<void> {
-  const { method = '' } = request;
-  if (method !== 'GET' && method !== 'HEAD') rejectUnsupportedHeaders(request);
-  if (!METHODS.includes(method)) return sendNotAllowed(response, METHODS.join(', '));
-  const body = async (): Promise<Bytes> => await readBody(request, node, node.limits.maxRequestBytes);
-  send(response, await handleKeyRequest({ method, url, body }, node.client(response)), node);
-}
-
-function send(response: ServerResponse, { headers, content }: KeyResponse, node: HttpNode): void {
+export async function serveKey({ response, url, admin, caller, bodies }: HttpExchange): Promise<void> {
+  const { method = '' } = response.req;
+  if (method !== 'GET' && method !== 'HEAD') rejectUnsupportedHeaders(response.req);
+  const account = { bodies, principal: caller.principal };
+  const body = (): Promise<Bytes> => readBody(response.req, account, admin.limits.maxRequestBytes);
+  const { headers, content } = await handleKeyRequest(
+    { method, url, body },
+    admin.clientFor(caller, response),
+  );
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
   if (QuorateError.is(content)) sendError(response, content);
-  else sendBody(response, content.type, content.body, node);
+  else sendBody(response, content.type, content.body, account);
 }
 
 /** Passes a request to the node, and translates the response. It needs no socket, so the simulator can run it. */
@@ -80,26 +69,32 @@ export async function handleKeyRequest(
   { method, url, body }: KeyRequest,
   client: KvClient,
 ): Promise<KeyResponse> {
-  const key = percentDecode(url.path.slice(PATH_PREFIX.length));
+  const key = percentDecode(url.path.slice(ROUTES.scan.path.length));
   switch (method) {
     case 'PUT': {
-      checkParamNames('put', url);
-      const lifetime = { ...leaseOf(url), ...ttlOrKeepOf(url) };
-      const conditions = conditionsOf(url);
+      const params = parseQuery(ROUTES.put.params, url.searchParams);
+      const lifetime = { ...leaseOf(params), ...ttlOrKeepOf(params) };
+      const conditions = conditionsOf(params);
       const value = await body();
-      return write(url, client, { type: 'put', key, value, conditions, returnPrevious: false, ...lifetime });
+      return write(params, client, {
+        type: 'put',
+        key,
+        value,
+        conditions,
+        returnPrevious: false,
+        ...lifetime,
+      });
     }
     case 'POST': {
-      checkParamNames('increment', url);
-      const by = bigintParam(url, 'increment');
-      if (by === null) throw invalidArgumentError('POST needs ?increment=N; a value is written with PUT');
-      return write(url, client, { type: 'increment', key, by, ...ttlOf(url) });
+      const params = parseQuery(ROUTES.increment.params, url.searchParams);
+      const by = BigInt(params.increment);
+      return write(params, client, { type: 'increment', key, by, ...ttlOf(params) });
     }
     case 'DELETE': {
-      checkParamNames('delete', url);
+      const params = parseQuery(ROUTES.delete.params, url.searchParams);
       const target = { start: key, end: null };
-      const conditions = conditionsOf(url);
-      return write(url, client, { type: 'delete', target, conditions, returnPrevious: false });
+      const conditions = conditionsOf(params);
+      return write(params, client, { type: 'delete', target, conditions, returnPrevious: false });
     }
     default:
       return key.length === 0 ? scan(url, client) : get(url, client, key);
@@ -121,8 +116,8 @@ function rejectUnsupportedHeaders({ headers }: IncomingMessage): void {
 }
 
 async function get(url: HttpTarget, client: KvClient, key: Bytes): Promise<KeyResponse> {
-  checkParamNames('get', url);
-  const { response, result } = await read(url, client, { type: 'get', keys: [key] });
+  const params = parseQuery(ROUTES.get.params, url.searchParams);
+  const { response, result } = await read(params, client, { type: 'get', keys: [key] });
   const record = result.type === 'get' ? (result.records[0] ?? null) : null;
   const headers = readResponseHeaders(response);
   if (record === null) return { headers, content: new QuorateError('NOT_FOUND', 'the key does not exist') };
@@ -135,15 +130,14 @@ async function get(url: HttpTarget, client: KvClient, key: Bytes): Promise<KeyRe
 }
 
 async function scan(url: HttpTarget, client: KvClient): Promise<KeyResponse> {
-  checkParamNames('scan', url);
-  const reverse = booleanParam(url, 'reverse');
-  const countOnly = booleanParam(url, 'countOnly');
-  const { response, revision, result, resume } = await read(url, client, {
+  const params = parseQuery(ROUTES.scan.params, url.searchParams);
+  const { reverse, keysOnly, countOnly } = params;
+  const { response, revision, result, resume } = await read(params, client, {
     type: 'scan',
     range: scanRangeOf(url, reverse),
-    limit: integerParam(url, 'limit', 1) ?? 0,
+    limit: params.limit ?? 0,
     reverse,
-    keysOnly: booleanParam(url, 'keysOnly'),
+    keysOnly,
     countOnly,
   });
   if (result.type !== 'scan') throw new QuorateError('INTERNAL', 'a scan was answered as a get');
@@ -199,15 +193,19 @@ interface ReadOutcome {
   readonly resume: Bytes | null;
 }
 
-async function read(url: HttpTarget, client: KvClient, query: GetQuery | ScanQuery): Promise<ReadOutcome> {
-  const level = readLevelOf(url);
-  const revision = integerParam(url, 'atRevision', 1);
-  const filter = revisionFilterOf(url);
+async function read(
+  params: ParamsOf<'get'> & RevisionBounds,
+  client: KvClient,
+  query: GetQuery | ScanQuery,
+): Promise<ReadOutcome> {
+  const level = parseReadLevel(params.level, params.maxStalenessMs);
+  const revision = params.atRevision ?? null;
+  const filter = revisionFilterOf(params);
   const isPlain = revision === null && filter === undefined;
   const response = await client.read({
-    timeoutMs: timeoutOf(url),
+    timeoutMs: params.timeoutMs,
     level,
-    minRevision: integerParam(url, 'minRevision', 0) ?? 0,
+    minRevision: params.minRevision ?? 0,
     query: isPlain
       ? query
       : { type: 'historical', revision: revision ?? CURRENT_REVISION, read: query, filter },
@@ -222,18 +220,14 @@ async function read(url: HttpTarget, client: KvClient, query: GetQuery | ScanQue
   return { response, revision: of, result, resume: null };
 }
 
-async function write(url: HttpTarget, client: KvClient, operation: Operation): Promise<KeyResponse> {
-  const { response } = await client.write({ operation, timeoutMs: timeoutOf(url) });
+async function write(
+  params: { readonly timeoutMs: number },
+  client: KvClient,
+  operation: Operation,
+): Promise<KeyResponse> {
+  const { response } = await client.write({ operation, timeoutMs: params.timeoutMs });
   const body = valueBody(Buffer.from(`${JSON.stringify(responseJson(response))}\n`));
   return { headers: {}, content: { type: JSON_TYPE, body } };
-}
-
-/** Serves `/v1/compact`. The path is not under `/v1/kv`, because compaction applies to the whole store. */
-export async function serveCompact(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
-  checkParamNames('compact', url);
-  const revision = integerParam(url, 'revision', 1);
-  if (revision === null) throw invalidArgumentError('POST needs ?revision=N');
-  send(response, await write(url, node.client(response), { type: 'compact', revision }), node);
 }
 
 function responseJson(response: Exclude<OperationResponse, { type: 'failure' }>): Record<string, unknown> {
@@ -246,7 +240,5 @@ function responseJson(response: Exclude<OperationResponse, { type: 'failure' }>)
       revision: response.revision,
       remainingMs: response.remainingMs,
     };
-  if (response.type === 'compact')
-    return { compactRevision: response.compactRevision, revision: response.revision };
   throw new QuorateError('INTERNAL', `no path asks for ${response.type}`);
 }

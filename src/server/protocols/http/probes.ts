@@ -1,41 +1,52 @@
-/** `/livez`, `/readyz` and `/health`, with the checks, parameters and responses of etcd 3.5. */
+/** The health checks. `/livez`, `/readyz` and `/health` have the checks, parameters and responses of etcd 3.5. */
 import type { ServerResponse } from 'node:http';
-import type { NodeStatus } from '../../status/node-status.ts';
+import { ROUTES } from '../../../admin/routes.ts';
+import type { NodeStatus } from '../../../admin/status.ts';
+import { probeFailure } from '../../status/phases.ts';
 import { READY_CHECKS, type ReadyCheck, readyCheckFailure } from '../../status/readiness.ts';
-import type { HttpNode } from '../../admin/http-node.ts';
-import { integerParam, invalidArgumentError } from './params.ts';
+import type { HttpExchange } from './exchange.ts';
+import { parseQuery } from '../../../admin/params.ts';
 import type { HttpTarget } from './request-target.ts';
 import { sendJson, sendText } from './responses.ts';
 
-type ProbedNode = Pick<HttpNode, 'statusForProbe'>;
-type Probe = (response: ServerResponse, url: HttpTarget, node: ProbedNode) => void | Promise<void>;
 type CheckResult = readonly [name: ReadyCheck, failure: string | null];
 
 /** Passes while the process answers, whatever the phase of the node: a restart would not help it. */
-const serveLive: Probe = (response, url) => sendChecks(response, url, [['serializable_read', null]]);
+export function serveLive({ response, url }: HttpExchange): void {
+  sendChecks(response, url, [['serializable_read', null]]);
+}
 
-export const PROBES: ReadonlyMap<string, Probe> = new Map([
-  ['/livez', serveLive],
-  ['/livez/serializable_read', serveLive],
-  ['/readyz', readyProbe(READY_CHECKS)],
-  ...READY_CHECKS.map((name) => [`/readyz/${name}`, readyProbe([name])] as const),
-  ['/health', serveHealth],
+/** The paths that make only one check. */
+export const CHECK_PATHS: ReadonlyMap<string, 'live' | 'readyCheck'> = new Map([
+  ['/livez/serializable_read', 'live'],
+  ...READY_CHECKS.map((name) => [`/readyz/${name}`, 'readyCheck'] as const),
 ]);
 
-function readyProbe(names: readonly ReadyCheck[]): Probe {
-  return async (response, url, node) => {
-    // etcd ignores unknown parameters. A misspelt bound would let a balancer use a node that is far behind.
-    const misspelt = [...url.searchParams.keys()].find((name) => name !== 'maxLagMs' && /lag/iu.test(name));
-    if (misspelt !== undefined)
-      throw invalidArgumentError(`unknown parameter "${misspelt}"; allowed: maxLagMs`);
-    const maxLagMs = integerParam(url, 'maxLagMs', 0);
-    const status = await node.statusForProbe();
-    sendChecks(
-      response,
-      url,
-      names.map((name) => [name, readyCheckFailure(name, status, maxLagMs)]),
-    );
-  };
+export async function serveReady({ response, url, admin }: HttpExchange): Promise<void> {
+  const names = READY_CHECKS.filter((name) => url.path === ROUTES.ready.path || url.path.endsWith(name));
+  // etcd ignores unknown parameters. A misspelt bound would let a balancer use a node that is far behind.
+  const bounds = new URLSearchParams([...url.searchParams].filter(([name]) => /lag/iu.test(name)));
+  const { maxLagMs = null } = parseQuery({ maxLagMs: ROUTES.ready.params.maxLagMs }, bounds);
+  const status = await admin.statusForProbe();
+  sendChecks(
+    response,
+    url,
+    names.map((name) => [name, readyCheckFailure(name, status, maxLagMs)]),
+  );
+}
+
+export function serveStarted({ response, admin }: HttpExchange): void {
+  sendProbeResult(response, probeFailure('hasStarted', admin.status()));
+}
+
+export function serveLeads({ response, admin }: HttpExchange): void {
+  const { role, leader } = admin.status();
+  sendProbeResult(response, role === 'leader' ? null : `the leader is ${leader ?? 'unknown'}`);
+}
+
+function sendProbeResult(response: ServerResponse, rejection: string | null): void {
+  if (rejection === null) sendText(response, 200, 'ok\n');
+  else sendText(response, 503, `${rejection}\n`);
 }
 
 function sendChecks(
@@ -52,8 +63,8 @@ function sendChecks(
   else sendText(response, 200, searchParams.has('verbose') ? `${lines}ok\n` : 'ok\n');
 }
 
-async function serveHealth(response: ServerResponse, url: HttpTarget, node: ProbedNode): Promise<void> {
-  const reason = unhealthyReason(await node.statusForProbe(), url.searchParams);
+export async function serveHealth({ response, url, admin }: HttpExchange): Promise<void> {
+  const reason = unhealthyReason(await admin.statusForProbe(), url.searchParams);
   sendJson(response, reason === null ? 200 : 503, { health: String(reason === null), reason: reason ?? '' });
 }
 

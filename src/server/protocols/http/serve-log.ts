@@ -3,18 +3,17 @@
  * first confirms with the leader that it has every acknowledged write. So an empty page proves that nothing was
  * written, and a node that is cut off fails instead of sending old news.
  */
-import type { ServerResponse } from 'node:http';
+import { ROUTES } from '../../../admin/routes.ts';
 import type { Principal } from '../../../kv/contract/principal.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { encodedEntriesBytes } from '../../../wire/log/entry-codec.ts';
+import type { CommittedEntries, NodeAdmin } from '../../admin/node-admin.ts';
 import { encodeLogPage, endOfPage, isSamePosition, type LogPage } from '../../restore/archive/log-page.ts';
-import type { HttpNode } from '../../admin/http-node.ts';
-import { checkParamNames, integerParam, invalidArgumentError, timeoutOf } from './params.ts';
-import type { HttpTarget } from './request-target.ts';
+import type { HttpExchange } from './exchange.ts';
+import { parseQuery } from '../../../admin/params.ts';
 import { sendBody } from './responses.ts';
-import { runAudited } from '../../admin/run-audited.ts';
 
 export interface PageSizes {
   /** A page ends with the piece that reaches this size. */
@@ -28,20 +27,21 @@ const SIZES: PageSizes = { pageBytes: 4 * 1024 * 1024, pieceBytes: 128 * 1024 };
 /** The principal whose reading of the log was last audited, for each connection. A job asks four times a second. */
 const auditedReaders = new WeakMap<object, Principal>();
 
-export async function serveLog(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
-  checkParamNames('log', url);
-  const after = integerParam(url, 'after', 0);
-  if (after === null) throw invalidArgumentError('GET /v1/log needs ?after=INDEX');
-  const request = { after, timeoutMs: timeoutOf(url), ...SIZES };
-  const send = (): Promise<void> => sendPage(response, node, request);
+export async function serveLog(exchange: HttpExchange): Promise<void> {
+  const { response, url, admin, caller } = exchange;
+  const request = { ...parseQuery(ROUTES.log.params, url.searchParams), ...SIZES };
+  const send = (): Promise<void> => sendPage(exchange, request);
   const { socket } = response.req;
-  if (auditedReaders.get(socket) === node.principal) return await send();
-  await runAudited(node, 'log', `entries after ${after}`, send);
-  auditedReaders.set(socket, node.principal);
+  if (auditedReaders.get(socket) === caller.principal) return await send();
+  await admin.runAudited(caller, 'log', `entries after ${request.after}`, send);
+  auditedReaders.set(socket, caller.principal);
 }
 
-async function sendPage(response: ServerResponse, node: HttpNode, request: PageRequest): Promise<void> {
-  const { bodies, principal } = node;
+async function sendPage(
+  { response, admin, caller, bodies }: HttpExchange,
+  request: PageRequest,
+): Promise<void> {
+  const { principal } = caller;
   const { memory } = bodies;
   if (!memory.hasBudgetFor(principal))
     throw new QuorateError('OVERLOADED', `the unread responses of ${principal} fill its share of the memory`);
@@ -52,13 +52,21 @@ async function sendPage(response: ServerResponse, node: HttpNode, request: PageR
     await bodies.waitForTurn(principal);
     if (response.destroyed) throw new QuorateError('ABORTED', 'the client has hung up');
   };
+  const node: LogSource = {
+    catchUp: (timeoutMs) => admin.catchUp(timeoutMs),
+    readLog: (after, maxBytes) => admin.readLog(caller, after, maxBytes),
+  };
   const page = await readLogPage(node, request, beforePiece).finally(() => memory.close(reservation));
-  node.recordArchivedIndex(request.after);
+  admin.backupJobs.recordArchived(request.after, admin.status().uptimeMs);
   const bytes = encodeLogPage(page);
   const pieces = Array.from({ length: Math.ceil(bytes.length / request.pieceBytes) }, (_, piece) =>
     bytes.subarray(piece * request.pieceBytes, (piece + 1) * request.pieceBytes),
   );
-  sendBody(response, 'application/octet-stream', { bytes: bytes.length, pieces }, node);
+  sendBody(response, 'application/octet-stream', { bytes: bytes.length, pieces }, { bodies, principal });
+}
+
+interface LogSource extends Pick<NodeAdmin, 'catchUp'> {
+  readLog(after: LogIndex, maxBytes: number): Promise<CommittedEntries>;
 }
 
 export interface PageRequest extends PageSizes {
@@ -68,7 +76,7 @@ export interface PageRequest extends PageSizes {
 
 /** Reads a page. `beforePiece` gets the bytes that were read so far, and resolves when the next piece may be read. */
 export async function readLogPage(
-  node: Pick<HttpNode, 'catchUp' | 'readLog'>,
+  node: LogSource,
   { after: index, timeoutMs, pageBytes, pieceBytes }: PageRequest,
   beforePiece: (bytes: number) => Promise<void>,
 ): Promise<LogPage> {

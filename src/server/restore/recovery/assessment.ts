@@ -3,7 +3,8 @@ import type { LogPosition } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Succession } from '../../../wire/messages/peer-protocol.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { LogSummary, Outlook, SurvivorReport, SurvivorState } from './steps.ts';
+import type { Outlook } from './steps.ts';
+import type { LogSummary, SurvivorReport, SurvivorState } from '../../../admin/survivor-report.ts';
 
 /** The report of a node, with the client address at which it answers. */
 export interface Answer extends SurvivorReport {

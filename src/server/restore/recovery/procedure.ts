@@ -17,13 +17,8 @@ import type { Succession } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
 import { type Answer, assess, type Assessment, founderOf, type LogHolder } from './assessment.ts';
 import { search } from './search.ts';
-import {
-  notNeededError,
-  type Outlook,
-  type RecoveryRequest,
-  type RecoveryStep,
-  type SurvivorReport,
-} from './steps.ts';
+import { notNeededError, type Outlook, type RecoveryRequest, type RecoveryStep } from './steps.ts';
+import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
 /** How long a node may take to report. One that is silent for so long at the beginning counts as lost. */
 const ANSWER_MS: Millis = 2_000;

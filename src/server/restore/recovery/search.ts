@@ -1,7 +1,8 @@
 /** Finds the nodes for a recovery: asks at every address that the operator or a node knows, and lets each ask its peers. */
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Answer } from './assessment.ts';
-import type { RecoveryStep, SurvivorReport } from './steps.ts';
+import type { RecoveryStep } from './steps.ts';
+import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 
 export interface SearchResult {
   /** One answer for each node, sorted by name. */

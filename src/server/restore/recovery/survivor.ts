@@ -29,17 +29,15 @@ import type { NodeSettings } from '../../config/settings.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
 import type { LeaderView } from '../../runtime/core/leader-view.ts';
-import type { NodeStatus } from '../../status/node-status.ts';
+import type { NodeStatus } from '../../../admin/status.ts';
 import { foundSuccessor } from './found-successor.ts';
-import {
-  type FoundStep,
-  type LogSummary,
-  notNeededError,
-  type PeerFindings,
-  type RecoveryRequest,
-  type SurvivorReport,
-  type SurvivorState,
-} from './steps.ts';
+import { type FoundStep, notNeededError, type RecoveryRequest } from './steps.ts';
+import type {
+  LogSummary,
+  PeerFindings,
+  SurvivorReport,
+  SurvivorState,
+} from '../../../admin/survivor-report.ts';
 import { isAddress } from '../../cluster/members/peer-address.ts';
 
 interface SurvivorCore {

@@ -1,4 +1,5 @@
 /** Keeps the recent lines of the node's logger, so that a console that is opened later can show them. */
+import type { NodeEvent } from '../../../admin/activity.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { Logger } from '../host/logger.ts';
 
@@ -7,16 +8,6 @@ import type { Logger } from '../host/logger.ts';
  * or more: a failover logs about ten lines, and a persistent problem logs two warnings a minute.
  */
 const MAX_EVENTS = 256;
-
-export interface NodeEvent {
-  /** The time of the event, in milliseconds since the node was started. */
-  readonly atMs: Millis;
-  readonly level: 'error' | 'warn' | 'info';
-  /** The message of the log line. */
-  readonly message: string;
-  /** The other fields of the line, such as `event`, `leader`, `term` and `peer`. */
-  readonly about: Readonly<Record<string, string | number>>;
-}
 
 export class NodeEvents {
   readonly #events: NodeEvent[] = [];

@@ -1,4 +1,5 @@
 /** Logs what happens to a node, and stores it for the console. */
+import type { EventsResponse } from '../../../admin/activity.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { LinkWarning } from '../../../transport/index.ts';
 import type { HostClock } from '../host/node-host.ts';
@@ -9,21 +10,8 @@ import { BUCKETS_MS } from '../metrics/histogram.ts';
 import type { RunningCore } from '../core/running-core.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import { ConsoleOrigins } from './console-origins.ts';
-import { NodeEvents, type NodeEvent } from './node-events.ts';
-import { RequestLoad, type LoadSample } from './request-load.ts';
-
-/** The response of `/v1/events`. Times are relative to the start of the node, because the wall clock may be wrong. */
-export interface EventsResponse {
-  /**
-   * The milliseconds since the node was started. A client passes this value as `sinceMs` in its next request, so that
-   * it neither misses nor repeats an event.
-   */
-  readonly uptimeMs: Millis;
-  readonly events: readonly NodeEvent[];
-  readonly load: readonly LoadSample[];
-  /** The upper bounds of the latency buckets in `load`, in milliseconds. */
-  readonly bucketsMs: readonly Millis[];
-}
+import { NodeEvents } from './node-events.ts';
+import { RequestLoad } from './request-load.ts';
 
 export class RecentEvents {
   /** The node's logger, which also stores events. */

@@ -1,4 +1,5 @@
 /** Counts the requests of a node and their durations for each second of the last minutes. */
+import type { LoadSample } from '../../../admin/activity.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { Histogram } from '../metrics/histogram.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
@@ -10,18 +11,6 @@ const SAMPLE_MS = 1_000;
  * requests are not stored.
  */
 const MAX_SAMPLES = 310;
-
-export interface LoadSample {
-  /** The end of the sampled interval, in milliseconds since the node was started. */
-  readonly atMs: Millis;
-  readonly forMs: Millis;
-  /**
-   * The number of reads in each latency bucket of `BUCKETS_MS`, followed by one bucket for slower reads. Empty buckets
-   * at the end are omitted.
-   */
-  readonly reads: readonly number[];
-  readonly writes: readonly number[];
-}
 
 export class RequestLoad {
   readonly #samples: LoadSample[] = [];

@@ -5,7 +5,7 @@
 import { type ClusterHealth, diagnose } from '../../../health/diagnose.ts';
 import { type FindingCause, needsAction } from '../../../health/finding-causes.ts';
 import { clusterReportOf, NO_RESPONSE, type NodeReport } from '../../../health/report.ts';
-import { parseStatus } from '../../../health/status.ts';
+import { parseStatus } from '../../../admin/status.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { NetworkConditions } from '../../network/network-conditions.ts';
@@ -169,6 +169,6 @@ function reportOf({ id, settings, running, listening, isPaused }: SimulatedNode)
   if (running === null || listening === null) return { ...node, status: null, error: 'ECONNREFUSED' };
   if (isPaused) return { ...node, status: null, error: NO_RESPONSE };
   const status = parseStatus(JSON.parse(JSON.stringify(running.status())));
-  if (status === null) throw new Error(`the status of ${id} does not match the schema of src/health`);
+  if (status === null) throw new Error(`the status of ${id} does not match the schema of src/admin`);
   return { ...node, status, error: null };
 }

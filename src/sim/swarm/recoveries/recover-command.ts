@@ -1,11 +1,8 @@
 /** One run of the procedure of `quorate recover` against simulated nodes. A request outlives a command that is killed. */
 import type { Assessment } from '../../../server/restore/recovery/assessment.ts';
 import { recover, type RecoveryPorts } from '../../../server/restore/recovery/procedure.ts';
-import {
-  parseRecoveryRequest,
-  type RecoveryRequest,
-  type SurvivorReport,
-} from '../../../server/restore/recovery/steps.ts';
+import { parseRecoveryRequest, type RecoveryRequest } from '../../../server/restore/recovery/steps.ts';
+import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import type { Kernel } from '../../kernel/kernel.ts';

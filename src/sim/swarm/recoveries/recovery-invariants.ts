@@ -2,7 +2,7 @@
 import type { StateMachine } from '../../../kv/index.ts';
 import type { DurableState, Entry, LogIndex, MemberId, Term } from '../../../raft/index.ts';
 import type { FailoverRecord, RecoveryRecord } from '../../../server/runtime/events/failover-recorder.ts';
-import type { SurvivorReport } from '../../../server/restore/recovery/steps.ts';
+import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import { RestoreInvariants, REVISIONS_ABOVE_OLD } from '../../invariants/histories/restored-clusters.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';

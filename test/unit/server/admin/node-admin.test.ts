@@ -1,15 +1,12 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { NodeAccess } from '../../../../src/server/access/authentication/node-access.ts';
-import { ConsoleOrigins } from '../../../../src/server/runtime/events/console-origins.ts';
-import { HttpBackend } from '../../../../src/server/admin/node-admin.ts';
+import { leaderTasksOf } from '../../../../src/server/admin/call-route.ts';
+import type { NodeAdmin } from '../../../../src/server/admin/node-admin.ts';
 import type { LoopEvent } from '../../../../src/server/runtime/core/loop-types.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
-import type { NodeStatus } from '../../../../src/server/status/node-status.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { accessStateOf } from '../../../support/access-rules.ts';
-import { httpBodies } from '../../../support/http-bodies.ts';
+import type { NodeStatus } from '../../../../src/admin/status.ts';
+import { nodeAdmin } from '../../../support/node-admin.ts';
 import { put } from '../../kv/store.ts';
 import { interruptionError } from '../../../../src/server/node/node-errors.ts';
 import { clientPort } from '../../../support/client-port.ts';
@@ -27,12 +24,10 @@ function requests(
   phase: NodeStatus['phase'],
   post: (event: LoopEvent) => void = () => {},
   rules = 'auth off',
-): { readonly http: HttpBackend; readonly closeAll: (why: 'behind' | 'stopping') => void } {
+): { readonly admin: NodeAdmin; readonly closeAll: (why: 'behind' | 'stopping') => void } {
   const port = clientPort({ post });
   const status = { phase, waitingFor: 'opening the log' };
-  const access = new NodeAccess({ hasTls: false });
-  access.update(accessStateOf(rules));
-  const http = new HttpBackend(
+  const admin = nodeAdmin(
     {
       core: () => ({
         post,
@@ -44,33 +39,16 @@ function requests(
         raft: { status: () => ({ peers: [] }) },
         machine: createStateMachine(),
       }),
-      faults: undefined,
-      access,
-      accessSaved: () => Promise.resolve(),
-      hasState: () => true,
-      ports: () => expect.unreachable(),
-      init: () => expect.unreachable(),
-      recover: () => expect.unreachable(),
-      changeMembers: () => Promise.resolve(false),
       connect: (client, adapter) => port.open(client, adapter),
-      // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
-      status: () => status as NodeStatus,
       condition: () => status,
-      events: {
-        since: () => ({ uptimeMs: 0, events: [], load: [], bucketsMs: [] }),
-        log: { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} },
-        problems: new Map(),
-        consoleOrigins: new ConsoleOrigins(false),
-      },
     },
-    DEFAULT_LIMITS,
-    httpBodies(),
+    rules,
   );
   const closeAll = (why: 'behind' | 'stopping'): void => {
     port.closeAll(interruptionError(why));
-    http.rejectOpenTransfers(interruptionError(why));
+    admin.rejectOpenTransfers(interruptionError(why));
   };
-  return { http, closeAll };
+  return { admin, closeAll };
 }
 
 test.each([
@@ -79,8 +57,8 @@ test.each([
 ] as const)(
   'open HTTP requests that are aborted because the node is %s fail with the retryable code %s',
   async (why, code, words) => {
-    const { http, closeAll } = requests('serving');
-    const responses = [http.ownClient.read(READ), http.ownClient.write(WRITE)].map((each) =>
+    const { admin, closeAll } = requests('serving');
+    const responses = [admin.ownClient.read(READ), admin.ownClient.write(WRITE)].map((each) =>
       each.catch((error: unknown) => error),
     );
     closeAll(why);
@@ -92,11 +70,11 @@ test.each([
 );
 
 test('requests to a stopped node are answered at once', async () => {
-  const { http, closeAll } = requests('stopping');
+  const { admin, closeAll } = requests('stopping');
   closeAll('behind');
-  const open = http.ownClient.read(READ).catch((error: unknown) => error);
+  const open = admin.ownClient.read(READ).catch((error: unknown) => error);
   closeAll('stopping');
-  await expect(http.ownClient.write(WRITE)).rejects.toMatchObject({
+  await expect(admin.ownClient.write(WRITE)).rejects.toMatchObject({
     code: 'SHUTTING_DOWN',
     outcome: 'not-applied',
   });
@@ -104,7 +82,7 @@ test('requests to a stopped node are answered at once', async () => {
 });
 
 test('a request to a node that is still starting fails with NO_QUORUM and the current startup step', async () => {
-  await expect(requests('starting').http.ownClient.read(READ)).rejects.toMatchObject({
+  await expect(requests('starting').admin.ownClient.read(READ)).rejects.toMatchObject({
     code: 'NO_QUORUM',
     message: 'this node does not serve yet: opening the log',
   });
@@ -112,11 +90,10 @@ test('a request to a node that is still starting fails with NO_QUORUM and the cu
 
 test('the loop cancels requests of clients that have disconnected', async () => {
   const heard: LoopEvent['type'][] = [];
-  const { http } = requests('serving', ({ type }) => void heard.push(type));
+  const { admin } = requests('serving', ({ type }) => void heard.push(type));
   const response = new EventEmitter();
-  const open = http
-    .forCaller({ principal: 'user:ci', credential: '', address: '' })
-    .client(response)
+  const open = admin
+    .clientFor({ principal: 'user:ci' }, response)
     .write(WRITE)
     .catch((error: unknown) => error);
   response.emit('close');
@@ -125,9 +102,37 @@ test('the loop cancels requests of clients that have disconnected', async () => 
 });
 
 test('a route that needs a right refuses a principal without it', () => {
-  const { http } = requests('serving', undefined, 'user app readwrite *\nuser ops all');
+  const { admin } = requests('serving', undefined, 'user app readwrite *\nuser ops all');
   const transferBy = (principal: `user:${string}`) => () =>
-    http.forCaller({ principal, credential: '', address: '' }).require({ right: 'all' }, 'transfer');
+    admin.require({ principal }, { right: 'all' }, 'transfer');
   expect(transferBy('user:app')).toThrow(expect.objectContaining({ code: 'PERMISSION_DENIED' }));
   expect(transferBy('user:ops')).not.toThrow();
 });
+
+test('a transfer that is open when the core stops has the outcome unknown', async () => {
+  const { admin, closeAll } = requests('serving');
+  const open = admin.transfer(null);
+  closeAll('stopping');
+  await expect(open).rejects.toMatchObject({ code: 'SHUTTING_DOWN', outcome: 'unknown' });
+});
+
+test('the leader checks the right of a route that a follower has passed on', async () => {
+  const admin = Object.assign(nodeAdmin({}, 'user app observe\nuser ops all'), {
+    catchUp: () => Promise.resolve(1),
+  });
+  const transferBy = (principal: `user:${string}`) =>
+    leaderTasksOf(admin).authorize({ principal }, 1_000, { type: 'route', name: 'transfer', query: '' });
+  await expect(transferBy('user:app')).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+  await transferBy('user:ops');
+});
+
+test.for(['init', 'recover', 'status', 'snapshot', 'reportBackup', 'constructor'])(
+  'the leader does not take %s from a peer',
+  async (name) => {
+    const handled = leaderTasksOf(nodeAdmin()).handle(
+      { type: 'route', name, query: '' },
+      { principal: 'user:root' },
+    );
+    await expect(handled).rejects.toThrow('does not take the request');
+  },
+);

@@ -1,12 +1,12 @@
-/** What a follower and a leader do with a forwarded change of members. The simulator runs both together, under faults. */
+/** What a follower and a leader do with a forwarded request. The simulator runs both together, under faults. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { expect, test } from 'vitest';
 
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import {
-  type MemberChangeNode,
-  MemberChangeRequests,
+  type LeaderRequestNode,
+  LeaderRequests,
 } from '../../../../src/server/cluster/members/leader-requests.ts';
 import { LeaderView } from '../../../../src/server/runtime/core/leader-view.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
@@ -23,15 +23,16 @@ function unused(): never {
 }
 
 /** Returns the node n3, which is connected to n1 and n2. */
-function createNode(leader: MemberId, authorize: MemberChangeNode['authorize'] = () => Promise.resolve()) {
+function createNode(leader: MemberId, authorize: LeaderRequestNode['authorize'] = () => Promise.resolve()) {
   const view = new LeaderView(n3, 0);
   const core = { raft: { status: unused, membershipAt: unused }, loop: { view } };
   const sent: (readonly [MemberId, PeerMessage])[] = [];
-  const requests = new MemberChangeRequests({
+  const requests = new LeaderRequests({
     clock: { now: () => 0 },
     core: () => core,
     authorize,
     begin: unused,
+    handle: unused,
     send: (peer, message) => void sent.push([peer, message]),
     newRequestId: () => `request ${sent.length}`,
   });
@@ -51,13 +52,13 @@ function createNode(leader: MemberId, authorize: MemberChangeNode['authorize'] =
 
 test('a change goes to the next leader only if the former one says that it has not begun', async () => {
   const { view, sent, requests, follow, turn } = createNode(n1);
-  const failure = requests.request(change, sender, 1_000).catch((error: unknown) => error);
+  const failure = requests.changeMembers(change, sender, 1_000).catch((error: unknown) => error);
   await turn();
   follow(n2);
   await turn();
-  expect(sent).toMatchObject([[n1, { type: 'memberChange', change, ...sender }]]);
+  expect(sent).toMatchObject([[n1, { type: 'leaderRequest', task: change, ...sender }]]);
 
-  requests.receive(n1, { type: 'memberChangeResponse', request: 'request 0', result: { type: 'notLeader' } });
+  requests.receive(n1, { type: 'leaderResponse', request: 'request 0', result: { type: 'notLeader' } });
   await turn();
   await turn();
   view.linkDown(n2);
@@ -67,12 +68,32 @@ test('a change goes to the next leader only if the former one says that it has n
   expect(sent.map(([peer]) => peer)).toEqual([n1, n2]);
 });
 
-const deny: MemberChangeNode['authorize'] = ({ principal, credential }) =>
+const transfer = { type: 'route', name: 'transfer', query: 'to=n2' } as const;
+
+test('a route whose leader disconnects has the outcome unknown, and does not go to the next leader', async () => {
+  const { view, sent, requests, follow, turn } = createNode(n1);
+  const failure = requests.callRoute(transfer, sender, 1_000).catch((error: unknown) => error);
+  await turn();
+  view.linkDown(n1);
+  follow(n2);
+  await turn();
+  expect(await failure).toMatchObject({ outcome: 'unknown' });
+  expect(sent).toMatchObject([[n1, { task: transfer, ...sender }]]);
+});
+
+test('a follower does not pass on what another node has passed to it', async () => {
+  const { sent, requests, turn } = createNode(n1);
+  requests.receive(n2, { type: 'leaderRequest', request: 'a', task: transfer, ...sender, timeoutMs: 1_000 });
+  await turn();
+  expect(sent).toMatchObject([[n2, { result: { type: 'notLeader' } }]]);
+});
+
+const deny: LeaderRequestNode['authorize'] = ({ principal, credential }) =>
   Promise.reject(new QuorateError('PERMISSION_DENIED', `${principal} ${credential}`));
 
 test('the leader checks the rights of the client whose change a follower has forwarded', async () => {
   const { sent, requests, turn } = createNode(n3, deny);
-  requests.receive(n1, { type: 'memberChange', request: 'a', change, ...sender, timeoutMs: 1_000 });
+  requests.receive(n1, { type: 'leaderRequest', request: 'a', task: change, ...sender, timeoutMs: 1_000 });
   await turn();
   const result = { code: 'PERMISSION_DENIED', message: 'user:ops certificate:1F', outcome: 'not-applied' };
   expect(sent).toMatchObject([[n1, { request: 'a', result }]]);
@@ -80,8 +101,8 @@ test('the leader checks the rights of the client whose change a follower has for
 
 test('at most 64 changes are open on a node', async () => {
   const { requests } = createNode(n1);
-  const open = Array.from({ length: 64 }, () => requests.request(change, sender, 1_000));
-  await expect(requests.request(change, sender, 1_000)).rejects.toMatchObject({ code: 'OVERLOADED' });
+  const open = Array.from({ length: 64 }, () => requests.changeMembers(change, sender, 1_000));
+  await expect(requests.changeMembers(change, sender, 1_000)).rejects.toMatchObject({ code: 'OVERLOADED' });
   requests.close();
   await Promise.allSettled(open);
 });

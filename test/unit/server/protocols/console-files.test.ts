@@ -1,55 +1,13 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Drills } from '../../../../src/server/admin/drills.ts';
 import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
-import type { NodeStatus } from '../../../../src/server/status/node-status.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { httpBodies } from '../../../support/http-bodies.ts';
-import type { HttpNode } from '../../../../src/server/admin/http-node.ts';
+import { httpParts, nodeAdmin } from '../../../support/node-admin.ts';
 
 const PAST = { uptimeMs: 9, events: [], load: [], bucketsMs: [1] };
-const nobody = (): never => {
-  throw new Error('nobody asks');
-};
-const node: HttpNode = {
-  limits: DEFAULT_LIMITS,
-  bodies: httpBodies(),
-  require: () => {},
-  audit: () => {},
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
-  status: () => ({ id: 'n1' }) as NodeStatus,
-  eventsSince: (sinceMs) => ({ ...PAST, uptimeMs: sinceMs + 1 }),
-  metrics: nobody,
-  client: nobody,
-  drills: new Drills({
-    faults: undefined,
-    status: nobody,
-    core: nobody,
-    client: { read: nobody, write: nobody },
-  }),
-  transfer: nobody,
-  init: nobody,
-  recover: nobody,
-  catchUp: nobody,
-  recordArchivedIndex: nobody,
-  statusForProbe: nobody,
-  changeMembers: nobody,
-  principal: 'user:ci',
-  credential: '',
-  readAccess: nobody,
-  accessSaved: nobody,
-  clientUsage: () => [],
-  ageOf: () => null,
-  rights: () => [],
-  isConsole: () => false,
-  readLogbook: nobody,
-  recordBackupTime: nobody,
-  recordBackupFailure: nobody,
-  takeSnapshot: nobody,
-  readLog: nobody,
-};
-const server = createServer((asked, response) => void serveHttp(asked, response, node));
+const node = httpParts(nodeAdmin());
+Object.assign(node.admin.node.events, { since: (sinceMs: number) => ({ ...PAST, uptimeMs: sinceMs + 1 }) });
+const server = createServer((_asked, response) => void serveHttp(response, node));
 let base = '';
 
 beforeAll(async () => {

@@ -1,82 +1,42 @@
-import { EventEmitter, once } from 'node:events';
+import { once } from 'node:events';
 import { Agent, createServer, request } from 'node:http';
 import type { OutgoingHttpHeaders, Server } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { Drills } from '../../../../src/server/admin/drills.ts';
 import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
 import { toInternalRequest } from '../../../../src/server/loop/writes/write-batches.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { decodeOperation, encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
-import { httpBodies } from '../../../support/http-bodies.ts';
-import type { HttpNode } from '../../../../src/server/admin/http-node.ts';
 import { machineClient } from '../../../support/machine-client.ts';
+import { httpParts, nodeAdmin } from '../../../support/node-admin.ts';
 
 const machine = createStateMachine();
 const PAGE = { maxPageRecords: 2, maxPageBytes: 1_000 };
-const unasked = (): never => {
-  throw new Error('nobody asks');
-};
 
 /** A real state machine without a cluster. */
-const node: HttpNode = {
-  limits: { ...DEFAULT_LIMITS, ...PAGE },
-  bodies: httpBodies(),
-  require: () => {},
-  audit: () => {},
-  metrics: () => '',
-  status: unasked,
-  drills: new Drills({
-    faults: undefined,
-    status: unasked,
-    core: unasked,
-    client: { read: unasked, write: unasked },
-  }),
-  eventsSince: unasked,
-  init: unasked,
-  recover: unasked,
-  catchUp: unasked,
-  recordArchivedIndex: unasked,
-  statusForProbe: unasked,
-  changeMembers: unasked,
-  client: () =>
-    machineClient({
-      term: 1,
-      revision: () => machine.revision,
-      query: (query) => machine.query(query, PAGE),
-      apply: (operation) => {
-        const decoded = decodeOperation(encodeOperation(operation), DEFAULT_LIMITS);
-        if (!decoded.ok) throw new Error(decoded.message);
-        const { requests } = decodeEnvelope(encodeEnvelope(0, [toInternalRequest(decoded.value)]));
-        const [response] = machine.apply(machine.appliedIndex + 1, 0, requests);
-        if (response === undefined) throw new Error('one request, one response');
-        return response;
-      },
-    }),
-  transfer: unasked,
-  takeSnapshot: unasked,
-  readLog: unasked,
-  principal: 'user:ci',
-  credential: '',
-  readAccess: unasked,
-  accessSaved: unasked,
-  clientUsage: () => [],
-  ageOf: () => null,
-  rights: () => [],
-  isConsole: () => false,
-  readLogbook: unasked,
-  recordBackupTime: () => Promise.resolve(),
-  recordBackupFailure: () => {},
-};
+const client = machineClient({
+  term: 1,
+  revision: () => machine.revision,
+  query: (query) => machine.query(query, PAGE),
+  apply: (operation) => {
+    const decoded = decodeOperation(encodeOperation(operation), DEFAULT_LIMITS);
+    if (!decoded.ok) throw new Error(decoded.message);
+    const { requests } = decodeEnvelope(encodeEnvelope(0, [toInternalRequest(decoded.value)]));
+    const [response] = machine.apply(machine.appliedIndex + 1, 0, requests);
+    if (response === undefined) throw new Error('one request, one response');
+    return response;
+  },
+});
+const node = httpParts(Object.assign(nodeAdmin(), { clientFor: () => client }));
 
 let server: Server;
 let base = '';
 
 beforeAll(async () => {
-  server = createServer((asked, response) => void serveHttp(asked, response, node)).listen(0, '127.0.0.1');
+  server = createServer((_asked, response) => void serveHttp(response, node)).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('no port');
@@ -171,7 +131,7 @@ test('a write with a stale fencing token is answered as a failed condition', asy
     prefix: Buffer.from('f/'),
     waitQueue: Buffer.from('~lock/f#'),
   } as const;
-  await node.client(new EventEmitter()).write({ operation, timeoutMs: 1_000 });
+  await client.write({ operation, timeoutMs: 1_000 });
   for (const method of ['PUT', 'DELETE']) {
     const rejected = await call(method, 'f/a', method === 'PUT' ? 'x' : undefined);
     expect(rejected.status).toBe(412);

@@ -11,7 +11,7 @@
  *            any other page              no                  no      no       whatever credentials the reader's browser has
  */
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { request as requestSecurely } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -19,21 +19,18 @@ import path from 'node:path';
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
+import { ROUTES as TABLE } from '../../../../src/admin/routes.ts';
+import { CONSOLE_PATHS } from '../../../../src/server/protocols/http/console-files.ts';
 import { freeAddresses } from '../../../support/harness/free-ports.mjs';
 import { NodeCertificates } from '../../../../src/server/access/certificates/node-certificates.ts';
 import { newToken } from '../../../../src/server/access/authentication/tokens.ts';
-import { Drills } from '../../../../src/server/admin/drills.ts';
 import { serveHttp } from '../../../../src/server/protocols/http/routes.ts';
 import { bindPorts } from '../../../../src/server/node/listeners.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
-import type { NodeStatus } from '../../../../src/server/status/node-status.ts';
-import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { QuorateError } from '../../../../src/wire/errors.ts';
-import { httpBodies } from '../../../support/http-bodies.ts';
 import { authenticatorWith, tokenLines } from '../../../support/authenticator.ts';
+import { httpParts, nodeAdmin } from '../../../support/node-admin.ts';
 import { TestAuthority, writeKeys } from '../../../support/test-authority.ts';
 import type { BoundListeners } from '../../../../src/server/runtime/host/listening.ts';
-import type { HttpNode } from '../../../../src/server/admin/http-node.ts';
 
 const READ = ['GET', 'HEAD'];
 const KEYS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
@@ -66,12 +63,12 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/kv/a': KEYS,
   '/v1/access': ['GET', 'POST'],
   '/v1/import': ['POST'],
-  '/v1/logbook': ['GET', 'POST'],
+  '/v1/logbook': [...READ, 'POST'],
   '/v1/compact': ['POST'],
   '/v1/drill': ['POST'],
   '/v1/init': ['POST'],
   '/v1/recover': ['POST'],
-  '/v1/members': ['GET', 'POST'],
+  '/v1/members': [...READ, 'POST'],
   '/v1/placement': ['POST'],
   '/v1/transfer': ['POST'],
 };
@@ -150,48 +147,15 @@ const WITH_TLS: readonly Principal[] = [
   { who: 'what a foreign page embeds, with a certificate', headers: EMBEDDED, may: nothing, certified: true },
 ];
 
-const unavailable = (): Promise<never> => Promise.reject(new QuorateError('UNAVAILABLE', 'nobody is there'));
-const KNOWN: Pick<NodeStatus, 'id' | 'phase' | 'members'> = { id: 'n1', phase: 'serving', members: [] };
-// oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
-const status = (): NodeStatus => KNOWN as NodeStatus;
 const audited: object[] = [];
-const node: HttpNode = {
-  limits: DEFAULT_LIMITS,
-  bodies: httpBodies(),
-  require: () => {},
-  audit: (action) => void audited.push(action),
-  drills: new Drills({
-    faults: undefined,
-    status,
-    core: () => null,
-    client: { read: unavailable, write: unavailable },
-  }),
-  status,
-  eventsSince: () => ({ uptimeMs: 0, events: [], load: [], bucketsMs: [] }),
-  metrics: () => '',
-  client: () => ({ read: unavailable, write: unavailable }),
-  transfer: unavailable,
-  init: unavailable,
-  recover: unavailable,
-  catchUp: unavailable,
-  recordArchivedIndex: () => {},
-  statusForProbe: () => Promise.resolve(status()),
-  changeMembers: () => Promise.resolve(false),
-  takeSnapshot: unavailable,
-  readLog: unavailable,
-  // test/process/cli/init.test.ts shows that the route of `init` itself refuses a token.
-  principal: 'user:app',
-  credential: 'certificate:1F',
-  readAccess: unavailable,
-  accessSaved: unavailable,
-  clientUsage: () => [],
-  ageOf: () => null,
-  rights: () => [],
-  isConsole: () => false,
-  readLogbook: unavailable,
-  recordBackupTime: () => Promise.resolve(),
-  recordBackupFailure: () => {},
+const audit = {
+  record: (record: object) => void audited.push(record),
+  dropped: 0,
+  adminWaitingBytes: null,
+  stop: () => Promise.resolve(),
 };
+// test/process/cli/init.test.ts shows that the route of `init` itself refuses a token.
+const node = httpParts(nodeAdmin({ audit }));
 
 const addresses = await freeAddresses(4);
 const authority = new TestAuthority(addresses.map((each) => each.replace(/:.*/u, '')));
@@ -226,7 +190,7 @@ async function listening(
   const handlers = {
     onClient: () => {},
     onPeer: () => {},
-    onHttp: (asked: IncomingMessage, response: ServerResponse) => void serveHttp(asked, response, node),
+    onHttp: (_asked: IncomingMessage, response: ServerResponse) => void serveHttp(response, node),
     isOriginAllowed: (origin: string) => origin === MEMBER,
   };
   const rules = `auth off\n${tokenLines('reader', token)}`;
@@ -294,13 +258,8 @@ test('administrative requests are recorded in the audit trail with target and ou
 });
 
 test('the route table of these tests contains every HTTP path that the node serves', async () => {
-  const files = ['routes.ts', 'kv.ts', 'console-files.ts'];
-  const sources = files.map((file) =>
-    readFile(new URL(`../../../../src/server/protocols/http/${file}`, import.meta.url), 'utf8'),
+  const paths = Object.values(TABLE).map((route) =>
+    route.path.replace('KEY', 'a').replace('CHECK', 'linearizable_read'),
   );
-  const known = [...(await Promise.all(sources)).join('\n').matchAll(/'(\/[^']*)'/gu)].map(
-    ([, found]) => found,
-  );
-  expect(known).toContain('/v1/members');
-  expect(known.filter((each = '') => !(each in ROUTES))).toEqual([]);
+  expect(new Set(Object.keys(ROUTES))).toEqual(new Set([...paths, ...CONSOLE_PATHS]));
 });

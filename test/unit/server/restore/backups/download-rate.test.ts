@@ -4,9 +4,10 @@ import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { expect, test, vi } from 'vitest';
-import { enforceMinRate, serveBackup } from '../../../../../src/server/protocols/http/serve-backup.ts';
+import { serveBackup } from '../../../../../src/server/protocols/http/serve-backup.ts';
+import { enforceMinRate } from '../../../../../src/server/admin/backups.ts';
 import { HttpTarget } from '../../../../../src/server/protocols/http/request-target.ts';
-import type { HttpNode } from '../../../../../src/server/admin/http-node.ts';
+import { httpParts, nodeAdmin } from '../../../../support/node-admin.ts';
 
 const PIECE = Buffer.alloc(64 * 1024);
 
@@ -31,9 +32,7 @@ test('a refused request leaves no timer behind', async () => {
   try {
     const response = new ServerResponse(new IncomingMessage(new Socket()));
     const url = new HttpTarget('/v1/snapshot?timeoutMs=soon');
-    const node = { takeSnapshot: () => Promise.reject(new Error('nobody asks for one')) };
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
-    const serving = serveBackup(response, url, node as unknown as HttpNode);
+    const serving = serveBackup({ ...httpParts(nodeAdmin()), response, url });
     await expect(serving).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(vi.getTimerCount()).toBe(0);
   } finally {

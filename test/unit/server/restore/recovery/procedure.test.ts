@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 
 import { type Answer, assess } from '../../../../../src/server/restore/recovery/assessment.ts';
 import { recover, type RecoveryOptions } from '../../../../../src/server/restore/recovery/procedure.ts';
-import { type LogSummary, parseRecoveryRequest } from '../../../../../src/server/restore/recovery/steps.ts';
+import { parseRecoveryRequest } from '../../../../../src/server/restore/recovery/steps.ts';
+import type { LogSummary } from '../../../../../src/admin/survivor-report.ts';
 
 const CLUSTER = 'c'.repeat(32);
 const NOW_MS = Date.UTC(2026, 6, 1);

@@ -1,247 +1,295 @@
-import type { TableOccupancy } from '../../kv/tables/principal-quotas.ts';
-import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
-import type { Role } from '../../raft/contract/io.ts';
-import type { Placement, Registration } from '../../raft/contract/membership.ts';
-import type { KeptFolder } from '../../storage/index.ts';
-import type { NamedAddress } from '../../wire/messages/peer-protocol.ts';
-import type { RejectedPeer } from '../../transport/index.ts';
-import { type ScrubStatus } from '../maintenance/integrity/scrubber.ts';
-import type { ComparisonStatus } from '../maintenance/integrity/state-guard.ts';
-import type { LeaderChange } from '../runtime/events/leader-change-log.ts';
-import { type MemberInfo } from '../cluster/members/member-list.ts';
-import type { NodeCopy } from '../cluster/divergence/copy-detector.ts';
-import type { Fork } from '../cluster/divergence/fork-detector.ts';
-import type { DurationSummary } from '../runtime/metrics/recent-durations.ts';
-import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
+/**
+ * The status of a node. The names do not change, because scripts read them. A field that is added after a release needs
+ * a default that leads to no finding, because commands also read the status of older nodes.
+ */
+import * as v from 'valibot';
+import { fields, list, namedAddresses, oneOf, strings } from './json.ts';
 
-export type NodeCondition = Pick<NodeStatus, 'phase' | 'waitingFor'>;
+const memberSchema = fields({
+  id: v.string(),
+  /**
+   * The member's role. A `learner` receives the log, and the final membership with its vote is not committed yet. A
+   * `leaving` member is being removed, and the final membership without it is not committed yet. In a cluster with
+   * a placement, a member without a vote is a `replica` instead of a `learner`, and so is one that awaits a promotion.
+   */
+  role: oneOf('voter', 'replica', 'learner', 'leaving'),
+  /** The zone with which the member runs, or ran when it was last connected to the leader; null if it has none. */
+  zone: v.nullable(v.string()),
+  peer: v.string(),
+  client: v.string(),
+  linked: v.boolean(),
+  /** Only for a member that was connected to this process and no longer is: the client address that it had. */
+  lastClient: v.exactOptional(v.string()),
+  /** True on the leader, if the member has stored none of the entries that it was sent for some seconds. */
+  isStalled: v.boolean(),
+});
 
-/** The status of a node at `/v1/status`. The names do not change, because scripts and dashboards read them. */
-export interface NodeStatus {
-  readonly id: string;
+const valuesSchema = fields({
+  memoryBytes: v.number(),
+  coldBytes: v.number(),
+  memoryReads: v.number(),
+  coldReads: v.number(),
+  /**
+   * The memory budget for stored values; 0 means that all values stay in memory. Values beyond the budget are moved to
+   * disk, so `memoryBytes` exceeds the budget only while the disk is too full for them.
+   */
+  budgetBytes: v.number(),
+});
+
+const occupancySchema = fields({
+  count: v.number(),
+  max: v.number(),
+  largest: v.nullable(fields({ principal: v.string(), count: v.number() })),
+});
+
+const tablesSchema = fields({
+  sessions: occupancySchema,
+  leases: occupancySchema,
+  fences: occupancySchema,
+  /**
+   * The last write that was refused because its fencing token was missing or stale. `prefix` is the fenced key prefix,
+   * and `principal` is the client that set the fence.
+   */
+  lastFencedWrite: v.nullable(
+    fields({
+      prefix: v.string(),
+      principal: v.string(),
+      msAgo: v.number(),
+    }),
+  ),
+});
+
+const durationsSchema = fields({ count: v.number(), medianMs: v.number(), slowestMs: v.number() });
+const NO_SAMPLES = { count: 0, medianMs: 0, slowestMs: 0 };
+
+export const statusSchema = fields({
+  id: v.string(),
   /** The setting `zone`; null if the node has none. */
-  readonly zone: string | null;
-  readonly version: string;
+  zone: v.nullable(v.string()),
+  version: v.string(),
   /** The version of Node.js, such as `24.11.0`; null on a simulated machine. */
-  readonly nodejs: string | null;
+  nodejs: v.nullable(v.string()),
   /** The purposes of the hooks into private parts of Node.js that failed their check at the start. */
-  readonly brokenHooks: readonly string[];
+  brokenHooks: v.optional(strings, []),
   /**
    * The cluster's feature level: the oldest Quorate version that can run in the cluster (docs/internals/storage.md). null until
    * this node is a member.
    */
-  readonly level: string | null;
+  level: v.nullable(v.string()),
   /**
    * `starting`: the node has not joined its cluster yet, or is restarting from a received snapshot. `repairing`: the
    * node is replacing lost data or a corrupted state. `forked`: the node has another history than its cluster, and
    * waits for an operator. `retired`: `quorate recover` has stopped the node, or has replaced its cluster. `stalled`: the
    * node's disk does not finish a write. `stopping`: the node is shutting down gracefully.
    */
-  readonly phase: 'starting' | 'repairing' | 'forked' | 'retired' | 'stalled' | 'serving' | 'stopping';
+  phase: oneOf('starting', 'repairing', 'forked', 'retired', 'stalled', 'serving', 'stopping'),
   /** Unless the node serves: what the node waits for, and why. */
-  readonly waitingFor: string;
+  waitingFor: v.string(),
   /** True while the node is empty and has heard of no cluster. It may be new, or it may have lost its data. */
-  readonly awaitsInit: boolean;
-  readonly cluster: string;
-  readonly clusterId: string | null;
+  awaitsInit: v.boolean(),
+  cluster: v.string(),
+  clusterId: v.nullable(v.string()),
   /** The ids of the clusters that this one has replaced by recoveries, the newest first. */
-  readonly predecessors: readonly string[];
-  readonly incarnation: string;
-  readonly role: Role;
-  readonly term: number;
-  readonly leader: string | null;
+  predecessors: strings,
+  incarnation: v.string(),
+  role: oneOf('follower', 'preCandidate', 'candidate', 'leader'),
+  term: v.number(),
+  leader: v.nullable(v.string()),
   /** How long the leader has led, as far as this node knows; -1 if there is none. */
-  readonly ledForMs: number;
+  ledForMs: v.number(),
   /** The time since this node last heard from the leader; 0 on the leader, -1 if there is no leader. */
-  readonly leaderContactMsAgo: number;
+  leaderContactMsAgo: v.number(),
   /** How long this node has known no leader, at most since its start; 0 while it knows one. */
-  readonly leaderlessMs: number;
+  leaderlessMs: v.number(),
   /** How long the leader has waited for a majority to store an entry or to answer a heartbeat; null on other nodes. */
-  readonly commitWaitMs: number | null;
+  commitWaitMs: v.nullable(v.number()),
   /**
    * This node has every write that was acknowledged at least this long ago. The age keeps growing while the node is cut
    * off. It is null in a cluster without a placement, and until the node has first caught up with a leader.
    */
-  readonly stateAgeMs: number | null;
+  stateAgeMs: v.nullable(v.number()),
   /**
    * The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy machines
    * (src/raft/state/heartbeat-gaps.ts).
    */
-  readonly timeoutMultiplier: number;
+  timeoutMultiplier: v.number(),
   /** The log begins after this index. Earlier entries are in snapshots. */
-  readonly logBaseIndex: number;
-  readonly lastIndex: number;
-  readonly durableIndex: number;
+  logBaseIndex: v.number(),
+  lastIndex: v.number(),
+  durableIndex: v.number(),
   /** The commit index that the leader last reported. If there is no such report, this node's own commit index. */
-  readonly commitIndex: number;
-  readonly appliedIndex: number;
+  commitIndex: v.number(),
+  appliedIndex: v.number(),
   /** The last entry in this node's newest snapshot; 0 if there is none. */
-  readonly snapshotIndex: number;
+  snapshotIndex: v.number(),
   /** Why this node's last snapshot could not be made; null if it was made. */
-  readonly snapshotFailure: string | null;
+  snapshotFailure: v.nullable(v.string()),
   /**
    * True while the node fetches a snapshot because the leader has compacted entries that it lacks; its data is stale
    * until then. Also true while the leader has not yet reported its commit index to this node.
    */
-  readonly isBehind: boolean;
+  isBehind: v.boolean(),
   /**
    * True if this node knows that the final membership with its vote is committed. False while it joins, also after it
    * has lost its data, and once its removal has begun.
    */
-  readonly hasVote: boolean;
+  hasVote: v.boolean(),
   /**
    * True if this node counts for every majority of the last membership in its log. Unlike `hasVote`, it is also right
    * after a restart without a leader, when the node does not know what is committed.
    */
-  readonly isVoter: boolean;
+  isVoter: v.boolean(),
   /**
    * True if this node is a committed member that lacks a vote by a placement, or until it is promoted. False while it joins, while
    * it replaces a voter with its name, and once its removal has begun.
    */
-  readonly isReplica: boolean;
-  readonly revision: number;
-  readonly clusterTimeMs: number;
-  readonly keyCount: number;
+  isReplica: v.boolean(),
+  revision: v.number(),
+  clusterTimeMs: v.number(),
+  keyCount: v.number(),
   /** True from the beginning of an import until it has finished or was given up. Clients are refused meanwhile. */
-  readonly isImporting: boolean;
+  isImporting: v.boolean(),
   /**
    * A hash of the state, equal on all nodes at the same applied index. It is an empty string while an operation on many
    * keys is partly applied.
    */
-  readonly digest: string;
+  digest: v.string(),
   /** The results of comparing the state with other nodes, and of checking the disk. */
-  readonly integrity: ComparisonStatus & ScrubStatus;
+  integrity: fields({
+    agreedIndex: v.number(),
+    undecided: v.nullable(v.string()),
+    scrubbedMsAgo: v.number(),
+    scrubbedBytes: v.number(),
+    damaged: strings,
+  }),
   /** The folders of old data that may have acknowledged writes that the cluster lacks. Only a person deletes them. */
-  readonly keptFolders: readonly KeptFolder[];
+  keptFolders: list(
+    fields({ path: v.string(), clusterId: v.nullable(v.string()), fromIndex: v.nullable(v.number()) }),
+  ),
   /** The nodes of a predecessor that keep such folders and have not joined again, with their client addresses. */
-  readonly oldNodesWithLostWrites: readonly NamedAddress[];
+  oldNodesWithLostWrites: namedAddresses,
   /** The free disk space for the data directory; null if it is unknown or not watched. */
-  readonly freeBytes: number | null;
+  freeBytes: v.nullable(v.number()),
   /** The setting `diskReserveBytes`: below this much free space the node reports a shortage. 0 disables the check. */
-  readonly reserveBytes: number;
+  reserveBytes: v.optional(v.number(), 0),
   /** The members that are known to be short of disk space, including this node. */
-  readonly shortOfSpace: readonly string[];
+  shortOfSpace: strings,
   /** The heap size after the last full garbage collection, and the heap limit; null if the heap is not monitored. */
-  readonly heap: HeapStatus | null;
+  heap: v.nullable(fields({ liveBytes: v.number(), limitBytes: v.number() })),
   /** The members that are known to be short of memory for more keys, including this node. */
-  readonly shortOfMemory: readonly string[];
+  shortOfMemory: strings,
   /** True if writes that increase the amount of data are refused (NO_SPACE), because no majority has space for them. */
-  readonly rejectsGrowth: boolean;
+  rejectsGrowth: v.boolean(),
   /**
    * The bytes of stored values (including history) in memory and on disk, and the number of reads from each location.
    */
-  readonly values: ValuesStatus;
+  values: valuesSchema,
   /** How full the tables of sessions, leases and fenced prefixes are; null while the node has no state machine. */
-  readonly tables: TablesStatus | null;
-  readonly openRequests: number;
-  readonly connections: number;
+  tables: v.nullish(tablesSchema, null),
+  openRequests: v.number(),
+  connections: v.number(),
   /** The newest membership that this node knows to be committed. `GET /v1/members` first asks the leader. */
-  readonly members: readonly MemberStatus[];
+  members: list(memberSchema),
   /** The log index of the newest committed membership; 0 if it is the first one, or if the node has no log yet. */
-  readonly membersIndex: number;
+  membersIndex: v.number(),
   /** The names that `member add` has allowed to join, and that have not joined yet. */
-  readonly invited: readonly string[];
+  invited: strings,
   /** The members that were added by their peer address or as replicas. One without a name has not joined yet. */
-  readonly registrations: readonly Registration[];
+  registrations: list(
+    fields({ number: v.string(), name: v.nullable(v.string()), peerUrls: strings, isReplica: v.boolean() }),
+  ),
   /** The placement of the newest committed membership; null if there is none. */
-  readonly placement: Placement | null;
+  placement: v.nullable(
+    fields({
+      voters: list(fields({ zone: v.string(), count: v.number() })),
+      leaderZones: strings,
+      replaceAfterMs: v.number(),
+    }),
+  ),
   /** Statistics of recent timings, each over the last 32 samples that are at most a minute old. */
-  readonly recent: {
-    /** The duration of log writes, from passing a batch to the log store until it is durable. */
-    readonly syncs: DurationSummary;
-    /** How late the event loop ran its timers. */
-    readonly timerDelays: DurationSummary;
-  };
+  recent: v.optional(
+    fields({
+      /** The duration of log writes, from passing a batch to the log store until it is durable. */
+      syncs: durationsSchema,
+      /** How late the event loop ran its timers. */
+      timerDelays: durationsSchema,
+    }),
+    { syncs: NO_SAMPLES, timerDelays: NO_SAMPLES },
+  ),
   /** The share of the last five to ten seconds in which the event loop was busy, from 0 to 1; null if unknown. */
-  readonly busyShare: number | null;
+  busyShare: v.nullable(v.number()),
   /** The last five changes of leader, newest first. */
-  readonly leaderChanges: readonly LeaderChange[];
+  leaderChanges: list(
+    fields({ leader: v.string(), term: v.number(), msAgo: v.number(), leaderlessMs: v.number() }),
+  ),
   /** The settings that should be the same on all nodes, by name. */
-  readonly settings: Readonly<Record<string, string>>;
+  settings: v.optional(v.record(v.string(), v.string()), {}),
   /** The settings that differ between this node and another one, by name. */
-  readonly settingMismatches: readonly string[];
+  settingMismatches: strings,
   /**
    * The members whose handshake was rejected in the last seconds, for example because they belong to another cluster.
    * The code is UNAUTHENTICATED if this node refuses the member's certificate.
    */
-  readonly rejectedPeers: readonly RejectedPeer[];
+  rejectedPeers: list(fields({ peer: v.string(), code: v.string(), message: v.string() })),
   /** The node ids that two processes use at once. This happens when a process runs on a copy of a data directory. */
-  readonly duplicateIds: readonly string[];
+  duplicateIds: strings,
   /** Those of the copies whose peer address is known. */
-  readonly copies: readonly NodeCopy[];
+  copies: namedAddresses,
   /** The nodes that are known to have another history than this one. Anything in this list needs an operator. */
-  readonly forks: readonly Fork[];
-  readonly insecure: boolean;
+  forks: list(
+    fields({ peer: v.string(), index: v.number(), stopped: v.nullable(v.string()), message: v.string() }),
+  ),
+  insecure: v.boolean(),
   /**
    * The access rules that this node last applied; null until it has the cluster's state. `isEnabled` says whether users
    * are limited to the rights of their roles.
    */
-  readonly access: {
-    readonly revision: number;
-    readonly isEnabled: boolean;
-    readonly needsLogin: boolean;
-  } | null;
+  access: v.nullable(
+    fields({
+      revision: v.number(),
+      isEnabled: v.boolean(),
+      needsLogin: v.boolean(),
+    }),
+  ),
   /** How long the certificate of this node and that of its CA are still valid; null without TLS. */
-  readonly certificateValidMs: number | null;
+  certificateValidMs: v.nullable(v.number()),
   /**
    * The number of requests refused for their credentials, by the kind of credential that they presented: `none`,
    * `certificate`, `token`, `password`.
    */
-  readonly unauthenticated: Readonly<Record<string, number>>;
-  readonly uptimeMs: number;
+  unauthenticated: v.record(v.string(), v.number()),
+  uptimeMs: v.number(),
   /** The time since a client last saved a backup from any node; null if none ever has. */
-  readonly backupMsAgo: number | null;
+  backupMsAgo: v.nullish(v.number(), null),
   /** The interval of the job that makes backups; null if none is known. */
-  readonly backupEveryMs: number | null;
+  backupEveryMs: v.nullable(v.number()),
   /** The error code with which a backup job says that its folder is not usable; null if none does. */
-  readonly backupFailure: string | null;
+  backupFailure: v.nullable(v.string()),
   /** The time since a log archive last asked this node for entries; null if none has. */
-  readonly archiveMsAgo: number | null;
+  archiveMsAgo: v.nullable(v.number()),
   /**
    * The time of day on the node's machine (`nowMs`), and how far that clock has been adjusted since the node started
    * (`adjustedByMs`); null if the time of day is unknown.
    */
-  readonly wallClock: { readonly nowMs: number; readonly adjustedByMs: number } | null;
+  wallClock: v.nullish(fields({ nowMs: v.number(), adjustedByMs: v.number() }), null),
+});
+
+export type NodeStatus = v.InferOutput<typeof statusSchema>;
+export type MemberStatus = v.InferOutput<typeof memberSchema>;
+export type TablesStatus = v.InferOutput<typeof tablesSchema>;
+export type NodeCondition = Pick<NodeStatus, 'phase' | 'waitingFor'>;
+
+/** Returns null if the JSON is not the status of a node. */
+export function parseStatus(json: unknown): NodeStatus | null {
+  const parsed = v.safeParse(statusSchema, json);
+  return parsed.success ? parsed.output : null;
 }
 
-export interface ValuesStatus extends ValueStorageStats {
-  /**
-   * The memory budget for stored values; 0 means that all values stay in memory. Values beyond the budget are moved to
-   * disk, so `memoryBytes` exceeds the budget only while the disk is too full for them.
-   */
-  readonly budgetBytes: number;
+/** Whether the node reports a connection to member `to`. */
+export function isLinked({ members }: NodeStatus, to: string): boolean {
+  return members.some(({ id, linked }) => id === to && linked);
 }
 
-export interface TablesStatus {
-  readonly sessions: TableOccupancy;
-  readonly leases: TableOccupancy;
-  readonly fences: TableOccupancy;
-  /**
-   * The last write that was refused because its fencing token was missing or stale. `prefix` is the fenced key prefix,
-   * and `principal` is the client that set the fence.
-   */
-  readonly lastFencedWrite: {
-    readonly prefix: string;
-    readonly principal: string;
-    readonly msAgo: number;
-  } | null;
-}
-
-export interface MemberStatus {
-  readonly id: string;
-  /**
-   * The member's role. A `learner` receives the log, and the final membership with its vote is not committed yet. A
-   * `leaving` member is being removed, and the final membership without it is not committed yet. In a cluster with
-   * a placement, a member without a vote is a `replica` instead of a `learner`, and so is one that awaits a promotion.
-   */
-  readonly role: MemberInfo['role'];
-  /** The zone with which the member runs, or ran when it was last connected to the leader; null if it has none. */
-  readonly zone: string | null;
-  readonly peer: string;
-  readonly client: string;
-  readonly linked: boolean;
-  /** Only for a member that was connected to this process and no longer is: the client address that it had. */
-  readonly lastClient?: string;
-  /** True on the leader, if the member has stored none of the entries that it was sent for some seconds. */
-  readonly isStalled: boolean;
+export function isLowOnDisk({ id, shortOfSpace }: NodeStatus): boolean {
+  return shortOfSpace.includes(id);
 }

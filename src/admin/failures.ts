@@ -1,0 +1,73 @@
+/** Makes the error of a request from a node's response, or from the lack of one. */
+import * as v from 'valibot';
+import {
+  type ErrorCode,
+  type ErrorDetails,
+  isErrorCode,
+  type Outcome,
+  QuorateError,
+} from '../wire/errors.ts';
+import { messageOf } from '../wire/thrown.ts';
+import { fields } from './json.ts';
+
+export const errorSchema = fields({
+  code: v.custom<ErrorCode>((code) => typeof code === 'string' && isErrorCode(code)),
+  message: v.string(),
+  /** Missing if the port has refused the request before any handler ran. */
+  outcome: v.optional(v.picklist(['applied', 'not-applied', 'unknown']), 'not-applied'),
+  retryable: v.optional(v.boolean()),
+  details: v.optional(
+    fields({
+      hint: v.exactOptional(v.string()),
+      reason: v.exactOptional(v.string()),
+      retryAfterMs: v.exactOptional(v.number()),
+    }),
+    {},
+  ),
+});
+
+const NO_ANSWER = ['unreachable', 'late', 'malformed'] as const;
+
+/** Returns why the client has no answer of a node; null if the error is such an answer, or a refusal by TLS. */
+export function whyNoAnswer({ details }: QuorateError): (typeof NO_ANSWER)[number] | null {
+  return NO_ANSWER.find((reason) => reason === details.reason) ?? null;
+}
+
+export function unreachableError(node: string, cause: unknown, outcome: Outcome): QuorateError {
+  const message = `${node}: ${messageOf(cause)}`;
+  return new QuorateError('UNAVAILABLE', message, { outcome, cause, details: { reason: 'unreachable' } });
+}
+
+export function lateError(node: string, outcome: Outcome): QuorateError {
+  return new QuorateError('UNAVAILABLE', `${node}: no response in time`, {
+    outcome,
+    details: { reason: 'late' },
+  });
+}
+
+export function malformedError(node: string, cause: unknown): QuorateError {
+  const message = `${node} is not a Quorate node, or one of another version`;
+  return new QuorateError('PROTOCOL_MISMATCH', message, {
+    outcome: 'unknown',
+    cause,
+    details: { reason: 'malformed' },
+  });
+}
+
+/** Returns the error in a response whose status is not 200. */
+export function responseError(status: number, body: string): QuorateError {
+  const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), errorSchema), body);
+  if (parsed.success) return new QuorateError(parsed.output.code, parsed.output.message, parsed.output);
+  // A proxy answers 502 or 504 if it has passed the request on and has lost the response.
+  return new QuorateError('UNAVAILABLE', `the node returned HTTP ${status}: ${body.trim()}`, {
+    outcome: status >= 500 ? 'unknown' : 'not-applied',
+    details:
+      status === 404 ? { hint: 'the node may run an older version that does not serve this path' } : {},
+  });
+}
+
+/** Returns the same error with another outcome, and with `hint` if one is given. */
+export function withOutcome(error: QuorateError, outcome: Outcome, hint?: string): QuorateError {
+  const details: ErrorDetails = hint === undefined ? error.details : { ...error.details, hint };
+  return new QuorateError(error.code, error.message, { outcome, details, cause: error.cause });
+}

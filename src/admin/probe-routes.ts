@@ -1,0 +1,84 @@
+/** The rows of the health checks. Their handlers ignore unknown parameters, as those of etcd do. */
+import * as v from 'valibot';
+import { fields } from './json.ts';
+import { flag, integer, text } from './params.ts';
+import { route } from './route.ts';
+
+const verbose = flag('lists the checks');
+const maxLagMs = v.optional(integer("fails if the node's state is older", 0));
+
+export const PROBE_ROUTES = {
+  live: route({
+    method: 'GET',
+    path: '/livez',
+    right: 'none',
+    to: 'node',
+    about: '200 while the process answers',
+    params: { verbose },
+    response: 'text/plain',
+    isRaw: true,
+  }),
+  started: route({
+    method: 'GET',
+    path: '/startupz',
+    right: 'none',
+    to: 'node',
+    about: '200 once the node has joined its cluster and opened its log',
+    params: {},
+    response: 'text/plain',
+    isRaw: true,
+  }),
+  ready: route({
+    method: 'GET',
+    path: '/readyz',
+    right: 'none',
+    to: 'node',
+    about: '200 while the node has a leader, is caught up, and has a committed vote or is a replica',
+    params: { maxLagMs, verbose, exclude: v.optional(text('a check to leave out')) },
+    response: 'text/plain',
+    isRaw: true,
+  }),
+  readyCheck: route({
+    method: 'GET',
+    path: '/readyz/CHECK',
+    right: 'none',
+    to: 'node',
+    about: 'makes only one of the checks that ?verbose lists',
+    params: { maxLagMs, verbose },
+    response: 'text/plain',
+    isRaw: true,
+  }),
+  leads: route({
+    method: 'GET',
+    path: '/leader',
+    right: 'none',
+    to: 'node',
+    about: '200 on the leader only',
+    params: {},
+    response: 'text/plain',
+    isRaw: true,
+  }),
+  health: route({
+    method: 'GET',
+    path: '/health',
+    right: 'none',
+    to: 'node',
+    about: 'readiness as JSON, for clients of etcd',
+    params: {
+      serializable: v.optional(text('with `true`, it passes without a leader')),
+      exclude: v.optional(text('an alarm to leave out: `NOSPACE` or `CORRUPT`')),
+    },
+    response: fields({ health: v.string(), reason: v.string() }),
+    isRaw: true,
+  }),
+  version: route({
+    method: 'GET',
+    path: '/version',
+    right: 'none',
+    to: 'node',
+    about: "the version of etcd's API, whose JSON gateway is at /v3/",
+    params: {},
+    response: fields({ etcdserver: v.string(), etcdcluster: v.string() }),
+    isRaw: true,
+  }),
+};

@@ -1,0 +1,55 @@
+/** Changes the users, roles, tokens and revocations (docs/operate/access.md), and tells a caller its rights. */
+import { invalidArgumentError } from '../../admin/params.ts';
+import type { KvClient } from '../../api/local-client.ts';
+import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
+import { encodeChanges, isChangeList } from '../../kv/access/change-codec.ts';
+import type { AccessChange } from '../../kv/access/changes.ts';
+import type { Handler } from './handler.ts';
+
+export const handleAccessChange: Handler<'changeAccess'> = async (
+  { ifRevision = 0, timeoutMs },
+  { admin, caller, client, body },
+) => {
+  const json = await body(MAX_ACCESS_BYTES);
+  await admin.node.waitForLongStep(caller.principal);
+  const revision = await changeAccess(client, parseChanges(json), { ifRevision, timeoutMs });
+  await admin.node.accessSaved();
+  return { revision };
+};
+
+function parseChanges(body: Buffer): readonly AccessChange[] {
+  try {
+    const changes: unknown = JSON.parse(body.toString());
+    if (isChangeList(changes)) return changes;
+  } catch {
+    // The parser's message quotes the body, which may hold a password by mistake.
+  }
+  throw invalidArgumentError('the body must be a JSON list of valid changes, as GET /v1/access returns them');
+}
+
+/**
+ * Applies the changes, all or none, and resolves with the new revision of the rules. `ifRevision` is the revision that
+ * they must have before, or 0 for any. Rejects with ACCESS_CHANGE_REJECTED, whose `details.reason` says why.
+ */
+export async function changeAccess(
+  client: KvClient,
+  changes: readonly AccessChange[],
+  { ifRevision, timeoutMs }: { readonly ifRevision: number; readonly timeoutMs: number },
+): Promise<number> {
+  const operation = { type: 'accessChange', ifRevision, changes: encodeChanges(changes) } as const;
+  const { response } = await client.write({ operation, timeoutMs });
+  if (response.type !== 'accessChange')
+    throw new Error(`a change of access was answered with ${response.type}`);
+  return response.accessRevision;
+}
+
+/** A range is `[start, end)` in Base64, and `end` is null if it has none. */
+export const handleRights: Handler<'rights'> = async (_params, { admin, caller }) => {
+  await admin.node.waitForLongStep(caller.principal);
+  const rights = admin.rightsOf(caller).map((each) => {
+    if (!('keys' in each)) return each;
+    const { start, end } = each.keys;
+    return { right: each.right, start: btoa(start), end: end === null ? null : btoa(end) };
+  });
+  return { principal: caller.principal, rights };
+};

@@ -1,0 +1,101 @@
+/**
+ * Does for a request what its row says: checks the right and the parameters, runs the handler here or on the leader, and
+ * writes the audit record. The node that the client has asked writes that record, because it knows the client's address.
+ */
+import { invalidArgumentError, parseQuery } from '../../admin/params.ts';
+import { isChange, type Route } from '../../admin/route.ts';
+import { ROUTES } from '../../admin/routes.ts';
+import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
+import type { RouteCall } from '../../wire/messages/peer-protocol.ts';
+import type { LeaderTasks } from '../cluster/members/leader-requests.ts';
+import type { AdminRequest, HandledRouteName } from './handler.ts';
+import { HANDLERS } from './handlers.ts';
+import type { AdminCaller, NodeAdmin } from './node-admin.ts';
+
+/** A peer connection does not report when a message has left, so `onSent` waits this long instead. */
+const SEND_MS = 50;
+
+export function hasHandler(name: string): name is HandledRouteName {
+  return Object.hasOwn(HANDLERS, name);
+}
+
+/** Resolves with the JSON of the response. */
+export async function callRoute(
+  name: HandledRouteName,
+  query: URLSearchParams,
+  request: AdminRequest,
+): Promise<unknown> {
+  const route: Route = ROUTES[name];
+  const { admin, caller } = request;
+  requireRight(route, query, request);
+  const params = parseQuery(route.params, query);
+  const run = async (): Promise<unknown> => {
+    if (route.to !== 'leader' || admin.status().role === 'leader') return await handle(name, params, request);
+    const call = { type: 'route', name, query: query.toString() } as const;
+    const timeoutMs = Number(params['timeoutMs'] ?? DEFAULT_TIMEOUT_MS);
+    return JSON.parse(await admin.node.leaderRequests().callRoute(call, caller, timeoutMs));
+  };
+  const target = route.auditTarget === undefined ? describeQuery(query) : route.auditTarget(params);
+  if (target === null || !isChange(route, params)) return await run();
+  return await admin.runAudited(caller, operationOf(route, query), target, run);
+}
+
+/** Throws PERMISSION_DENIED. The port has checked the login, and the event loop checks the rights to keys. */
+export function requireRight(
+  route: Route,
+  query: URLSearchParams,
+  { admin, caller }: Pick<AdminRequest, 'admin' | 'caller'>,
+): void {
+  const { right } = route;
+  if (right === 'none' || right === 'any' || right === 'read' || right === 'write') return;
+  admin.require(caller, { right }, operationOf(route, query));
+}
+
+/** Returns how the node checks and runs the requests for the leader. It never passes one on again. */
+export function leaderTasksOf(admin: NodeAdmin): LeaderTasks {
+  return {
+    authorize: async (caller, timeoutMs, task) => {
+      await admin.catchUp(timeoutMs);
+      if (task.type !== 'route') admin.require(caller, { right: 'all' }, 'members');
+      else requireRight(ROUTES[leaderRouteOf(task)], new URLSearchParams(task.query), { admin, caller });
+    },
+    handle: async (call, caller) => {
+      const name = leaderRouteOf(call);
+      const params = parseQuery<Route['params']>(ROUTES[name].params, new URLSearchParams(call.query));
+      return JSON.stringify(await handle(name, params, requestWithoutHttp(admin, caller)));
+    },
+  };
+}
+
+/** Returns a request that has come from a peer or through etcd's API. It goes on if its client leaves. */
+export function requestWithoutHttp(admin: NodeAdmin, caller: AdminCaller): AdminRequest {
+  return {
+    admin,
+    caller,
+    client: admin.clientFor(caller),
+    body: () => Promise.resolve(Buffer.alloc(0)),
+    onHangUp: () => {},
+    onSent: (listener) => void admin.node.clock.schedule(SEND_MS, listener),
+  };
+}
+
+function leaderRouteOf({ name }: RouteCall): HandledRouteName {
+  if (hasHandler(name) && ROUTES[name].to === 'leader') return name;
+  throw invalidArgumentError(`the leader does not take the request "${name}" from another node`);
+}
+
+/** `params` must come from the schemas of the same route. The compiler cannot see that for a name that varies. */
+function handle(name: HandledRouteName, params: object, request: AdminRequest): unknown {
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
+  return HANDLERS[name](params as never, request);
+}
+
+function operationOf(route: Route, query: URLSearchParams): string {
+  return route.operation?.(query) ?? route.path.slice(route.path.lastIndexOf('/') + 1);
+}
+
+function describeQuery(query: URLSearchParams): string {
+  return [...query]
+    .flatMap(([name, value]) => (name === 'timeoutMs' ? [] : `${name} ${value}`.trim()))
+    .join(' ');
+}

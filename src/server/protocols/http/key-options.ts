@@ -1,0 +1,45 @@
+/** Translates the parameters of `/v1/kv` into the fields of operations and queries. */
+import { invalidArgumentError } from '../../../admin/params.ts';
+import type { ParamsOf } from '../../../admin/routes.ts';
+import type { Condition, RevisionFilter } from '../../../kv/contract/operation-and-query-types.ts';
+import { REVISION_BOUNDS, type RevisionFilterFieldName } from '../../../wire/operations/revision-bounds.ts';
+
+export type RevisionBounds = Pick<ParamsOf<'scan'>, RevisionFilterFieldName>;
+
+export function conditionsOf(params: Partial<ParamsOf<'put'>>): Condition[] {
+  const { ifAbsent, ifPresent, ifRevision: modRevision = null, ifVersion: version = null } = params;
+  const conditions: Condition[] = [];
+  if (ifAbsent === true) conditions.push({ type: 'absent' });
+  if (ifPresent === true) conditions.push({ type: 'present' });
+  if (modRevision !== null) conditions.push({ type: 'revision', modRevision });
+  if (version !== null) conditions.push({ type: 'version', version });
+  return conditions;
+}
+
+/** Returns the lease that a put assigns to its key. */
+export function leaseOf({ lease: id, keepLease }: ParamsOf<'put'>): { readonly lease?: bigint | 'keep' } {
+  if (id === undefined) return keepLease ? { lease: 'keep' } : {};
+  if (keepLease) throw invalidArgumentError('lease and keepLease exclude each other');
+  const lease = BigInt(id);
+  if (lease === 0n || BigInt.asIntN(64, lease) !== lease)
+    throw invalidArgumentError(`${lease} is not the id of a lease`);
+  return { lease };
+}
+
+/** Returns the time to live that a write gives to its key. */
+export function ttlOf({ ttlMs }: ParamsOf<'put' | 'increment'>): { readonly ttlMs?: number } {
+  return ttlMs === undefined ? {} : { ttlMs };
+}
+
+export function ttlOrKeepOf(params: ParamsOf<'put'>): { readonly ttlMs?: number | 'keep' } {
+  if (!params.keepTtl) return ttlOf(params);
+  if (params.ttlMs !== undefined) throw invalidArgumentError('ttlMs and keepTtl exclude each other');
+  return { ttlMs: 'keep' };
+}
+
+/** Returns the revision filter of a scan, or undefined if no bound is given. */
+export function revisionFilterOf(bounds: RevisionBounds): RevisionFilter | undefined {
+  if (REVISION_BOUNDS.every((name) => bounds[name] === undefined)) return undefined;
+  const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = bounds;
+  return { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };
+}

@@ -1,0 +1,96 @@
+/** The nodes advertise an address at which nothing listens, so a command reaches only the follower that it is given. */
+import { copyFile, mkdir } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+import { nodeClient } from '../../../src/cli/cluster/node-client.ts';
+import {
+  type Cluster,
+  type LocalNode,
+  NO_SPONTANEOUS_ELECTION,
+  startCluster,
+} from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { quorate } from './cli-process.ts';
+
+const args = ['--advertise', '127.0.0.1:9', '--drills', '--zone', 'a', ...NO_SPONTANEOUS_ELECTION];
+
+async function followerOf(cluster: Cluster): Promise<LocalNode> {
+  await cluster.wholeAgain();
+  return (await cluster.followers())[0] ?? expect.unreachable();
+}
+
+async function run({ client }: LocalNode, line: string, input = ''): Promise<string> {
+  const { code, out, err } = await quorate([...line.split(' '), '--endpoints', client, '--timeout', '30s'], {
+    input,
+  });
+  expect(code, `${line}: ${err}`).toBe(0);
+  return out.trim();
+}
+
+function transfersIn({ log }: LocalNode): readonly unknown[] {
+  return log.filter((line) => line.includes('"operation":"transfer"')).map((line) => JSON.parse(line));
+}
+
+async function expectTransfer(cluster: Cluster, login: string, principal: string): Promise<void> {
+  const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
+  const [before, onLeader] = [transfersIn(follower).length, transfersIn(leader)];
+  const out = await run(follower, `transfer --to ${follower.id} -o json ${login}`.trim());
+  expect(JSON.parse(out)).toMatchObject({ leader: follower.id, previous: leader.id });
+  const record = await waitFor('the audit record', () => transfersIn(follower)[before]);
+  expect(record).toMatchObject({
+    audit: 'admin',
+    principal,
+    address: '127.0.0.1',
+    target: follower.id,
+    outcome: 'applied',
+  });
+  expect(transfersIn(leader)).toEqual(onLeader);
+}
+
+test('without TLS, a follower passes on a transfer in the name of its caller, and only for one with the right', async () => {
+  await using cluster = await startCluster({ args });
+  await expectTransfer(cluster, '', 'address:127.0.0.1');
+  const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
+  for (const user of ['root', 'app']) await run(follower, `access password ${user}`, 'a-password');
+  await run(follower, 'access enable');
+  const as = (user: string) => nodeClient({ endpoints: follower.client, user: `${user}:a-password` });
+  const options = { node: follower.client, timeoutMs: 30_000 };
+  await expect(as('app').call('transfer', {}, options)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+  expect(await as('root').call('transfer', {}, options)).toMatchObject({ previous: leader.id });
+  await expect
+    .poll(() => transfersIn(follower).slice(-2), { timeout: 30_000 })
+    .toMatchObject([
+      { audit: 'rejected', principal: 'user:app' },
+      { audit: 'admin', principal: 'user:root', outcome: 'applied' },
+    ]);
+});
+
+test('with TLS, a follower passes on a transfer for a certificate, a token and a password', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ args, tls: true });
+  const [keys, onlyCa] = [String(cluster.backend.clientKeys), path.join(cluster.backend.folder, 'ca')];
+  await mkdir(onlyCa);
+  await copyFile(path.join(keys, 'ca.crt'), path.join(onlyCa, 'ca.crt'));
+  const node = await followerOf(cluster);
+  await run(node, `access apply - --yes --tls ${keys}`, 'user client all\nuser ann all\nuser bot all');
+  await run(node, `access password ann --tls ${keys}`, 'a-password');
+  const token = await run(node, `access token add bot --tls ${keys}`);
+  await expectTransfer(cluster, `--tls ${keys}`, 'user:client');
+  await expectTransfer(cluster, `--tls ${onlyCa} --access-token ${token}`, 'user:bot');
+  await expectTransfer(cluster, `--tls ${onlyCa} --user ann:a-password`, 'user:ann');
+});
+
+test('changes of members and of the placement, and a drill, reach the leader through a follower', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ args });
+  const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
+  await run(follower, `member remove ${await run(follower, 'member add --peer 127.0.0.1:10')}`);
+  await run(follower, 'placement set --voters a=3');
+  const admin = nodeClient({ endpoints: follower.client });
+  const drill = await admin.call('drill', { fault: 'leader-isolate' }, { node: follower.client });
+  expect(drill.node).toBe(leader.id);
+  await waitFor('the fault', () => leader.log.find((line) => line.includes('a drill begins')));
+});
