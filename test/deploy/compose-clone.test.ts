@@ -12,7 +12,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
-import { parseStatus } from '../../src/health/status.ts';
+import { parseStatus } from '../../src/admin/status.ts';
 import { linesOf, run } from '../support/engine/command.mjs';
 import { LABEL } from '../support/engine/remains.mjs';
 import { findProgram } from '../support/engine/system-packages.mjs';

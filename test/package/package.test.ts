@@ -19,6 +19,7 @@ const SHIPPED = [
   /^dist\/(?:licenses\.txt|bin\/package\.json)$/u,
   /^docs\/[\w./-]+\.(?:md|svg|png)$/u,
   /^(?:cluster|examples)\/[\w./-]+$/u,
+  /^docs\/reference\/openapi\.json$/u,
 ];
 
 let installed: InstalledPackage;

@@ -55,11 +55,14 @@ async function place(): Promise<Place> {
   return { folder, data, client, args: [...args, '--client', client] };
 }
 
-/** Returns the status of a put, or 0 if the connection fails. */
+/**
+ * Returns the status of a put, or 0 if the connection fails. In Node.js 20, the first `fetch` of a process may never
+ * end if the server closes its connection at once.
+ */
 async function put(client: string): Promise<number> {
-  const options = { method: 'PUT', body: 'b', headers: { connection: 'close' } };
-  return await fetch(`http://${client}/v1/kv/a`, options).then(
-    ({ status }) => status,
+  const sent = request(`http://${client}/v1/kv/a`, { method: 'PUT', agent: false }).on('error', () => {});
+  return await once(sent.end('b'), 'response').then(
+    ([response]) => response.resume().statusCode,
     () => 0,
   );
 }
