@@ -39,6 +39,7 @@ test('a node with only the required settings has the documented defaults', () =>
   expect(settings).toEqual({
     id: 'n1',
     dataDir: './n1',
+    standalone: false,
     zone: null,
     clusterName: 'test',
     peers: [
