@@ -4,8 +4,9 @@
 #   docker compose -f compose.five.yaml exec n1 quorate init    # only the first time
 #
 # The console is at http://127.0.0.1:7400/. cluster/README.md says how programs connect.
-x-node: &node
-  build: { context: ., dockerfile: cluster/Dockerfile }
+x-node: &node # n1 builds the image for all nodes.
+  image: quorate
+  pull_policy: never
   restart: unless-stopped
 
 x-settings: &settings
@@ -19,6 +20,7 @@ x-settings: &settings
 services:
   n1:
     <<: *node
+    build: { context: ., dockerfile: cluster/Dockerfile }
     environment: { <<: *settings, QUORATE_ID: n1, QUORATE_ADVERTISE: "127.0.0.1:7400" }
     volumes: [five-n1:/data]
     ports: ["127.0.0.1:7400:7400"]

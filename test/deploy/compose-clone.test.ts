@@ -23,6 +23,7 @@ import { importNpmImage } from './support/npm-image.ts';
 
 const PROJECT = `quorate-${randomBytes(4).toString('hex')}`;
 const BASE_IMAGE = `${PROJECT}-base`;
+const NOT_CLONED = new Set(['.git', 'node_modules', 'dist', 'tmp', 'data']);
 /** The first test also installs the packages and compiles. */
 const BUILD_TIMEOUT_MS = 300_000;
 
@@ -30,9 +31,7 @@ let clone: string;
 
 beforeAll(async () => {
   clone = await mkdtemp(path.join(tmpdir(), `${PROJECT}-`));
-  const filter = (file: string): boolean =>
-    !/^(?:\.git|node_modules|dist|tmp|data)$/u.test(path.relative(ROOT, file));
-  await cp(ROOT, clone, { recursive: true, filter });
+  await cp(ROOT, clone, { recursive: true, filter: (file) => !NOT_CLONED.has(path.relative(ROOT, file)) });
   await importNpmImage(BASE_IMAGE);
 }, BUILD_TIMEOUT_MS);
 
@@ -57,11 +56,9 @@ async function up(file: string, nodes: number): Promise<readonly string[]> {
   const labels = `labels: { ${LABEL}: ${PROJECT} }`;
   const text = file
     .replaceAll(/127\.0\.0\.1:74(\d)0/gu, (_, index) => addresses[Number(index)] ?? '')
+    .replace(/^( +)image: .*$/mu, `$1image: ${PROJECT}\n$1${labels}`)
     // The engine of the tests has no default network.
-    .replace(
-      /^( +)(build: .*) \}$/mu,
-      `$1$2, network: host, args: { BASE_IMAGE: ${BASE_IMAGE} } }\n$1${labels}`,
-    )
+    .replace(/^( +)(build: .*) \}$/mu, `$1$2, network: host, args: { BASE_IMAGE: ${BASE_IMAGE} } }`)
     .replace(/^volumes: .*$/mu, (line) => line.replaceAll('{}', `{ ${labels} }`))
     .concat(`\nnetworks: { default: { ${labels} } }\n`);
   await writeFile(path.join(clone, 'compose.yaml'), text);
@@ -128,7 +125,7 @@ test('the standalone service of cluster/README.md serves without init, and keeps
 }, async () => {
   const [, file = ''] = /```yaml\n([^`]+)```/u.exec(readText('cluster/README.md')) ?? [];
   const addresses = await up(
-    file.replace('image: quorate', 'build: { context: ., dockerfile: cluster/Dockerfile }'),
+    file.replace('image: quorate', '$&\n    build: { context: ., dockerfile: cluster/Dockerfile }'),
     1,
   );
   await untilReady(addresses);
