@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { mkdir, readFile, symlink } from 'node:fs/promises';
+import { mkdir, readFile, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
 
 import { publint } from 'publint';
@@ -26,6 +26,8 @@ let installed: InstalledPackage;
 
 beforeAll(async () => {
   installed = await installPackage();
+  // A dependency of `@grpc/grpc-js` brings the types of Node.js. The tests of types decide whether those are present.
+  await rm(path.join(installed.folder, 'node_modules/@types'), { recursive: true });
 });
 
 afterAll(async () => {

@@ -54,5 +54,5 @@ it('a write to a closed LevelDB database fails, and does not crash the process',
   const error = await new Promise((resolve) => {
     engine.write({ deletes: [], puts: [{ key: bytes('k'), value: bytes('v') }] }, resolve);
   });
-  expect(error).toMatchObject({ message: 'the database is not open' });
+  expect(error).toMatchObject({ code: 'LEVEL_DATABASE_NOT_OPEN' });
 });
