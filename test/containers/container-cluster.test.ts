@@ -143,6 +143,9 @@ test(
     await expect(vitest()).rejects.toThrow('npm install --save-dev testcontainers');
 
     await add('testcontainers');
+    // The nodes run as another user, who must be able to read the image's files.
+    const umask = process.umask(0o077);
+    onTestFinished(() => void process.umask(umask));
     expect(JSON.parse(await vitest())).toMatchObject({ success: true, numPassedTests: 1 });
   },
 );

@@ -1,7 +1,7 @@
 /** Finds the files of this machine that go into images. */
 import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
-import { chmod, copyFile, mkdir } from 'node:fs/promises';
+import { copyFile, mkdir } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -65,13 +65,11 @@ async function libraryFiles(program: string): Promise<ImageFiles> {
   return [...stdout.matchAll(/(\/\S+) \(0x/gu)].map(([, library = '']) => [library, library]);
 }
 
-/** Copies the files below `root`. Every user may read and execute the copies, whatever the umask is. */
+/** Copies the files below `root`. */
 export async function copyFiles(files: ImageFiles, root: string): Promise<void> {
   await mkdir(root, { recursive: true });
   for (const [target, source] of new Map(files)) {
     await mkdir(path.dirname(path.join(root, target)), { recursive: true });
     await copyFile(source, path.join(root, target));
   }
-  const names = readdirSync(root, { recursive: true, encoding: 'utf8' });
-  await Promise.all(['.', ...names].map((name) => chmod(path.join(root, name), 0o755)));
 }

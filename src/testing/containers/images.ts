@@ -14,12 +14,15 @@ import { messageOf } from '../../wire/thrown.ts';
 import { unavailableError } from './docker.ts';
 import type { Engine } from './engine.ts';
 import { copyFiles, findProgram, type ImageFiles, packageFiles, programFiles } from './image-files.ts';
+import { NODE_UID } from './node-command.ts';
 
 /** The base of cluster/Dockerfile. */
 const OFFICIAL_TAG = '24-bookworm-slim';
 /** A cluster needs only nft. The fault matrix also resets connections with ss, and fills disks with fallocate. */
 const TOOLS = { nft: 'nftables', ss: 'iproute2', fallocate: 'util-linux' };
 const HASH_CHARS = 16;
+/** The node's user owns the files, because their modes depend on the umask of this process. */
+const COPY_FILES = `COPY --chown=${NODE_UID}:${NODE_UID} root /`;
 
 /** Returns the name of the base image. Rejects with RESOURCE_UNAVAILABLE if neither way to make it is open. */
 export async function provideBaseImage(engine: Engine): Promise<string> {
@@ -45,7 +48,7 @@ export async function provideBaseImage(engine: Engine): Promise<string> {
   const files = await Promise.all(programs.map(({ name, file }) => programFiles(name, file)));
   // The last step also shows that Node.js runs without other files of this machine.
   const prepare = `fs.mkdirSync('/tmp', { recursive: true }); fs.chmodSync('/tmp', 0o1777); fs.writeFileSync('/etc/passwd', 'root:x:0:0:root:/:/bin/false\\n')`;
-  const steps = ['FROM scratch', 'COPY root /', `RUN ${JSON.stringify(['node', '--eval', prepare])}`];
+  const steps = ['FROM scratch', COPY_FILES, `RUN ${JSON.stringify(['node', '--eval', prepare])}`];
   return await build(engine, local, steps, files.flat());
 }
 
@@ -56,7 +59,7 @@ export async function provideNodeImage(engine: Engine, base: string): Promise<st
   for (const [target, source] of files) hash.update(`\0${target}\0`).update(readFileSync(source));
   const image = `quorate-test:${hash.digest('hex').slice(0, HASH_CHARS)}`;
   if ((await imageId(engine, image)) !== null) return image;
-  const steps = [`FROM ${base}`, 'COPY root /', 'ENTRYPOINT ["node", "/app/dist/bin/quorate.js"]'];
+  const steps = [`FROM ${base}`, COPY_FILES, 'ENTRYPOINT ["node", "/app/dist/bin/quorate.js"]'];
   return await build(engine, image, steps, files);
 }
 
