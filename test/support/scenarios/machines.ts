@@ -132,7 +132,7 @@ export const syncFails: Scenario = {
 export const syncStalls: Scenario = {
   row: 33,
   name: 'a sync of the leader takes 3000 ms',
-  promise: 'no term has two leaders; another node leads and serves within 3000 ms',
+  promise: 'no term has two leaders; another node leads and serves within 2400 ms',
   nodes: 3,
   needs: ['stallSync'],
   minOperations: 40,
@@ -143,9 +143,9 @@ export const syncStalls: Scenario = {
     stage.proveFaults(1);
     // A leader waits three election timeouts for its disk, and then the others need an election.
     stage.measureMs('another node led after', await stage.ledByAnother(sinceMs, leader), {
-      atMost: 5 * E_MS,
+      atMost: 4 * E_MS,
     });
-    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 5 * E_MS });
+    stage.measureMs('writes resumed after', await stage.servedAfter(sinceMs), { atMost: 4 * E_MS });
     await stage.pass(3_000);
     await stage.cluster.heal();
     await stage.pass(1_000);

@@ -11,7 +11,7 @@ export function reportLines(report: Report): string {
   const late = `  timers of this machine were up to ${lateMs} ms late, so each time limit is extended by ${LATE_STEPS * lateMs} ms`;
   const measures = report.measures.map((measure) => `  ${measureText(measure)}`);
   const complaints = faultsIn(report).map((complaint) => `  ✗ ${complaint}`);
-  return [head, counts, service, ...measures, late, ...complaints].join('\n');
+  return [head, counts, service, ...measures, late, ...complaints].join('\n    ');
 }
 
 function verdictOf({ complaints, misses }: Report): string {
