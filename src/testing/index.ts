@@ -8,5 +8,5 @@ export type {
   TestClusterOptions,
   TestNode,
   TestSettings,
-} from './contract.ts';
+} from './cluster/contract.ts';
 export { startTestCluster } from './in-process/start.ts';

@@ -1,5 +1,5 @@
 /** The network, hosts and images of one cluster. `startContainerCluster` and the fault matrix run their nodes on it. */
-import { settleAll } from '../settle-all.ts';
+import { settleAll } from '../cluster/settle-all.ts';
 import { Engine } from './engine.ts';
 import { provideBaseImage, provideNodeImage, pullImage } from './images.ts';
 import { nodeCommand, PEER_PORT } from './node-command.ts';

@@ -2,7 +2,7 @@
 import type * as Testcontainers from 'testcontainers';
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import { settleAll } from '../settle-all.ts';
+import { settleAll } from '../cluster/settle-all.ts';
 
 /** The label of every container, network and volume. Its value is the scope of the cluster. */
 export const LABEL = 'dev.quorate.test';

@@ -2,7 +2,7 @@
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Member, NodeState } from '../backend.ts';
+import type { Member, NodeState } from '../cluster/backend.ts';
 import type { NodeContainer } from './node-container.ts';
 import type { Pod } from './pod.ts';
 

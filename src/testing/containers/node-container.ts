@@ -5,8 +5,8 @@ import type { Readable } from 'node:stream';
 import type { GenericContainer } from 'testcontainers';
 
 import { messageOf } from '../../wire/thrown.ts';
-import type { NodeState } from '../backend.ts';
-import { sleep } from '../sleep.ts';
+import type { NodeState } from '../cluster/backend.ts';
+import { sleep } from '../cluster/sleep.ts';
 import type { Engine, EngineContainer, Mount } from './engine.ts';
 import { DISK, NODE_UID } from './node-command.ts';
 import type { Pod } from './pod.ts';

@@ -1,6 +1,6 @@
 /** All packet filters of a cluster, with the condition and the counters of each link. */
 import { systemClock } from '../../transport/index.ts';
-import type { Hears } from '../backend.ts';
+import type { Hears } from '../cluster/backend.ts';
 import { DROP, NOTHING_COUNTED, PacketFilter, PASS, RESPONSES } from './packet-filter.ts';
 import type { ClientLoss, Condition, Counted } from './packet-filter.ts';
 import type { Pod } from './pod.ts';

@@ -2,11 +2,11 @@
 import { resolveSettings } from '../../server/config/resolve.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import type { Backend } from '../backend.ts';
-import { Cluster } from '../cluster.ts';
-import type { ContainerCluster, ContainerClusterOptions, TestSettings } from '../contract.ts';
-import { checkOptions } from '../options.ts';
-import { settleAll } from '../settle-all.ts';
+import type { Backend } from '../cluster/backend.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import type { ContainerCluster, ContainerClusterOptions, TestSettings } from '../cluster/contract.ts';
+import { checkOptions } from '../cluster/options.ts';
+import { settleAll } from '../cluster/settle-all.ts';
 import { Deployment } from './deployment.ts';
 import { ContainerMember } from './member.ts';
 import { DATA_DIRECTORY, SETTINGS_FILE } from './node-command.ts';

@@ -10,7 +10,7 @@ import type { RunningNode } from '../../server/node/node.ts';
 import { openNode } from '../../server/node/open-node.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
-import type { Member, NodeState } from '../backend.ts';
+import type { Member, NodeState } from '../cluster/backend.ts';
 import { Relay } from './relay.ts';
 
 /** The heap belongs to the test, so the nodes do not watch it. The heap meter would also set flags of V8. */

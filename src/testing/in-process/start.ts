@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { resolveForMachine } from '../../server/config/machine-memory.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import type { Backend, Hears } from '../backend.ts';
-import { Cluster } from '../cluster.ts';
-import type { TestCluster, TestClusterOptions, TestSettings } from '../contract.ts';
-import { checkOptions, type CheckedOptions } from '../options.ts';
-import { settleAll } from '../settle-all.ts';
+import type { Backend, Hears } from '../cluster/backend.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import type { TestCluster, TestClusterOptions, TestSettings } from '../cluster/contract.ts';
+import { checkOptions, type CheckedOptions } from '../cluster/options.ts';
+import { settleAll } from '../cluster/settle-all.ts';
 import { LocalMember } from './member.ts';
 
 /**

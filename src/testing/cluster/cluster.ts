@@ -1,7 +1,7 @@
 /** Starts the nodes of a test cluster, finds their leader, and applies faults. */
 import { inspect } from 'node:util';
-import { systemClock } from '../transport/index.ts';
-import { QuorateError } from '../wire/errors.ts';
+import { systemClock } from '../../transport/index.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Backend, Hears, Member, NodeState } from './backend.ts';
 import type { TestCluster, TestNode } from './contract.ts';
 import { settleAll } from './settle-all.ts';

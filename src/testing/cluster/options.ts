@@ -1,6 +1,6 @@
 /** Checks the options of a test cluster. The table of settings checks the values in `settings`. */
 import { inspect } from 'node:util';
-import { QuorateError } from '../wire/errors.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import {
   type ContainerClusterOptions,
   RESERVED_SETTINGS,

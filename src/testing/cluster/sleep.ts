@@ -1,4 +1,4 @@
-import { systemClock } from '../transport/index.ts';
+import { systemClock } from '../../transport/index.ts';
 
 /** Waits in real time, even if the test uses fake timers. */
 export function sleep(ms: number): Promise<void> {

@@ -1,5 +1,5 @@
 /** The public types of `quorate/testing`. */
-import type { NodeSettingOptions } from '../server/config/setting-options.ts';
+import type { NodeSettingOptions } from '../../server/config/setting-options.ts';
 
 /** The settings that a test cluster chooses itself. */
 export const RESERVED_SETTINGS = [

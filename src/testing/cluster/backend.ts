@@ -1,5 +1,5 @@
 /** What a `Cluster` needs from the place where its nodes run: this process, or containers. */
-import type { QuorateError } from '../wire/errors.ts';
+import type { QuorateError } from '../../wire/errors.ts';
 
 export type NodeState = 'running' | 'paused' | 'down';
 
