@@ -23,7 +23,3 @@ export function parseChecksummedJson(record: Uint8Array): JsonObject | null {
 export function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
-
-export function isHexId(value: unknown): value is string {
-  return typeof value === 'string' && /^[0-9a-f]{32}$/u.test(value);
-}

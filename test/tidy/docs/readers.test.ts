@@ -24,7 +24,7 @@ test('docs/README.md lists every page for users, and CONTRIBUTING.md every other
 });
 
 test('no page for users refers to the internals, to our tests, or to how it is generated', () => {
-  expect(findInUserPages(/internals\/\S+|\btest\/\S+\.ts|page is generated/gu)).toEqual([]);
+  expect(findInUserPages(/internals\/\S+|\btest\/\S+\.ts|(?:is|are) generated/gu)).toEqual([]);
 });
 
 test('the pages use only client certificates that the installation makes', () => {
