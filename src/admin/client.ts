@@ -264,7 +264,7 @@ class IdleLimit {
   constructor(timeoutMs: number, caller: AbortSignal | undefined) {
     this.#timeoutMs = timeoutMs;
     this.#caller = caller;
-    // An archive makes all its downloads with one signal, so nothing may stay attached to that.
+    // This listener must be removed at the end, because the log archiver reuses one signal for all downloads.
     caller?.addEventListener('abort', this.#abort);
     this.restart();
   }

@@ -28,7 +28,7 @@ export const errorSchema = fields({
 
 const NO_ANSWER = ['unreachable', 'late', 'malformed'] as const;
 
-/** Returns why the client has no answer of a node; null if the error is such an answer, or a refusal by TLS. */
+/** Returns why a request got no valid response. Returns null if a node sent the error, or TLS refused the connection. */
 export function whyNoAnswer({ details }: QuorateError): (typeof NO_ANSWER)[number] | null {
   return NO_ANSWER.find((reason) => reason === details.reason) ?? null;
 }

@@ -6,7 +6,7 @@ import { QuorateError } from '../wire/errors.ts';
 
 export const MAX_TIMEOUT_MS = 60_000;
 
-/** Each schema describes the value of a parameter, and not its text. */
+/** The schemas of parameters, by name. Each checks the parsed value: the number 5 for `?limit=5`. */
 export type ParamSchemas = Readonly<Record<string, v.GenericSchema & { readonly wrapped?: v.GenericSchema }>>;
 export type ParamsInput<Schemas extends ParamSchemas> = v.InferInput<v.ObjectSchema<Schemas, undefined>>;
 export type ParamsOutput<Schemas extends ParamSchemas> = v.InferOutput<v.ObjectSchema<Schemas, undefined>>;

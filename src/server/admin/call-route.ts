@@ -40,7 +40,10 @@ export async function callRoute(
   return await admin.runAudited(caller, operationOf(route, query), target, run);
 }
 
-/** Throws PERMISSION_DENIED. The port has checked the login, and the event loop checks the rights to keys. */
+/**
+ * Throws PERMISSION_DENIED if the caller lacks the route's right. Logins and rights to keys are not checked here: the
+ * listener has checked the login, and the event loop checks the keys.
+ */
 export function requireRight(
   route: Route,
   query: URLSearchParams,

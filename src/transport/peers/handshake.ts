@@ -22,7 +22,8 @@
  *   | the peer is a member but has no cluster id yet                        | accept             |
  *   | the peer has a cluster id, and we have none                           | accept             |
  *
- * A peer that gets MEMBER_RUNNING must ask to join (join-requester.ts). A member without a cluster id has missed
+ * In a handshake, MEMBER_RUNNING means that the peer is not known as a member; no second process need be running.
+ * A peer that gets this code must ask to join (join-requester.ts). A member without a cluster id has missed
  * the cluster's founding record, and is sent the record again (server/cluster/founding/bootstrap.ts). In the last row the
  * decision is left to the peer, which refuses us if we are not a member of its cluster.
  *
