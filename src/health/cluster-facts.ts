@@ -109,6 +109,6 @@ export function rejectionBetween(
   const of = (id: string, peer: string): NodeStatus['rejectedPeers'] =>
     responding.find((node) => node.id === id)?.status.rejectedPeers.filter((each) => each.peer === peer) ??
     [];
-  // A node that gets MEMBER_RUNNING asks to join by itself.
-  return [...of(one, other), ...of(other, one)].find(({ code }) => code !== 'MEMBER_RUNNING')?.message;
+  // A node that gets MEMBER_UNKNOWN asks to join by itself.
+  return [...of(one, other), ...of(other, one)].find(({ code }) => code !== 'MEMBER_UNKNOWN')?.message;
 }

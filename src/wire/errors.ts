@@ -62,6 +62,7 @@ export const ERROR_CODES = {
   HISTORY_FORKED: { retryable: false, outcome: 'not-applied' },
   WRONG_NODE: { retryable: false, outcome: 'not-applied' },
   MEMBER_RUNNING: { retryable: false, outcome: 'not-applied' },
+  MEMBER_UNKNOWN: { retryable: false, outcome: 'not-applied' },
   MEMBER_REPLACED: { retryable: false, outcome: 'not-applied' },
   PROTOCOL_MISMATCH: { retryable: false, outcome: 'not-applied' },
   CONFIG_INVALID: { retryable: false, outcome: 'not-applied' },
@@ -141,6 +142,8 @@ export const ERROR_MEANINGS = {
   HISTORY_FORKED: 'Two histories exist under one cluster id, because data was replaced by an older copy.',
   WRONG_NODE: 'The node at this address has another id than expected.',
   MEMBER_RUNNING: 'Another process is already running as this member, using another data directory.',
+  MEMBER_UNKNOWN:
+    'A peer does not know this node, with its data directory, as a member; the node asks to join.',
   MEMBER_REPLACED: 'This data directory was replaced as a member; its node asks to join again.',
   PROTOCOL_MISMATCH:
     'The two sides have no protocol version in common, or an operation needs a higher feature level.',

@@ -484,7 +484,7 @@ export class Peers {
     if (warning.kind !== 'settings') this.#setLinkFailure(warning.peer, warning.message);
     // The other cluster may be the successor of this one, which only its response to a join request tells.
     if (warning.code === 'WRONG_CLUSTER') this.#joinScheduler.requestNow();
-    if (warning.code !== 'MEMBER_RUNNING') return this.#recentEvents.linkWarning(warning);
+    if (warning.code !== 'MEMBER_UNKNOWN') return this.#recentEvents.linkWarning(warning);
     // This node and the peer disagree about which incarnations are members. Fetching the current membership resolves
     // that, so no warning is logged.
     this.#joinScheduler.requestNow();

@@ -4,17 +4,17 @@
  *
  *   | condition                                                             | decision           |
  *   |-----------------------------------------------------------------------|--------------------|
- *   | nothing shows that the peer's certificate is a node's                 | MEMBER_RUNNING     |
+ *   | nothing shows that the peer's certificate is a node's                 | MEMBER_UNKNOWN     |
  *   | the nodes support no common feature level (protocol version)          | PROTOCOL_MISMATCH  |
  *   | the cluster names differ, or both have a cluster id and these differ  | WRONG_CLUSTER      |
  *   | the peer's node id differs from the id in its certificate             | WRONG_NODE         |
  *   | the peer has our own node id                                          | WRONG_NODE         |
  *   | the peer meant to reach a different node                              | WRONG_NODE         |
  *   | we meant to reach a different node                                    | WRONG_NODE         |
- *   | only the peer has a cluster, and it is not in our list of peers       | MEMBER_RUNNING     |
+ *   | only the peer has a cluster, and it is not in our list of peers       | MEMBER_UNKNOWN     |
  *   | we have no cluster yet, and the peer is not in our list of peers      | WRONG_NODE         |
  *   | the peer connected to us, although the smaller node id must connect   | PROTOCOL_MISMATCH  |
- *   | the peer, with its current data directory, is not a cluster member    | MEMBER_RUNNING     |
+ *   | the peer, with its current data directory, is not a cluster member    | MEMBER_UNKNOWN     |
  *   | the peer does not support our cluster's feature level                 | PROTOCOL_MISMATCH  |
  *   | neither node has a cluster yet, and their lists of voters differ      | WRONG_CLUSTER      |
  *   | a setting differs that must be equal                                  | CONFIG_INVALID     |
@@ -22,8 +22,7 @@
  *   | the peer is a member but has no cluster id yet                        | accept             |
  *   | the peer has a cluster id, and we have none                           | accept             |
  *
- * In a handshake, MEMBER_RUNNING means that the peer is not known as a member; no second process need be running.
- * A peer that gets this code must ask to join (join-requester.ts). A member without a cluster id has missed
+ * A peer that gets MEMBER_UNKNOWN must ask to join (join-requester.ts). A member without a cluster id has missed
  * the cluster's founding record, and is sent the record again (server/cluster/founding/bootstrap.ts). In the last row the
  * decision is left to the peer, which refuses us if we are not a member of its cluster.
  *
@@ -98,7 +97,7 @@ export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'maxReq
 /** A member gets this from a node that has missed its joining. The code makes both ask for the membership. */
 const STRANGER_REJECTION: HandshakeRejected = {
   accept: false,
-  code: 'MEMBER_RUNNING',
+  code: 'MEMBER_UNKNOWN',
   message: 'the name in the certificate is not that of a known member',
 };
 
@@ -270,7 +269,7 @@ function checkPeerIsMember(own: HandshakeContext, other: PeerHello): HandshakeRe
 function notMemberRejection(nodeId: string, clusterName: string): HandshakeRejected {
   const message = `${nodeId} with its data directory is not a member of cluster "${clusterName}" and has to ask to join`;
   // The message gives the operator no advice, because the refused node asks to join automatically.
-  return { accept: false, code: 'MEMBER_RUNNING', message };
+  return { accept: false, code: 'MEMBER_UNKNOWN', message };
 }
 
 function checkEqualSettings(self: PeerIdentity, other: PeerHello): HandshakeRejected | null {

@@ -71,6 +71,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   HISTORY_FORKED: 'test/unit/client/engine-histories.test.ts',
   WRONG_NODE: 'test/process/cli/start.test.ts',
   MEMBER_RUNNING: 'test/unit/server/cluster/join-scheduler.test.ts',
+  MEMBER_UNKNOWN: 'test/unit/transport/handshake.test.ts',
   MEMBER_REPLACED: 'test/unit/server/cluster/cluster-members.test.ts',
   CONFIG_INVALID: 'test/process/cli/start.test.ts',
   RESOURCE_UNAVAILABLE: 'test/process/node/surroundings.test.ts',

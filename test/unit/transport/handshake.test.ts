@@ -62,7 +62,7 @@ const ROWS: readonly Row[] = [
     other: "has a certificate that may be a client's, and learns nothing else",
     own: { certified: 'n1', isStranger: true },
     says: { clusterName: 'other' },
-    decision: 'MEMBER_RUNNING',
+    decision: 'MEMBER_UNKNOWN',
   },
   { other: 'has the certificate of nobody', own: { certified: '' }, decision: 'WRONG_NODE' },
   { other: 'has our id and another directory', says: { nodeId: 'n2' }, decision: 'WRONG_NODE' },
@@ -76,13 +76,13 @@ const ROWS: readonly Row[] = [
     other: 'was wiped: fresh, under a known id',
     own: member,
     says: { incarnation: incarnationOf('n1', 1) },
-    decision: 'MEMBER_RUNNING',
+    decision: 'MEMBER_UNKNOWN',
   },
   {
     other: 'has the cluster, but in another directory',
     own: member,
     says: { ...ofOurs, incarnation: incarnationOf('n1', 1) },
-    decision: 'MEMBER_RUNNING',
+    decision: 'MEMBER_UNKNOWN',
   },
   {
     other: 'has slower heartbeats',
@@ -117,12 +117,12 @@ test('a rejection names both sides and the next step', () => {
   });
 });
 
-test('a peer with a known name but a different data directory is refused with MEMBER_RUNNING', () => {
+test('a peer with a known name but a different data directory is refused with MEMBER_UNKNOWN', () => {
   const side: HandshakeContext = { self: identity('n2'), genesis: genesisOf(1), dialled: null };
   const verdict = checkHello(side, hello('n1', 'n2', { incarnation: incarnationOf('n1', 1) }));
   expect(verdict).toEqual({
     accept: false,
-    code: 'MEMBER_RUNNING',
+    code: 'MEMBER_UNKNOWN',
     message: expect.stringContaining('n1 with its data directory is not a member of cluster'),
   });
 });

@@ -32,13 +32,13 @@ const CASES: readonly Case[] = [
   { what: 'the address of another node', code: 'WRONG_NODE', n2: { self: { nodeId: 'n3' } } },
   {
     what: 'a wiped directory that dials',
-    code: 'MEMBER_RUNNING',
+    code: 'MEMBER_UNKNOWN',
     n1: { self: wiped('n1') },
     n2: { genesis: genesisOf(1) },
   },
   {
     what: 'a wiped directory that is dialled',
-    code: 'MEMBER_RUNNING',
+    code: 'MEMBER_UNKNOWN',
     n1: { genesis: genesisOf(1) },
     n2: { self: wiped('n2') },
   },
@@ -118,7 +118,7 @@ test('once a node has a genesis, it closes its links to non-members only, and se
   await until('the end of one link', () => n3.told.includes('down n1 rejected'));
   expect(n1.told.filter((each) => each.startsWith('down'))).toEqual(['down n3 rejected']);
   expect(n1.links.isUp('n2')).toBe(true);
-  expect(n3.warnings[0]).toMatchObject({ kind: 'rejectedByPeer', peer: 'n1', code: 'MEMBER_RUNNING' });
+  expect(n3.warnings[0]).toMatchObject({ kind: 'rejectedByPeer', peer: 'n1', code: 'MEMBER_UNKNOWN' });
 
   using late = await FakePeer.open(n2);
   n2.links.setGenesis(genesisOf(1));

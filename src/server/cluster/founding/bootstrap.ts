@@ -350,7 +350,7 @@ function checkGenesisMatchesSelf(
   if (names(self) && sender !== undefined && names(sender)) return null;
   const unlisted = names(self) ? 'its sender' : self.nodeId;
   return {
-    code: 'MEMBER_RUNNING',
+    code: 'MEMBER_UNKNOWN',
     message: `cluster ${genesis.clusterId} was founded with another data directory of ${unlisted}`,
   };
 }

@@ -146,8 +146,8 @@ describe('the bootstrap of a node', () => {
   });
 
   test.each<[string, Genesis, string]>([
-    ['another incarnation of this node', named('b', 'new'), 'MEMBER_RUNNING'],
-    ['another incarnation of the sender', named('a', 'new'), 'MEMBER_RUNNING'],
+    ['another incarnation of this node', named('b', 'new'), 'MEMBER_UNKNOWN'],
+    ['another incarnation of the sender', named('a', 'new'), 'MEMBER_UNKNOWN'],
     ['another cluster name', { ...genesis, clusterName: 'other' }, 'WRONG_CLUSTER'],
     ['fewer voters', { ...genesis, voters: genesis.voters.slice(0, 2) }, 'WRONG_CLUSTER'],
     [

@@ -112,7 +112,7 @@ test.each([
     world.settle();
     for (const place of wiped) expect(world.place(place).disk.genesis).toBe(null);
     for (const place of left) expect(world.place(place).disk.genesis?.clusterId).toBe(before);
-    expect(new Set(world.rejections)).toEqual(new Set(['MEMBER_RUNNING']));
+    expect(new Set(world.rejections)).toEqual(new Set(['MEMBER_UNKNOWN']));
   }
 });
 
@@ -157,7 +157,7 @@ test('if the first node is wiped after a peer stored the genesis record, the oth
   wipe(world, 'a');
   world.settle();
   expect(clusterIds(world)).toEqual([null, drawn, drawn]);
-  expect(world.rejections).toContain('MEMBER_RUNNING');
+  expect(world.rejections).toContain('MEMBER_UNKNOWN');
 });
 
 test('a member that missed the genesis record gets it from another member while the first node is down', () => {
