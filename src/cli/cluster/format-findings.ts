@@ -20,14 +20,20 @@ export function formatFindings(findings: readonly Finding[], color: boolean): re
 /** The flags that choose the cluster. Tokens and passwords are never printed. */
 const CONNECTION_FLAGS = ['context', 'endpoints', 'tls'];
 
-/** Adds the flags with which `source` has reached the cluster to the commands, so that they reach the same one. */
-export function withConnectionFlags(findings: readonly Finding[], source: Command): readonly Finding[] {
+/** Returns the flags with which `source` has reached the cluster, each after a space. */
+export function connectionFlagsOf(source: Command): string {
   const flags = CONNECTION_FLAGS.filter((name) => source.getOptionValueSource(name) === 'cli').map(
     (name) => ` --${name} ${shellQuote(String(source.getOptionValue(name)).replace(/\/\/[^/]*@/u, '//'))}`,
   );
+  return flags.join('');
+}
+
+/** Adds the connection flags of `source` to the commands, so that they reach the same cluster. */
+export function withConnectionFlags(findings: readonly Finding[], source: Command): readonly Finding[] {
+  const flags = connectionFlagsOf(source);
   return findings.map((finding) => {
     const { command } = finding;
     const connects = command?.startsWith('quorate ') === true && !/--help|--version/u.test(command);
-    return connects ? { ...finding, command: withFlags(command, flags.join('')) } : finding;
+    return connects ? { ...finding, command: withFlags(command, flags) } : finding;
   });
 }

@@ -52,8 +52,9 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
     .action(async (flags: RecoverFlags) => {
       const { connection, out } = readClientFlags(command, io);
       const { runRecover } = await import('./recover.ts');
+      const { connectionFlagsOf } = await import('../cluster/format-findings.ts');
       await runRecover(
-        { connection, out, io },
+        { connection, connectionFlags: connectionFlagsOf(command), out, io },
         {
           isDryRun: flags.dryRun === true,
           acceptsLoss: flags.acceptLoss === true,

@@ -15,12 +15,14 @@ import { printAssessment, printResult } from './print-recovery.ts';
 
 interface RecoverContext {
   readonly connection: ConnectionSettings;
+  /** For the command that a dry run prints, which must reach the same cluster. */
+  readonly connectionFlags: string;
   readonly out: Output;
   readonly io: Io;
 }
 
 export async function runRecover(
-  { connection, out, io }: RecoverContext,
+  { connection, connectionFlags, out, io }: RecoverContext,
   options: Omit<RecoveryOptions, 'endpoints'>,
 ): Promise<void> {
   const endpoints = parseEndpoints(connection.endpoints).map(formatEndpoint);
@@ -39,7 +41,7 @@ export async function runRecover(
       progress: (text) => void io.stderr.write(`${text}\n`),
     },
   );
-  await printResult(out, result, before, Date.now());
+  await printResult({ out, connectionFlags }, result, before, Date.now());
 }
 
 /** Sends one step to a node. Resolves with null if no node answers there. */

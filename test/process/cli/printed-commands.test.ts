@@ -99,7 +99,11 @@ test('for every problem that prevents a node from joining, the printed command r
   await Promise.all(lost.map(({ dataDir }) => rm(dataDir, { recursive: true })));
   for (const node of cluster.nodes) node.launch(argsOf(node));
   expect(await shell.type(await printed(n4, /(quorate recover --dry-run)/u))).not.toBe('');
-  await shell.type('quorate recover --accept-loss');
+  const endpoints = `--endpoints ${cluster.nodes.map(({ client }) => client).join()}`;
+  const dryRun = await shell.type(`quorate recover --dry-run ${endpoints}`);
+  const [recover = ''] = /quorate recover .*(?= founds a successor)/u.exec(dryRun) ?? [];
+  expect(recover).toContain(endpoints);
+  await shell.type(recover);
   await Promise.all(cluster.nodes.map((node) => node.ready()));
   expect(await shell.type('quorate get kept')).toBe('through all of it');
   await shell.type('quorate status --check');
