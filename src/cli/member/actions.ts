@@ -1,14 +1,13 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
 import { setTimeout as wait } from 'node:timers/promises';
 import { type ArgumentsOf, isPassing } from '../../admin/client.ts';
-import { withOutcome } from '../../admin/failures.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, hasTlsScheme, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import { awaitedMembersOf, currentMembers, currentPlacement } from '../../health/report.ts';
+import { awaitedMembersOf, currentMembers, currentPlacement, statusesOf } from '../../health/report.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { MemberStatus } from '../../admin/status.ts';
 import { nodeClient } from '../cluster/node-client.ts';
@@ -125,6 +124,15 @@ export async function changeMembers(
     if (message !== lastReason) printNotice(`waiting: ${message}`, 'progress');
     lastReason = message;
   };
+  const finish = async (report: ClusterReport, members: readonly MemberStatus[]): Promise<void> => {
+    const voters = countVoters(members);
+    if (
+      !canFillPlacement(report, members) &&
+      toleratedFailures(voters) < toleratedFailures(votersBefore ?? voters)
+    )
+      printNotice(faultToleranceWarning(voters), 'warning');
+    await printChangeResult(out, members, change);
+  };
   let timeout = AbortSignal.timeout(timeoutMs);
   for (;;) {
     try {
@@ -132,17 +140,18 @@ export async function changeMembers(
       known = { ...connection, endpoints: urlWithReachableNodes(connection, report) };
       const members = currentMembers(report);
       const isHere = members.some(({ id }) => id === change.id);
-      const voters = members.filter(({ role }) => role === 'voter').length;
-      votersBefore ??= voters;
-      if (acceptedAt !== null && isChangeComplete(report, change)) {
-        if (!canFillPlacement(report) && toleratedFailures(voters) < toleratedFailures(votersBefore))
-          printNotice(faultToleranceWarning(voters), 'warning');
-        return await printChangeResult(out, members, change);
-      }
+      votersBefore ??= countVoters(members);
+      if (acceptedAt !== null && isChangeComplete(report, change)) return await finish(report, members);
       if (acceptedAt !== null && change.type === 'add' && !isHere && Date.now() - acceptedAt > JOIN_WAIT_MS)
         return await printJoinInstructions(out, members, change.id);
       const admin = clusterClient({ connection: known, timeoutMs }, report);
       await admin.call('changeMembers', paramsOf(change), { retryForMs: timeoutMs, onRetry });
+      // A removed node cannot confirm its removal, so the response has to do if no other node answers.
+      if (change.type === 'remove' && statusesOf(report.nodes).every(({ id }) => id === change.id))
+        return await finish(
+          report,
+          members.filter(({ id }) => id !== change.id),
+        );
       if (acceptedAt === null && change.type === 'add' && !isChangeComplete(report, change))
         printNotice(JOINING_NOTICE.replaceAll('ID', change.id), 'progress');
       acceptedAt ??= Date.now();
@@ -153,7 +162,7 @@ export async function changeMembers(
       if (!QuorateError.is(error)) throw error;
       // The client has repeated the request already, and a further call would not know that it may be applied.
       if (timeout.aborted || !isPassing(error) || error.outcome === 'unknown')
-        throw acceptedAt === null ? error : withOutcome(error, 'applied');
+        throw acceptedAt === null ? error : errorAfterCommit(error);
       onRetry(error);
     }
     await wait(POLL_INTERVAL_MS);
@@ -191,6 +200,10 @@ function paramsOf(change: MemberChange | CommittedChange): ArgumentsOf<'changeMe
   };
 }
 
+function countVoters(members: readonly MemberStatus[]): number {
+  return members.filter(({ role }) => role === 'voter').length;
+}
+
 /** The number of voters that may fail while the others are still a majority. */
 function toleratedFailures(voters: number): number {
   return Math.floor((voters - 1) / 2);
@@ -210,6 +223,10 @@ function urlWithReachableNodes({ endpoints }: ConnectionSettings, { nodes }: Clu
   const given = parseEndpoints(endpoints).map(formatEndpoint);
   const found = nodes.flatMap(({ client, status }) => (status === null ? [] : [client]));
   return `${hasTlsScheme(endpoints) ? 'quorates' : 'quorate'}://${[...new Set([...given, ...found])].join()}`;
+}
+
+function errorAfterCommit({ code, message, details }: QuorateError): QuorateError {
+  return new QuorateError(code, `the change is committed, but ${message}`, { outcome: 'applied', details });
 }
 
 function unreachableMemberError({ id, peer, role }: MemberStatus): QuorateError {
@@ -267,8 +284,8 @@ function isChangeComplete(report: ClusterReport, { type, id }: MemberChange): bo
 }
 
 /** Whether there is a placement, and connected replicas can take all votes that it lacks. */
-function canFillPlacement(report: ClusterReport): boolean {
-  const usable = currentMembers(report).filter(({ role, linked }) => role === 'voter' || linked);
+function canFillPlacement(report: ClusterReport, members: readonly MemberStatus[]): boolean {
+  const usable = members.filter(({ role, linked }) => role === 'voter' || linked);
   const counts = currentPlacement(report)?.voters;
   return (
     counts?.every(({ zone, count }) => usable.filter((each) => each.zone === zone).length >= count) ?? false

@@ -94,3 +94,14 @@ test('changes of members and of the placement, and a drill, reach the leader thr
   expect(drill.node).toBe(leader.id);
   await waitFor('the fault', () => leader.log.find((line) => line.includes('a drill begins')));
 });
+
+test('with only a follower in reach, drill refuses to begin, and member remove can remove that follower', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ args });
+  const follower = await followerOf(cluster);
+  const drill = await quorate(['drill', 'leader-pause', '--endpoints', follower.client]);
+  expect(drill.err).toMatch(/^error\[DRILL_REJECTED\].* is not reachable from here/u);
+  const others = cluster.nodes.flatMap(({ id }) => (id === follower.id ? [] : id));
+  expect(await run(follower, `member remove ${follower.id}`)).toBe(others.join());
+});

@@ -170,3 +170,15 @@ test('the command does not wait forever for a new node that is unreachable', asy
     details: { hint: expect.stringContaining('quorate member remove n2') },
   });
 });
+
+test('member add says that its change is committed if the cluster stops answering afterwards', async () => {
+  const n1 = await Leader.open('n1');
+  n1.hears = () => {
+    n1.end();
+    return null;
+  };
+  await expect(change('add', 'n2', n1, 1_000)).rejects.toMatchObject({
+    outcome: 'applied',
+    message: expect.stringContaining('the change is committed, but no node answers'),
+  });
+});
