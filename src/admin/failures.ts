@@ -14,7 +14,7 @@ export const errorSchema = fields({
   code: v.custom<ErrorCode>((code) => typeof code === 'string' && isErrorCode(code)),
   message: v.string(),
   /** Missing if the port has refused the request before any handler ran. */
-  outcome: v.optional(v.picklist(['applied', 'not-applied', 'unknown']), 'not-applied'),
+  outcome: v.optional(v.picklist(['applied', 'not-applied', 'unknown'])),
   retryable: v.optional(v.boolean()),
   details: v.optional(
     fields({
@@ -57,8 +57,12 @@ export function malformedError(node: string, cause: unknown): QuorateError {
 /** Returns the error in a response whose status is not 200. */
 export function responseError(status: number, body: string): QuorateError {
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), errorSchema), body);
-  if (parsed.success) return new QuorateError(parsed.output.code, parsed.output.message, parsed.output);
   // A proxy answers 502 or 504 if it has passed the request on and has lost the response.
+  const mayBeFromProxy = status === 502 || status === 504;
+  if (parsed.success) {
+    const { code, message, details, outcome = mayBeFromProxy ? 'unknown' : 'not-applied' } = parsed.output;
+    return new QuorateError(code, message, { outcome, details });
+  }
   return new QuorateError('UNAVAILABLE', `the node returned HTTP ${status}: ${body.trim()}`, {
     outcome: status >= 500 ? 'unknown' : 'not-applied',
     details:

@@ -28,6 +28,8 @@ export interface Route<Schemas extends ParamSchemas = ParamSchemas> {
   readonly isRaw?: true;
   /** The console of another member may send it, although it needs the header of administrative requests. */
   readonly isForConsole?: true;
+  /** Whether a request changes nothing, although it is neither a GET nor a dry run. @default false */
+  isReadOnly?(params: Partial<ParamsOutput<Schemas>>): boolean;
   /** Whether a change may be sent again while its outcome is unknown. @default false */
   isRepeatable?(params: Partial<ParamsOutput<Schemas>>): boolean;
   /** Tells an operator how to find out an unknown outcome. */
@@ -69,6 +71,7 @@ export function groupOf({ method, right }: Route): RouteGroup {
   return right === 'none' ? 'Health' : 'Observe';
 }
 
-export function isChange({ method }: Route, params: object): boolean {
-  return method !== 'GET' && !('dryRun' in params && params.dryRun === true);
+export function isChange(row: Route, params: object): boolean {
+  if (row.method === 'GET' || row.isReadOnly?.(params) === true) return false;
+  return !('dryRun' in params && params.dryRun === true);
 }

@@ -301,7 +301,9 @@ export const ROUTES = {
     params: { step: text('the name of the step'), request: text('its arguments, as JSON') },
     response: survivorReportSchema,
     operation: (query) => (query.get('step') === 'survey' ? 'survey' : 'recover'),
-    auditTarget: ({ step }) => (step === 'survey' ? null : step),
+    isReadOnly: ({ step }) => step === 'survey',
+    unknownHint: 'repeat recover: it finishes what has begun',
+    auditTarget: ({ step }) => step,
   }),
   import: route({
     method: 'POST',

@@ -26,6 +26,7 @@ test.for<readonly [string, Reaction]>([
   ['silence', () => {}],
   ['half a response', (response) => response.write('{"lea', () => response.destroy())],
   ["a proxy's error page", (response) => response.writeHead(504).end('Gateway Timeout')],
+  ["a proxy's error in JSON", (response) => response.writeHead(504).end('{"code":"TIMEOUT","message":""}')],
   ['a response of another shape', (response) => response.end('{}')],
 ])('after %s, a transfer has the outcome unknown, and is not repeated', async ([, reaction]) => {
   const reactions = [reaction, deny];
@@ -46,10 +47,13 @@ test('the outcome stays unknown if the repetition of a change is refused', async
 });
 
 test('a read, a dry run and a change without a connection have changed nothing', async () => {
-  const node = await serve([hangUp, hangUp]);
+  const node = await serve([hangUp, hangUp, hangUp]);
   const [closed = ''] = await freeAddresses(1);
   const failure = { code: 'UNAVAILABLE', outcome: 'not-applied' };
   await expect(admin.call('members', {}, { node })).rejects.toMatchObject(failure);
   await expect(admin.call('place', { voters: 'a=1', dryRun: true }, { node })).rejects.toMatchObject(failure);
+  await expect(admin.call('recover', { step: 'survey', request: '{}' }, { node })).rejects.toMatchObject(
+    failure,
+  );
   await expect(admin.call('transfer', {}, { node: closed })).rejects.toMatchObject(failure);
 });
