@@ -51,6 +51,8 @@ export interface AdminClientOptions {
   readonly cluster?: ClusterNodes;
   /** The time for one attempt. @default DEFAULT_TIMEOUT_MS */
   readonly timeoutMs?: number;
+  /** Called before each request that may change something, with the `unknownHint` of its route. */
+  readonly onChange?: (unknownHint: string | undefined) => void;
 }
 
 export interface CallOptions {
@@ -80,12 +82,14 @@ export class AdminClient {
   readonly #send: SendRequest;
   readonly #cluster: ClusterNodes | undefined;
   readonly #timeoutMs: number;
+  readonly #onChange: AdminClientOptions['onChange'];
   /** The node that this client chose last, unless a request has failed since. */
   #responder: string | null = null;
 
-  constructor({ send, cluster, timeoutMs = DEFAULT_TIMEOUT_MS }: AdminClientOptions) {
+  constructor({ send, cluster, timeoutMs = DEFAULT_TIMEOUT_MS, onChange }: AdminClientOptions) {
     this.#send = send;
     this.#cluster = cluster;
+    this.#onChange = onChange;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -201,6 +205,7 @@ export class AdminClient {
     const timed = isTimed ? { timeoutMs: Math.min(Math.ceil(timeoutMs), MAX_TIMEOUT_MS), ...params } : params;
     const timeout = AbortSignal.timeout(Math.ceil(timeoutMs) + (isTimed ? RESPONSE_MARGIN_MS : 0));
     const end = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
+    if (isChange(route, params)) this.#onChange?.(route.unknownHint);
     try {
       const text = await readText(await this.#open(route, timed, { node, body, signal: end }));
       return parseResponse(route, node, text);

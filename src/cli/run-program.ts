@@ -4,6 +4,7 @@ import { QuorateError } from '../wire/errors.ts';
 import { withClient } from './command/client-flags.ts';
 import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
 import { formatError, hasColor, toQuorateError } from './terminal/format-error.ts';
+import { reportInterruptedChange } from './terminal/interrupted-change.ts';
 import type { Io } from './terminal/io.ts';
 import { stdoutClosed, StopSignals } from './terminal/stop-signals.ts';
 import { configureCommander, rewriteHelpCommand, toUsageError } from './command/commander-setup.ts';
@@ -29,6 +30,11 @@ export async function runProgram(addCommands: AddCommands, argv: readonly string
     code = ended;
   });
   if (argv.includes('--all')) restoreFullHelp(program);
+  const printError = (error: QuorateError): void =>
+    void io.stderr.write(
+      formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env), findClusterFlags(argv)),
+    );
+  const stopReporting = reportInterruptedChange(printError);
   try {
     await program.parseAsync(rewriteHelpCommand(program, moveOptionsAfterCommand(program, argv)), {
       from: 'user',
@@ -40,10 +46,10 @@ export async function runProgram(addCommands: AddCommands, argv: readonly string
       thrown instanceof CommanderError
         ? toUsageError(thrown, usageHint(program, argv))
         : toQuorateError(thrown);
-    io.stderr.write(
-      formatError(error, wantsJson(argv, io), hasColor(io.stderr, io.env), findClusterFlags(argv)),
-    );
+    printError(error);
     return exitCodeOf(error);
+  } finally {
+    stopReporting();
   }
 }
 

@@ -4,6 +4,7 @@ import { unhealthyReason } from '../../health/diagnose.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { markChangeSent } from '../terminal/interrupted-change.ts';
 import { fetchClusterReport } from './fetch-status.ts';
 import { followedEndpoints } from './follow-cluster.ts';
 import type { RequestContext } from './connection.ts';
@@ -22,5 +23,5 @@ export function clusterClient(
     throw new QuorateError('NO_QUORUM', unhealthyReason(report) ?? 'there is no leader');
   };
   const cluster = { statuses, endpoints: () => followedEndpoints(connection, timeoutMs) };
-  return new AdminClient({ send: senderFor(connection), cluster, timeoutMs });
+  return new AdminClient({ send: senderFor(connection), cluster, timeoutMs, onChange: markChangeSent });
 }

@@ -7,11 +7,12 @@ import { lookup } from '../../client/dns-lookup.ts';
 import { readTlsFolder } from '../../client/tls-folder.ts';
 import type { Outcome } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
+import { markChangeSent } from '../terminal/interrupted-change.ts';
 import { type ConnectionSettings, isSecure } from './connection.ts';
 
 /** Returns a client for calls that name their node. */
 export function nodeClient(connection: ConnectionSettings): AdminClient {
-  return new AdminClient({ send: senderFor(connection) });
+  return new AdminClient({ send: senderFor(connection), onChange: markChangeSent });
 }
 
 export function senderFor(connection: ConnectionSettings): SendRequest {

@@ -1,5 +1,7 @@
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -9,6 +11,7 @@ import { expect, test } from 'vitest';
 import { initWhile } from '../../support/harness/status.mjs';
 import { freeAddresses, freePorts } from '../../support/harness/free-ports.mjs';
 import { startCluster } from '../../support/cluster.ts';
+import { knownStatus } from '../../support/known-status.ts';
 import { Running } from './cli-process.ts';
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
@@ -112,3 +115,22 @@ async function keyCount(client: string): Promise<number> {
   const status: { readonly keyCount: number } = JSON.parse(await response.text());
   return status.keyCount;
 }
+
+test.for([
+  ['transfer', 'quorate status'],
+  ['member remove n2', 'quorate member list'],
+  ['placement clear', 'quorate placement'],
+] as const)('Ctrl-C after %s has sent its change says that the outcome is unknown', async ([line, hint]) => {
+  const [port = 0] = await freePorts(1);
+  const status = knownStatus('n1', { leader: 'n1', role: 'leader', members: [] });
+  await using server = createHttpServer(({ method }, response) => {
+    if (method === 'GET') response.end(JSON.stringify(status));
+    else command.signal('SIGINT');
+  });
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  await using command = new Running(`${line} --endpoints 127.0.0.1:${port} --timeout 60s`.split(' '));
+  expect(await command.ended).toMatchObject({
+    code: 130,
+    err: expect.stringContaining(`it is unknown whether this took effect\nhint: ${hint}`),
+  });
+});
