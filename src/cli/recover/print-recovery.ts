@@ -93,7 +93,7 @@ function describeLoss(
 
 /** `before` is null if an earlier command had founded the successor. */
 export async function printResult(
-  { out, connectionFlags }: { readonly out: Output; readonly connectionFlags: string },
+  { out, repeatedFlags }: { readonly out: Output; readonly repeatedFlags: string },
   result: RecoveryResult,
   before: Assessment | null,
   nowMs: number,
@@ -102,7 +102,7 @@ export async function printResult(
   if (result.kind === 'possible') {
     const flag = before === null ? '' : flagsFor(before);
     return await printLines(out, [
-      `Nothing was changed. quorate recover${flag}${connectionFlags} founds a successor on ${before?.chosen?.id}.`,
+      `Nothing was changed. quorate recover${flag}${repeatedFlags} founds a successor on ${before?.chosen?.id}.`,
     ]);
   }
   const { clusterId, members, succession, outlook } = result;

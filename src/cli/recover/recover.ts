@@ -41,7 +41,8 @@ export async function runRecover(
       progress: (text) => void io.stderr.write(`${text}\n`),
     },
   );
-  await printResult({ out, connectionFlags }, result, before, Date.now());
+  const bump = options.bumpRevision === null ? '' : ` --bump-revision ${options.bumpRevision}`;
+  await printResult({ out, repeatedFlags: `${bump}${connectionFlags}` }, result, before, Date.now());
 }
 
 /** Sends one step to a node. Resolves with null if no node answers there. */

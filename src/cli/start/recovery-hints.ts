@@ -36,12 +36,18 @@ function certsCommandHint({ id, peers, tls = null }: NodeSettings): string {
   return `to issue a certificate for ${id}, run this where ${output} has the cluster's ca.key:\n  ${command}${copy}`;
 }
 
-function dataRecoveryHint({ id, clusterName, dataDir, peers }: NodeSettings, commandLine: string): string {
+function dataRecoveryHint(settings: NodeSettings, commandLine: string): string {
+  const { id, clusterName, dataDir, peers, standalone } = settings;
+  // A damaged directory may not show that it has belonged to a member.
+  const ifMember =
+    standalone === true
+      ? 'if this folder belongs to a cluster with other members, start it with its --peers instead: it then repairs itself.\nOtherwise '
+      : '';
   const away = `mv ${shellQuote(dataDir)} ${shellQuote(`${dataDir}.lost`)}`;
   const members = peers.map((peer) => `${peer.id}=${formatEndpoint(peer.address)}`).join();
   const restored = shellQuote(`${dataDir}.restored`);
   return (
-    `no other node has this data. Save what is readable (the command reports what may be missing) and restore it:\n` +
+    `${ifMember}no other node has this data. Save what is readable (the command reports what may be missing) and restore it:\n` +
     `  quorate snapshot save rescued.snapshot --data ${shellQuote(dataDir)}\n` +
     `  quorate snapshot restore rescued.snapshot --peers ${shellQuote(members)} --cluster ${shellQuote(clusterName)} --dir ${restored}\n` +
     `  ${away} && mv ${restored}/${id} ${shellQuote(dataDir)} && ${commandLine}\n` +

@@ -100,9 +100,9 @@ test('for every problem that prevents a node from joining, the printed command r
   for (const node of cluster.nodes) node.launch(argsOf(node));
   expect(await shell.type(await printed(n4, /(quorate recover --dry-run)/u))).not.toBe('');
   const endpoints = `--endpoints ${cluster.nodes.map(({ client }) => client).join()}`;
-  const dryRun = await shell.type(`quorate recover --dry-run ${endpoints}`);
+  const dryRun = await shell.type(`quorate recover --dry-run --bump-revision 5000000 ${endpoints}`);
   const [recover = ''] = /quorate recover .*(?= founds a successor)/u.exec(dryRun) ?? [];
-  expect(recover).toContain(endpoints);
+  expect(recover).toContain(`--bump-revision 5000000 ${endpoints}`);
   await shell.type(recover);
   await Promise.all(cluster.nodes.map((node) => node.ready()));
   expect(await shell.type('quorate get kept')).toBe('through all of it');

@@ -163,7 +163,11 @@ test('a directory that waits to rejoin, or whose identity is damaged or gone, ma
   await rm(data, { recursive: true });
   await countOnce();
   await writeFile(path.join(data, IDENTITY_FILE), 'damaged');
-  expect(await failedStart()).toMatchObject({ code: 7, out: '' });
+  expect(await failedStart()).toMatchObject({
+    code: 7,
+    out: '',
+    err: expect.stringContaining('with its --peers'),
+  });
   await rm(path.join(data, IDENTITY_FILE));
   expect(await failedStart()).toMatchObject({ out: '', err: expect.not.stringMatching(NEW_CLUSTER) });
 });
