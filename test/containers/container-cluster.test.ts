@@ -86,6 +86,20 @@ test(
   },
 );
 
+test('nodes that cannot be reached fail the start with their address and what to check', {
+  ...IN_DOCKER,
+  tags: ['docker', 'long'],
+}, async () => {
+  const image = 'quorate-test:silent';
+  const input = `FROM ${nodeImage()}\nENTRYPOINT ["node", "--eval", "setInterval(() => {}, 1000)"]`;
+  await run('docker', ['build', '--tag', image, '-'], { input });
+  onTestFinished(async () => void (await run('docker', ['image', 'rm', image])));
+  await expect(startContainerCluster({ image })).rejects.toMatchObject({
+    code: 'RESOURCE_UNAVAILABLE',
+    message: expect.stringMatching(/n1 at 127\.0\.0\.1:\d+: .*published ports/u),
+  });
+});
+
 test.each([
   { nodes: 1 },
   { image: 3 },

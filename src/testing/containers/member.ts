@@ -1,10 +1,11 @@
 /** One node of a container cluster. It is asked through the control port of its host. */
-import { request } from 'node:http';
+import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Member, NodeState } from '../cluster/backend.ts';
 import type { NodeContainer } from './node-container.ts';
 import type { Pod } from './pod.ts';
+import { messageOf } from '../../wire/thrown.ts';
 
 const RESPONSE_TIMEOUT_MS = 5_000;
 const FAILURE_LOG_LINES = 10;
@@ -12,6 +13,8 @@ const FAILURE_LOG_LINES = 10;
 export class ContainerMember implements Member {
   readonly id: string;
   readonly clientAddress: string;
+  /** Why the last request to the node has failed; null if it has not. */
+  lastProblem: string | null = null;
   readonly #controlAddress: string;
   readonly #node: NodeContainer;
   #shouldRun = false;
@@ -77,26 +80,29 @@ export class ContainerMember implements Member {
   }
 
   /** Returns the body of a successful response, or null. Does not use `fetch`, which tests often replace. */
-  #ask(method: 'GET' | 'POST', target: string): Promise<string | null> {
+  async #ask(method: 'GET' | 'POST', target: string): Promise<string | null> {
     const options = {
       method,
       agent: false,
       timeout: RESPONSE_TIMEOUT_MS,
       headers: { 'quorate-request': '1' },
     };
-    return new Promise((resolve) => {
-      const sent = request(`http://${this.#controlAddress}${target}`, options, (response) => {
-        resolve(
-          text(response).then(
-            (body) => (response.statusCode === 200 ? body : null),
-            () => null,
-          ),
-        );
+    const url = `http://${this.#controlAddress}${target}`;
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        const sent = request(url, options, resolve);
+        sent
+          .on('timeout', () => sent.destroy(new Error('no response in time')))
+          .on('error', reject)
+          .end();
       });
-      sent
-        .on('timeout', () => sent.destroy())
-        .on('error', () => resolve(null))
-        .end();
-    });
+      const body = await text(response);
+      if (response.statusCode !== 200) throw new Error(body.trim());
+      this.lastProblem = null;
+      return body;
+    } catch (error) {
+      this.lastProblem = `${this.id} at ${this.#controlAddress}: ${messageOf(error)}`;
+      return null;
+    }
   }
 }

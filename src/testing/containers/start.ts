@@ -10,6 +10,7 @@ import { settleAll } from '../cluster/settle-all.ts';
 import { Deployment } from './deployment.ts';
 import { ContainerMember } from './member.ts';
 import { DATA_DIRECTORY, SETTINGS_FILE } from './node-command.ts';
+import { unavailableError } from './docker.ts';
 
 /**
  * Starts each node in a container, and resolves when all serve. Needs Docker and the package testcontainers, and rejects
@@ -36,8 +37,16 @@ export async function startContainerCluster(
 async function startNodes(deployment: Deployment, settings: TestSettings): Promise<ContainerCluster> {
   const backend = backendOf(deployment, settings);
   const cluster = new Cluster(backend);
+  const started = await cluster.start().catch((cause: unknown) => {
+    if (!QuorateError.is(cause) || cause.code !== 'TIMEOUT') throw cause;
+    const problems = backend.members.flatMap(({ lastProblem }) => lastProblem ?? []);
+    if (problems.length === 0) throw cause;
+    const advice =
+      "containers must reach each other, and this process their published ports. If it runs in a container, set TESTCONTAINERS_HOST_OVERRIDE to the address of Docker's host";
+    throw unavailableError(`${cause.message} (${problems.join('; ')})`, advice, cause);
+  });
   return {
-    ...(await cluster.start()),
+    ...started,
     cutLink: (from, to) =>
       cluster.inTurn(() => cluster.cutLink(cluster.memberOf(from), cluster.memberOf(to))),
     cutOffClients: (nodes) =>
