@@ -189,7 +189,7 @@ export class DataDirectory {
   #log: DurableLog | null = null;
   #saving: Promise<void> = Promise.resolve();
   #lostFolders: readonly LostFolder[];
-  #isPolling = false;
+  #cancelPoll: (() => void) | null = null;
   #polled: Promise<void> = Promise.resolve();
   #isClosed = false;
 
@@ -312,10 +312,9 @@ export class DataDirectory {
   }
 
   #watchKeptFolders(): void {
-    if (this.#isClosed || this.#isPolling || this.keptFolders.length === 0) return;
-    this.#isPolling = true;
-    this.#parts.options.schedule(KEPT_FOLDER_POLL_MS, () => {
-      if (!this.#isClosed) this.#polled = this.#pollLostFolders();
+    if (this.#isClosed || this.#cancelPoll !== null || this.keptFolders.length === 0) return;
+    this.#cancelPoll = this.#parts.options.schedule(KEPT_FOLDER_POLL_MS, () => {
+      this.#polled = this.#pollLostFolders();
     });
   }
 
@@ -324,7 +323,7 @@ export class DataDirectory {
     // If the directory cannot be listed, the folders stay reported.
     const found = await this.#readLostFolders().catch(() => before);
     if (this.#lostFolders === before) this.#lostFolders = found;
-    this.#isPolling = false;
+    this.#cancelPoll = null;
     this.#watchKeptFolders();
   }
 
@@ -513,6 +512,7 @@ export class DataDirectory {
   /** Waits for pending writes, closes the log and all files, and releases the directory's lock. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#cancelPoll?.();
     try {
       await this.#log?.close();
     } finally {

@@ -83,7 +83,8 @@ async function judge(copy, id, before, maxLost) {
 
 /** @param {number} delayMs @param {() => void} task */
 function schedule(delayMs, task) {
-  setTimeout(task, delayMs).unref();
+  const timer = setTimeout(task, delayMs);
+  return () => clearTimeout(timer);
 }
 
 /**

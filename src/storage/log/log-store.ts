@@ -93,7 +93,7 @@ export class DurableLog implements LogStore {
    * Starts a write that was postponed because the log was busy deleting compacted blocks; null if no write is waiting.
    */
   #deferredWrite: (() => void) | null = null;
-  #isCompactionScheduled = false;
+  #cancelCompactionWrite: (() => void) | null = null;
   /** True if no `write` call has arrived since the log last started a batch that only deletes compacted blocks. */
   #isIdle = false;
   /** Called with the last removed index after each durable compaction step. Set by `compact`. */
@@ -160,14 +160,16 @@ export class DurableLog implements LogStore {
   }
 
   #scheduleCompactionWrite(): void {
-    if (this.#isCompactionScheduled) return;
-    this.#isCompactionScheduled = true;
-    this.#schedule(this.#isIdle ? COMPACTION_WRITE_INTERVAL_MS : IDLE_MS, () => {
-      this.#isCompactionScheduled = false;
-      if (this.#closed || this.#failure !== null || !this.#compaction.hasPendingStep) return;
-      if (this.#busy) this.#scheduleCompactionWrite();
-      else this.#writeCompactionOnly();
-    });
+    if (this.#closed || this.#cancelCompactionWrite !== null) return;
+    this.#cancelCompactionWrite = this.#schedule(
+      this.#isIdle ? COMPACTION_WRITE_INTERVAL_MS : IDLE_MS,
+      () => {
+        this.#cancelCompactionWrite = null;
+        if (this.#closed || this.#failure !== null || !this.#compaction.hasPendingStep) return;
+        if (this.#busy) this.#scheduleCompactionWrite();
+        else this.#writeCompactionOnly();
+      },
+    );
   }
 
   #writeCompactionOnly(): void {
@@ -229,6 +231,7 @@ export class DurableLog implements LogStore {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    this.#cancelCompactionWrite?.();
     await new Promise<void>((resolve) => {
       if (this.#busy) this.#onIdle = resolve;
       else resolve();

@@ -41,8 +41,8 @@ export interface DurableBatch {
   readonly isSmall: boolean;
 }
 
-/** Calls `fn` once, after about `delayMs`. The caller provides the clock. */
-export type Schedule = (delayMs: number, fn: () => void) => void;
+/** Calls `fn` once, after about `delayMs`, unless the returned function is called first. The caller provides the clock. */
+export type Schedule = (delayMs: number, fn: () => void) => () => void;
 
 export interface WatermarkOptions {
   readonly files: FileEngine;
@@ -71,7 +71,7 @@ export class DurableWatermark {
    */
   #unrecorded = 0;
   #afterWriting: (() => void) | null = null;
-  #isIdleSyncScheduled = false;
+  #cancelIdleSync: (() => void) | null = null;
   #stopped = false;
 
   constructor(options: WatermarkOptions) {
@@ -121,9 +121,10 @@ export class DurableWatermark {
     });
   }
 
-  /** Stops automatic updates of the watermark file. Timers that are already scheduled then do nothing. */
+  /** Stops automatic updates of the watermark file. */
   stop(): void {
     this.#stopped = true;
+    this.#cancelIdleSync?.();
   }
 
   #syncIfBehind(): void {
@@ -131,11 +132,10 @@ export class DurableWatermark {
   }
 
   #scheduleIdleSync(): void {
-    if (this.#isIdleSyncScheduled) return;
-    this.#isIdleSyncScheduled = true;
+    if (this.#stopped || this.#cancelIdleSync !== null) return;
     const { writes } = this.#durable;
-    this.#schedule(WATERMARK_IDLE_MS, () => {
-      this.#isIdleSyncScheduled = false;
+    this.#cancelIdleSync = this.#schedule(WATERMARK_IDLE_MS, () => {
+      this.#cancelIdleSync = null;
       if (this.#durable.writes === writes) this.#syncIfBehind();
       else this.#scheduleIdleSync();
     });

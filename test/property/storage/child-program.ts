@@ -5,15 +5,14 @@ import { openDataDirectory } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { apply, modelOf, stepAt, writeFor } from './model.ts';
 import { MEMBERS, written } from '../../unit/storage/log-calls.ts';
+import { systemClock } from '../../../src/transport/sockets/clock.ts';
 
 /** Writes synchronously, so that the output is complete even if the process is killed right after. */
 function say(line: string): void {
   writeSync(1, `${line}\n`);
 }
 
-const schedule = (delayMs: number, fn: () => void): void => {
-  setTimeout(fn, delayMs);
-};
+const { schedule } = systemClock;
 
 async function main(mode: string, folder: string, from: number): Promise<void> {
   const directory = await openDataDirectory({ path: folder, nodeId: 'n1', randomBytes, schedule });

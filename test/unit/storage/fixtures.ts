@@ -7,6 +7,7 @@ import { onTestFinished } from 'vitest';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../src/storage/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { MEMBERS } from './log-calls.ts';
+import { systemClock } from '../../../src/transport/sockets/clock.ts';
 
 /** An empty directory that is deleted after the test. */
 export async function temporaryFolder(): Promise<string> {
@@ -15,9 +16,7 @@ export async function temporaryFolder(): Promise<string> {
   return folder;
 }
 
-const schedule = (delayMs: number, fn: () => void): void => {
-  setTimeout(fn, delayMs);
-};
+const { schedule } = systemClock;
 
 /** Opens the folder. It is closed at the end of the test at the latest. */
 export async function openFolder(folder: string, id = 'n1'): Promise<DataDirectory> {

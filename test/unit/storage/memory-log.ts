@@ -48,7 +48,11 @@ export function openOn(disk: MemoryDisk, options: MemoryLogOptions = {}): Promis
     snapshots: options.snapshots ?? snapshotsOn(disk, options.warn),
     incarnation: options.incarnation ?? INCARNATION,
     genesisMembership: MEMBERS,
-    schedule: options.schedule ?? (() => {}),
+    schedule: (delayMs, fn) => {
+      let isCancelled = false;
+      options.schedule?.(delayMs, () => isCancelled || fn());
+      return () => void (isCancelled = true);
+    },
     warn: options.warn ?? (() => {}),
     ...(options.maxBlockBytes === undefined ? {} : { maxBlockBytes: options.maxBlockBytes }),
   });

@@ -64,7 +64,7 @@ async function openedOn<T>(
       path: '/n1',
       nodeId: 'n1',
       randomBytes: (count) => new Uint8Array(count),
-      schedule: () => {},
+      schedule: () => () => {},
       disk: disk.attach(kernel),
       snapshotChunkBytes: CHUNK_BYTES,
     });

@@ -159,9 +159,11 @@ export class StorageLife {
       nodeId: 'n1',
       randomBytes: (count) => this.#random.stream(`incarnation ${this.kernel.events}`).bytes(count),
       schedule: (delayMs, fn) => {
+        let isCancelled = false;
         this.kernel.schedule(delayMs, () => {
-          if (this.isAlive) fn();
+          if (this.isAlive && !isCancelled) fn();
         });
+        return () => void (isCancelled = true);
       },
       disk: process,
       snapshotChunkBytes: CHUNK_BYTES,
