@@ -1,13 +1,7 @@
 /** The table of fenced prefixes: key prefixes under which every write needs a fencing token. It is replicated. */
 import type { Principal } from '../contract/principal.ts';
 import { PrincipalQuotas, type QuotaUsage } from '../tables/principal-quotas.ts';
-import {
-  inRange,
-  keyToLatin1,
-  rangeEndsWithinPrefix,
-  latin1ToBytes,
-  type TextRange,
-} from '../tables/key-text.ts';
+import { keyToLatin1, rangeEndsWithinPrefix, latin1ToBytes, type TextRange } from '../tables/key-text.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import type { Bytes, FencedPrefixWithCreator } from '../contract/operation-and-query-types.ts';
 import { SetDigest } from '../digest/set-digest.ts';
@@ -44,6 +38,8 @@ export class FenceTable {
   readonly digest = new SetDigest();
   readonly quotas = new PrincipalQuotas(MAX_FENCES);
   readonly #rows = new Map<string, FenceRow>();
+  /** The same rows, sorted by prefix. */
+  readonly #sorted: FenceRow[] = [];
   /**
    * The distinct lengths of the fenced prefixes, longest first. To find the fences that match a key, `#matchingFences`
    * cuts the key to each length and looks the result up.
@@ -77,7 +73,9 @@ export class FenceTable {
     const owner = this.quotas.add(principal);
     const { a, b, c, d } = this.#hasher.hash(prefix, waitQueue, owner.hash);
     const hash = { a, b, c, d };
-    this.#rows.set(text, { prefix: text, waitQueue: keyToLatin1(waitQueue), owner, hash });
+    const row = { prefix: text, waitQueue: keyToLatin1(waitQueue), owner, hash };
+    this.#rows.set(text, row);
+    this.#sorted.splice(this.#countBelow(text), 0, row);
     this.digest.add(hash);
     this.#updatePrefixLengths();
   }
@@ -86,10 +84,22 @@ export class FenceTable {
     const row = this.#rows.get(prefix);
     if (row === undefined) return false;
     this.#rows.delete(prefix);
+    this.#sorted.splice(this.#countBelow(prefix), 1);
     this.digest.subtract(row.hash);
     this.quotas.remove(row.owner);
     this.#updatePrefixLengths();
     return true;
+  }
+
+  /** Returns the number of fenced prefixes that sort before `text`. */
+  #countBelow(text: string): number {
+    let [low, high] = [0, this.#sorted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#sorted[middle]?.prefix ?? text) < text) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   #updatePrefixLengths(): void {
@@ -133,9 +143,11 @@ export class FenceTable {
   waitQueuesForRange(range: TextRange): ReadonlySet<string> {
     const waitQueues = new Set<string>();
     if (range.end !== null && range.end <= range.start) return waitQueues;
-    this.#meter.charge(COST_US.row * this.size);
-    for (const { prefix, waitQueue } of this.#rows.values())
-      if (inRange(prefix, range)) waitQueues.add(waitQueue);
+    const end = range.end === null ? this.size : this.#countBelow(range.end);
+    for (const { waitQueue } of this.#sorted.slice(this.#countBelow(range.start), end)) {
+      this.#meter.countRead(waitQueue.length);
+      waitQueues.add(waitQueue);
+    }
     for (const { prefix, waitQueue } of this.#matchingFences(range.start)) {
       waitQueues.add(waitQueue);
       if (rangeEndsWithinPrefix(range, prefix)) break;
@@ -154,8 +166,7 @@ export class FenceTable {
 
   /** Returns all fences, sorted by prefix. */
   list(): readonly FencedPrefixWithCreator[] {
-    const sorted = [...this.#rows.values()].toSorted((left, right) => (left.prefix < right.prefix ? -1 : 1));
-    return sorted.map(({ prefix, waitQueue, owner: { principal } }) => {
+    return this.#sorted.map(({ prefix, waitQueue, owner: { principal } }) => {
       this.#meter.charge(COST_US.row + COST_US.keyByte * (prefix.length + waitQueue.length));
       return { prefix: latin1ToBytes(prefix), waitQueue: latin1ToBytes(waitQueue), principal };
     });

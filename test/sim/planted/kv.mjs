@@ -180,8 +180,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'For a range deletion, only the first key is compared with the fenced prefixes. A deletion that begins before a fenced prefix also deletes the keys in it.',
     file: 'src/kv/fences/fence-table.ts',
-    find: 'for (const { prefix, waitQueue } of this.#rows.values()) if (inRange(prefix, range)) waitQueues.add(waitQueue);',
-    replace: '',
+    find: 'const end = range.end === null ? this.size : this.#countBelow(range.end);',
+    replace: 'const end = 0;',
     finder: { test: 'test/unit/kv/fences.test.ts' },
   },
   {
