@@ -287,10 +287,12 @@ export class NodeLoop {
     return this.clients.openRequests;
   }
 
-  /**
-   * The number of proposals and reads that wait for the Raft core, for the leader, or for entries to be applied; 0 when
-   * the node is idle.
-   */
+  /** When the oldest unanswered request for a read index was made; `NEVER` if there is none. */
+  get oldestReadIndexRequestAt(): Millis {
+    return this.#reads.oldestRequestAt;
+  }
+
+  /** The number of proposals that are not in the log yet, and of reads that wait for entries to be applied. */
   get pendingCount(): number {
     return this.#writes.pendingCount + this.#reads.pendingCount;
   }

@@ -131,6 +131,12 @@ export class SimulatedNode {
     return this.#process?.running ?? null;
   }
 
+  /** How long the oldest request for a read index has been unanswered, by the node's clock; 0 if there is none. */
+  get readIndexAgeMs(): number {
+    const requestedAt = this.running?.core?.loop.oldestReadIndexRequestAt ?? Infinity;
+    return Math.max(0, (this.#process?.self.clock.now() ?? 0) - requestedAt);
+  }
+
   /** The process that has the node's ports open; null if there is none. */
   get listening(): ListeningProcess | null {
     return this.#listening?.self.isAlive === true ? this.#listening : null;

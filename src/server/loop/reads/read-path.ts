@@ -106,9 +106,14 @@ export class ReadPath {
     );
   }
 
-  /** The number of read batches that wait for the Raft core, for the leader, or for their read index to be applied. */
+  /** The number of read batches that wait for their read index to be applied. */
   get pendingCount(): number {
-    return this.#requesters.size + this.#confirmed.length + (this.#pending === null ? 0 : 1);
+    return this.#confirmed.length;
+  }
+
+  /** When the oldest unanswered request for a read index was made; `NEVER` if there is none. */
+  get oldestRequestAt(): Millis {
+    return Math.min(this.#requesters.values()[0]?.requestedAt ?? NEVER, this.#pending?.requestedAt ?? NEVER);
   }
 
   /**

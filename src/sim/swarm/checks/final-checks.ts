@@ -113,13 +113,14 @@ export function checkAllLeasesEnded(nodes: readonly SimulatedNode[], nowMs: numb
 
 /**
  * Checks that every node has been idle since its clients stopped at `sinceMs`. It need not be idle now, because nodes
- * make requests of their own.
+ * make requests of their own. A distant replica asks for read indexes without a pause, so those only have to be recent.
  */
 export function checkNothingPending(nodes: readonly SimulatedNode[], sinceMs: number, nowMs: number): void {
-  for (const { id, running, idleAtMs } of nodes) {
+  for (const { id, running, idleAtMs, readIndexAgeMs } of nodes) {
     const loop = running?.core?.loop;
-    if (loop === undefined || idleAtMs >= sinceMs) continue;
-    const detail = `${loop.openRequests} requests are open, and ${loop.pendingCount} proposals or reads are in progress`;
+    if (loop === undefined) continue;
+    if (idleAtMs >= sinceMs && readIndexAgeMs < nowMs - sinceMs) continue;
+    const detail = `${loop.openRequests} requests are open, ${loop.pendingCount} proposals or reads are in progress, and a read index is awaited for ${readIndexAgeMs} ms`;
     throw new InvariantViolation('nothing is pending at rest', id, nowMs, detail);
   }
 }

@@ -221,6 +221,7 @@ describe('a leader', () => {
     expect(bench.sent('readIndexResponse')).toEqual([]);
     expect(bench.sent('forwarded')).toEqual([]);
     expect(bench.loop.pendingCount).toBe(0);
+    expect(bench.loop.oldestReadIndexRequestAt).toBe(Infinity);
   });
 
   it('forwards its pending writes to the new leader when it is deposed, before later writes of the same client', () => {
