@@ -8,10 +8,10 @@ export const FIGURES = {
   opsPerSecond: 'ops/s',
   p50Ms: 'p50 ms',
   p99Ms: 'p99 ms',
-  jobsPerSecond: 'eight clients, jobs/s',
-  oneClientPerSecond: 'eight workers in one client, jobs/s',
-  oneWorkerPerSecond: 'one worker, jobs/s',
-  emptyJobsPerSecond: '64 workers and jobs that do nothing, jobs/s',
+  jobsPerSecond: 'jobs/s',
+  putsPerSecond: 'puts/s of the same clients',
+  jobsPerPut: 'jobs as a share of the puts',
+  requestsPerJob: 'requests for each job',
   eventsPerSecond: 'events/s',
   delayP50Ms: 'events, p50 ms after the put began',
   delayP99Ms: 'events, p99 ms',
@@ -56,7 +56,15 @@ function isFigureName(name) {
 }
 
 /** @type {ReadonlySet<FigureName>} */
-const LESS_IS_BETTER = new Set(['killMs', 'caughtUpMs', 'idleCpuMs', 'rssMib', 'gibPerDay', 'timesEmpty']);
+const LESS_IS_BETTER = new Set([
+  'killMs',
+  'caughtUpMs',
+  'idleCpuMs',
+  'rssMib',
+  'gibPerDay',
+  'timesEmpty',
+  'requestsPerJob',
+]);
 
 /** @param {FigureName} name */
 export function lessIsBetter(name) {

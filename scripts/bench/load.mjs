@@ -6,6 +6,7 @@
  * @property {(key: string, value: Uint8Array, timeoutMs: number, ttlMs?: number) => Promise<unknown>} put
  * @property {(key: string) => Promise<unknown>} [get] linearizable
  * @property {(key: string) => Promise<unknown>} [localGet] from one node's own state
+ * @property {() => Promise<unknown>} [lock] waits for the one lock that all clients want, and releases it
  * @property {(prefix: string, hear: (value: Uint8Array) => void) => Promise<unknown>} [watch] resolves once it has begun
  * @property {() => Promise<unknown>} close
  *
@@ -15,7 +16,7 @@
  * @property {string} contender
  * @property {string | undefined} [checkout] of Quorate, whose SDK is used
  * @property {readonly string[]} targets
- * @property {'put' | 'get' | 'localGet'} operation
+ * @property {'put' | 'get' | 'localGet' | 'lock'} operation
  * @property {number} putShare of the operations; the others are `operation`
  * @property {'sequential' | 'uniform' | 'zipf'} keys
  * @property {number} firstKey
@@ -216,9 +217,9 @@ class Load {
         this.#order.timeoutMs,
         this.#order.ttlMs,
       );
-    const read = driver[this.#order.operation];
-    if (read === undefined) throw new Error(`${this.#order.contender} has no ${this.#order.operation}`);
-    return read(name, value, this.#order.timeoutMs);
+    const call = driver[this.#order.operation];
+    if (call === undefined) throw new Error(`${this.#order.contender} has no ${this.#order.operation}`);
+    return call(name, value, this.#order.timeoutMs);
   }
 }
 

@@ -32,7 +32,7 @@ import { commandLine } from './scenarios/command-line.mjs';
 import { failover } from './scenarios/failover.mjs';
 import { growth } from './scenarios/growth.mjs';
 import { idle, idleAfterStart, idleWithLease } from './scenarios/idle.mjs';
-import { jobs } from './scenarios/jobs.mjs';
+import { idleWorkers, jobs } from './scenarios/jobs.mjs';
 import { overload } from './scenarios/overload.mjs';
 import { requests } from './scenarios/requests.mjs';
 
@@ -121,7 +121,20 @@ export const DEFAULT_WORKLOADS = [
     run: commandLine,
     onlyQuorate: true,
   },
-  { ...onEmptyCluster('Q1', 'jobs of 20 ms from a queue', 'jobsPerSecond', jobs), onlyQuorate: true },
+  ofQueue('Q1', 'jobs, one worker', { clients: 1, concurrency: 1 }),
+  ofQueue('Q2', 'jobs, 64 workers in one client', { clients: 1, concurrency: 64 }),
+  ofQueue('Q3', 'jobs, 8 clients with one worker each', { clients: 8, concurrency: 1 }),
+  ofQueue('Q4', 'jobs, 32 clients with one worker each', { clients: 32, concurrency: 1 }),
+  {
+    ...onEmptyCluster('Q5', 'one job at a time for 50 idle workers', 'requestsPerJob', idleWorkers),
+    cluster: 'queue',
+    onlyQuorate: true,
+  },
+  {
+    ...steady('K1', 'one lock, wanted by 16 clients', { operation: 'lock', outstanding: 16, clients: 16 }),
+    cluster: 'K1',
+    phase: 'first load',
+  },
 ];
 
 /** @type {readonly Workload[]} */
@@ -160,6 +173,12 @@ function steady(name, about, order) {
   const kind = order.operation === undefined ? 'puts' : 'gets';
   const phase = order.outstanding === 1 ? /** @type {const} */ (`single ${kind}`) : kind;
   return { name, about, compared: ['opsPerSecond'], cluster: 'shared', phase, run: requests(order), order };
+}
+
+/** @param {string} name @param {string} about @param {Parameters<typeof jobs>[0]} workers @returns {Workload} */
+function ofQueue(name, about, workers) {
+  const compared = /** @type {const} */ (['jobsPerSecond', 'putsPerSecond', 'jobsPerPut']);
+  return { name, about, compared, cluster: 'queue', phase: 'new', run: jobs(workers), onlyQuorate: true };
 }
 
 /** @param {Workload} workload @returns {Workload} */

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
 	"go.uber.org/zap"
 )
 
@@ -57,6 +58,7 @@ type result struct {
 type load struct {
 	order
 	clients []*clientv3.Client
+	mutexes map[*clientv3.Client]*concurrency.Mutex
 	values  []string
 	zipf    []float64
 
@@ -70,7 +72,7 @@ type load struct {
 }
 
 func main() {
-	l := &load{}
+	l := &load{mutexes: map[*clientv3.Client]*concurrency.Mutex{}}
 	check(json.Unmarshal([]byte(os.Args[1]), &l.order))
 	// It would log every retry, and thousands happen when a leader dies.
 	quiet := zap.NewProductionConfig()
@@ -80,6 +82,11 @@ func main() {
 		client, err := clientv3.New(config)
 		check(err)
 		l.clients = append(l.clients, client)
+		if l.Operation == "lock" {
+			session, err := concurrency.NewSession(client)
+			check(err)
+			l.mutexes[client] = concurrency.NewMutex(session, "bench")
+		}
 	}
 	for i := 0; i < 64; i++ {
 		value := make([]byte, l.ValueBytes)
@@ -220,6 +227,12 @@ func (l *load) operate(ctx context.Context, client *clientv3.Client, number int6
 		}
 		_, err := client.Put(ctx, key, value)
 		return err
+	}
+	if l.Operation == "lock" {
+		if err := l.mutexes[client].Lock(ctx); err != nil {
+			return err
+		}
+		return l.mutexes[client].Unlock(ctx)
 	}
 	var options []clientv3.OpOption
 	if l.Operation == "localGet" {

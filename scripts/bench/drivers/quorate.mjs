@@ -15,6 +15,7 @@ export async function open(targets, checkout = THIS_CHECKOUT, login = {}) {
       db.put(key, value, ttlMs === undefined ? { timeoutMs } : { timeoutMs, ttlMs }),
     get: (key) => db.get(key),
     localGet: (key) => db.get(key, { level: 'local' }),
+    lock: async () => (await db.lock('bench')).release(),
     async watch(prefix, hear) {
       const watch = db.watch({ prefix });
       watching.push(listen(watch, hear));

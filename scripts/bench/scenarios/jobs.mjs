@@ -1,51 +1,148 @@
-/** Measures how many jobs of a queue its workers finish in a second. The workers run in this process. */
+/** Measures a queue with jobs that do nothing. Its clients run in this process, and connect to the leader. */
+import { randomBytes } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { sdkOf } from '../checkout.mjs';
+import { keyOf } from '../keys.mjs';
+import { cpuBetween, readCpu } from '../processes.mjs';
 
-const JOB_MS = 20;
-const PUSHES_AT_ONCE = 250;
+/**
+ * @typedef {import('quorate').Db} Db
+ * @typedef {import('../workloads.mjs').Trial} Trial
+ * @typedef {import('../workloads.mjs').Figures} Figures
+ */
 
-/** @type {import('../workloads.mjs').Workload['run']} */
-export async function jobs({ contender: { checkout }, instance, measureMs }) {
+const QUEUE = 'bench';
+/** The payload of each job, and the value of each put. */
+const VALUE = new Uint8Array(randomBytes(256));
+const PUSHES_AT_ONCE = 500;
+/** The warm-up alternates between jobs and puts in windows of this length. */
+const WARM_UP_WINDOW_MS = 500;
+/** Sizes the first window of jobs. Each later one is sized by the rate of the one before. */
+const GUESSED_JOBS_PER_SECOND = 200;
+const IDLE_WORKERS = 50;
+/** The time between two jobs for idle workers, in which all of them become idle again. */
+const IDLE_MS = 50;
+const MAX_PICK_UP_MS = 30_000;
+
+/**
+ * Compares the rate at which workers empty a queue with that of puts, of which each worker has one in flight.
+ * @param {{ clients: number, concurrency: number }} workers @returns {(trial: Trial) => Promise<Figures>}
+ */
+export function jobs({ clients, concurrency }) {
+  return (trial) =>
+    withClients(trial, clients, async (dbs) => {
+      let jobsPerSecond = GUESSED_JOBS_PER_SECOND;
+      const round = async (/** @type {number} */ windowMs) => {
+        jobsPerSecond = await drain(dbs, concurrency, Math.ceil((jobsPerSecond * windowMs) / 1_000));
+        const putsPerSecond = await putFor(dbs, concurrency, windowMs);
+        return { jobsPerSecond, putsPerSecond, jobsPerPut: jobsPerSecond / putsPerSecond };
+      };
+      const warmAt = performance.now() + trial.warmupMs;
+      while (performance.now() < warmAt) await round(WARM_UP_WINDOW_MS);
+      const pids = trial.instance.servers.map(({ pid }) => pid);
+      const before = readCpu(pids, process.pid);
+      const figures = await round(trial.measureMs);
+      return { ...figures, othersPercent: cpuBetween(before, readCpu(pids, process.pid)).othersPercent };
+    });
+}
+
+/**
+ * Counts the reads and writes that the nodes answer for each job, including its push and the renewals of leases. Each
+ * worker has a client of its own. A count needs no compiled code, so the warm-up only lets the workers start.
+ * @param {Trial} trial @returns {Promise<Figures>}
+ */
+export function idleWorkers(trial) {
+  return withClients(trial, 1 + IDLE_WORKERS, async ([producer, ...dbs]) => {
+    const [stop, handled] = [new AbortController(), new EventEmitter()];
+    const pushFor = async (/** @type {number} */ forMs) => {
+      let count = 0;
+      for (const endAt = performance.now() + forMs; performance.now() < endAt; count += 1) {
+        const signal = AbortSignal.timeout(MAX_PICK_UP_MS);
+        await Promise.all([once(handled, 'job', { signal }), producer?.queue(QUEUE).push(VALUE)]);
+        await sleep(IDLE_MS);
+      }
+      return count;
+    };
+    const measure = async () => {
+      await pushFor(2 * WARM_UP_WINDOW_MS);
+      const before = await answeredRequests(trial);
+      const count = await pushFor(trial.measureMs);
+      return { requestsPerJob: ((await answeredRequests(trial)) - before) / count };
+    };
+    const working = work(dbs, () => void handled.emit('job'), { concurrency: 1, signal: stop.signal });
+    const [figures] = await Promise.all([measure().finally(() => stop.abort()), working]);
+    return figures;
+  });
+}
+
+/** @param {Trial} trial @param {number} count @param {(dbs: readonly Db[]) => Promise<Figures>} use */
+async function withClients({ contender: { checkout }, instance }, count, use) {
   if (checkout === undefined) throw new Error('this contender is not Quorate');
   const { connect } = await sdkOf(checkout);
   const url = `quorate://${instance.addressOf(await instance.leader())}`;
-  const clients = await Promise.all(Array.from({ length: 8 }, () => connect(url)));
-  const one = clients.slice(0, 1);
-  /** The number of jobs that keeps one worker busy for a quarter of the time. */
-  const few = Math.ceil(measureMs / 4 / JOB_MS);
+  const dbs = await Promise.all(Array.from({ length: count }, () => connect(url)));
   try {
-    return {
-      emptyJobsPerSecond: await drain(one, { concurrency: 64, jobMs: 0, count: 40 * few }),
-      oneWorkerPerSecond: await drain(one, { concurrency: 1, jobMs: JOB_MS, count: few }),
-      jobsPerSecond: await drain(clients, { concurrency: 1, jobMs: JOB_MS, count: 8 * few }),
-      oneClientPerSecond: await drain(one, { concurrency: 8, jobMs: JOB_MS, count: 8 * few }),
-    };
+    return await use(dbs);
   } finally {
-    await Promise.all(clients.map((db) => db.close()));
+    await Promise.all(dbs.map((db) => db.close()));
   }
 }
 
 /**
- * Fills a queue, lets the clients empty it, and returns the jobs a second.
- * @param {readonly import('quorate').Db[]} clients
- * @param {{ concurrency: number, jobMs: number, count: number }} load
+ * Fills the queue, lets the clients empty it, and returns the jobs a second. The time includes the start and the end
+ * of the workers, but not the pushes.
+ * @param {readonly Db[]} dbs @param {number} concurrency @param {number} count
  */
-async function drain(clients, { concurrency, jobMs, count }) {
-  const queues = clients.map((db) => db.queue('bench'));
+async function drain(dbs, concurrency, count) {
+  const queue = dbs[0]?.queue(QUEUE);
   for (let left = count; left > 0; left -= PUSHES_AT_ONCE)
-    await Promise.all(
-      Array.from({ length: Math.min(left, PUSHES_AT_ONCE) }, async () => queues[0]?.push('job')),
-    );
+    await Promise.all(Array.from({ length: Math.min(left, PUSHES_AT_ONCE) }, async () => queue?.push(VALUE)));
   const stop = new AbortController();
   let handled = 0;
-  const handle = async () => {
-    if (jobMs > 0) await sleep(jobMs);
+  const handle = () => {
     handled += 1;
     if (handled === count) stop.abort();
   };
   const begunAt = performance.now();
-  await Promise.all(queues.map((queue) => queue.work(handle, { concurrency, signal: stop.signal })));
+  await work(dbs, handle, { concurrency, signal: stop.signal });
+  const elapsedMs = performance.now() - begunAt;
+  const counts = await queue?.counts();
+  if (handled !== count || counts?.waiting !== 0 || counts.running !== 0)
+    throw new Error(`${count} jobs ran ${handled} times, and left ${JSON.stringify(counts)}`);
+  return (1_000 * count) / elapsedMs;
+}
+
+/** @param {readonly Db[]} dbs @param {() => void} handle @param {{ concurrency: number, signal: AbortSignal }} options */
+async function work(dbs, handle, { concurrency, signal }) {
+  // Node.js warns about more than ten listeners of one signal.
+  await Promise.all(
+    dbs.map((db) => db.queue(QUEUE).work(handle, { concurrency, signal: AbortSignal.any([signal]) })),
+  );
+}
+
+/** Returns the puts a second. @param {readonly Db[]} dbs @param {number} concurrency @param {number} forMs */
+async function putFor(dbs, concurrency, forMs) {
+  const lanes = dbs.flatMap((db) => Array.from({ length: concurrency }, () => db));
+  const begunAt = performance.now();
+  let count = 0;
+  await Promise.all(
+    lanes.map(async (db, lane) => {
+      for (; performance.now() < begunAt + forMs; count += 1) await db.put(keyOf(lane), VALUE);
+    }),
+  );
   return (1_000 * count) / (performance.now() - begunAt);
+}
+
+/** @param {Trial} trial */
+async function answeredRequests({ instance }) {
+  const pages = await Promise.all(
+    instance.servers.map(async (server) =>
+      (await fetch(`http://${instance.addressOf(server)}/metrics`)).text(),
+    ),
+  );
+  const samples = [...pages.join('\n').matchAll(/^quorate_request_seconds_count\S* (\d+)$/gmu)];
+  if (samples.length === 0) throw new Error('the nodes have no metric quorate_request_seconds');
+  return samples.reduce((sum, [, count]) => sum + Number(count), 0);
 }
