@@ -7,7 +7,9 @@
  * What is expected to find a bug. `simulator` has the options of a seed; by default it runs half a simulated minute
  * under full load, with every kind of fault. `test` is a file that runs the source in its own process, as the unit
  * and property tests do. `nothing` gives the reason why the bug has no finder.
- * @typedef {{ readonly simulator: Partial<Options> } | { readonly test: string } | { readonly nothing: string }} Finder
+ * With `invariant`, only a violation of that invariant counts, which shows that the invariant can fail.
+ * @typedef {{ readonly simulator: Partial<Options>, readonly invariant?: string }} SimulatorFinder
+ * @typedef {SimulatorFinder | { readonly test: string } | { readonly nothing: string }} Finder
  *
  * `effect` says what the bug does to a user. `also` has further edits, for a bug that needs more than one.
  * @typedef {Edit & { readonly name: string, readonly effect: string, readonly also?: readonly Edit[] }} Mistake

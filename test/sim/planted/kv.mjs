@@ -173,7 +173,58 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-operations.ts',
     find: 'return currentTokenOf(state, keyToLatin1(waitQueue)) === token;',
     replace: 'return (currentTokenOf(state, keyToLatin1(waitQueue)) ?? 0) >= token;',
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    finder: {
+      simulator: { minutes: 0.2, load: 'light', extras: 'never' },
+      invariant: 'a replaced token is refused',
+    },
+  },
+  {
+    name: 'kv-fence-needs-no-token',
+    effect:
+      'Only writes with a token are checked, so any client can write under a fenced prefix.',
+    file: 'src/kv/fences/fence-operations.ts',
+    find: 'if (fence === undefined && state.tables.fences.size === 0) return null;',
+    replace: 'if (fence === undefined) return null;',
+    finder: {
+      simulator: { minutes: 0.2, load: 'light', extras: 'never' },
+      invariant: 'writes under a fenced prefix need its token',
+    },
+  },
+  {
+    name: 'kv-fence-token-is-version',
+    effect:
+      'The token is the version of the first sequential key instead of its revision, so it starts again with each holder.',
+    file: 'src/kv/fences/fence-operations.ts',
+    find: 'return token > state.origin.revision ? token : null;',
+    replace: 'return records.read(records.rowOf(first), new Uint8Array()).version;',
+    finder: {
+      simulator: { minutes: 0.2, load: 'light', extras: 'never' },
+      invariant: 'each lock holder gets a larger token',
+    },
+  },
+  {
+    name: 'kv-fenced-put-only-checked',
+    effect:
+      'A put with a valid token is acknowledged without being applied.',
+    file: 'src/kv/operations/execute-operations.ts',
+    find: 'if (fenceFailure !== null) return failureResponse(state, fenceFailure);',
+    replace: "if (fenceFailure !== null) return failureResponse(state, fenceFailure); if (operation.type === 'put' && operation.fence !== undefined) return { type: 'put', revision: state.revision, previous: null };",
+    finder: {
+      simulator: { minutes: 0.2, load: 'light', extras: 'never' },
+      invariant: 'no update under a lock is lost',
+    },
+  },
+  {
+    name: 'kv-sequential-key-without-lease',
+    effect:
+      'A sequential key is not attached to its lease, so a holder that dies keeps the lock for ever.',
+    file: 'src/kv/operations/sequential-key.ts',
+    find: 'conditions: ABSENT };',
+    replace: 'conditions: ABSENT, lease: undefined };',
+    finder: {
+      simulator: { minutes: 0.2, load: 'light', extras: 'never' },
+      invariant: 'a lock is free when its holders are gone',
+    },
   },
   {
     name: 'kv-fence-range-looks-at-start',

@@ -72,7 +72,7 @@ export class Hunter {
     const build = await Build.edited(editsOf(bug), this.#soundEntry);
     const runner = new SeedProcess(build.entry);
     try {
-      return await this.#simulate(runner, jobs);
+      return await this.#simulate(runner, jobs, finder.invariant);
     } finally {
       await runner.close();
       await build.dispose();
@@ -83,20 +83,22 @@ export class Hunter {
     await Promise.all(this.#idle.splice(0).map((runner) => runner.close()));
   }
 
-  /** @param {SeedProcess} runner @param {readonly Job[]} jobs @returns {Promise<Result>} */
-  async #simulate(runner, jobs) {
+  /** @param {SeedProcess} runner @param {readonly Job[]} jobs @param {string} [invariant] @returns {Promise<Result>} */
+  async #simulate(runner, jobs, invariant) {
     for (const [index, job] of jobs.entries()) {
       const outcome = await runner.run(job);
       if (outcome.type === 'held') continue;
       if (outcome.type === 'stuck')
         return { type: 'missed', why: `seed ${job.seed} did not end: ${outcome.why}` };
       if (MISSING_NAME.test(outcome.message)) return staleEdit(outcome.message);
+      if (invariant !== undefined && outcome.signature !== invariant) continue;
       const key = JSON.stringify(job);
       if (!this.#controls.has(key)) this.#controls.set(key, this.#passWithoutBug(job));
       await this.#controls.get(key);
       return { type: 'found', by: 'simulator', what: outcome.signature, seed: job.seed, tries: index + 1 };
     }
-    return { type: 'missed', why: `${jobs.length} seeds from ${this.#firstSeed} on violate no invariant` };
+    const missed = invariant === undefined ? 'violate no invariant' : `do not violate "${invariant}"`;
+    return { type: 'missed', why: `${jobs.length} seeds from ${this.#firstSeed} on ${missed}` };
   }
 
   /** @param {Job} job */
