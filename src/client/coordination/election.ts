@@ -60,13 +60,7 @@ export class Election<In = Value, Out = Decoded<In>> {
     // Copy the value, because the caller may change it before it is sent.
     const bytes = new Uint8Array(WHOLE_STORE.withCodec(this.#codec).value(value));
     return await acquireWithLease(this.#context, waitQueue, options, async (attempt) => {
-      const token = await enqueueAndWaitUntilFirst(this.#context, waitQueue, bytes, attempt);
-      const held = {
-        waitQueue,
-        token,
-        sequentialKey: sequentialKeyText(waitQueue, token),
-        lease: attempt.lease,
-      };
+      const held = await enqueueAndWaitUntilFirst(this.#context, waitQueue, bytes, attempt);
       return new Leadership(this.#context, held, this.#values);
     });
   }

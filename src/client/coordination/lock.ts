@@ -1,13 +1,7 @@
 /** Implements `lock`, `tryLock` and `withLock`. */
 import { QuorateError } from '../../wire/errors.ts';
 import { checkFunction, checkOptionNames } from '../arguments/checked-options.ts';
-import {
-  type AcquireAttempt,
-  acquireWithLease,
-  type CoordinationContext,
-  LockHandle,
-  type LockOptions,
-} from './lock-handle.ts';
+import { acquireWithLease, type CoordinationContext, LockHandle, type LockOptions } from './lock-handle.ts';
 import { enqueueAndWaitUntilFirst, sequentialKeyText, waitQueuePrefixText } from './wait-queue.ts';
 
 export async function lock(
@@ -17,8 +11,7 @@ export async function lock(
 ): Promise<LockHandle> {
   const waitQueue = waitQueuePrefixText('lock', name);
   return await acquireWithLease(context, waitQueue, options, async (attempt) => {
-    const token = await enqueueAndWaitUntilFirst(context, waitQueue, attempt.who, attempt);
-    return toHandle(context, waitQueue, token, attempt);
+    return new LockHandle(context, await enqueueAndWaitUntilFirst(context, waitQueue, attempt.who, attempt));
   });
 }
 
@@ -31,15 +24,15 @@ export async function tryLock(
   checkOptionNames('hold', options);
   const waitQueue = waitQueuePrefixText('lock', name);
   const limited = { ...options, ...context.calls.limits(options) };
-  return await acquireWithLease(context, waitQueue, limited, async (attempt) => {
-    const { lease, deadline, who } = attempt;
+  return await acquireWithLease(context, waitQueue, limited, async ({ lease, deadline, who }) => {
     const take = {
       when: [{ prefix: waitQueue, version: 0 }],
       do: [{ put: waitQueue, value: who, sequential: true, lease }],
     } as const;
     const { succeeded, revision } = await deadline.retry((limits) => context.store.txn(take, limits));
     lease.lost.throwIfAborted();
-    if (succeeded) return toHandle(context, waitQueue, revision, attempt);
+    const sequentialKey = sequentialKeyText(waitQueue, revision);
+    if (succeeded) return new LockHandle(context, { waitQueue, token: revision, sequentialKey, lease });
     await context.calls.waitAtMost(lease.end(), deadline.forCleanup().limits());
     return undefined;
   });
@@ -62,14 +55,4 @@ export async function withLock<Result>(
   } finally {
     await held.release();
   }
-}
-
-function toHandle(
-  context: CoordinationContext,
-  waitQueue: string,
-  token: number,
-  { lease }: AcquireAttempt,
-): LockHandle {
-  const sequentialKey = sequentialKeyText(waitQueue, token);
-  return new LockHandle(context, { waitQueue, token, sequentialKey, lease });
 }

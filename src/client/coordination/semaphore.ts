@@ -41,31 +41,29 @@ export class Semaphore {
   /** Waits for a permit. Programs get permits in the order in which they called `acquire`. */
   async acquire(options: LockOptions = {}): Promise<LockHandle> {
     return await acquireWithLease(this.#context, this.#waitQueue, options, async (attempt) => {
-      const token = await enqueueAndWaitUntilFirst(this.#context, this.#next, attempt.who, attempt);
+      const { lease, deadline, who } = attempt;
+      const first = await enqueueAndWaitUntilFirst(this.#context, this.#next, who, attempt);
       await this.#waitForPermit(attempt);
-      const first = { waitQueue: this.#next, token };
-      const permit = { put: this.#held, value: attempt.who, sequential: true, lease: attempt.lease } as const;
-      const leave = { delete: sequentialKeyText(this.#next, token), fence: first };
-      const take = { do: [permit, leave] } as const;
-      const { revision } = await attempt.deadline.retry((limits) => this.#context.store.txn(take, limits));
-      const key = sequentialKeyText(this.#held, revision);
-      return new LockHandle(this.#context, {
-        waitQueue: key,
-        token: revision,
-        sequentialKey: key,
-        lease: attempt.lease,
-      });
+      const permit = { put: this.#held, value: who, sequential: true, lease } as const;
+      const take = { do: [permit, { delete: first.sequentialKey, fence: first }] } as const;
+      const { revision: token } = await deadline.retry((limits) => this.#context.store.txn(take, limits));
+      const key = sequentialKeyText(this.#held, token);
+      return new LockHandle(this.#context, { waitQueue: key, token, sequentialKey: key, lease });
     });
   }
 
+  /** Only the first waiting program takes a permit, so the number of holders can only fall meanwhile. */
   async #waitForPermit({ lease, deadline }: AcquireAttempt): Promise<void> {
     const held = { prefix: this.#held };
     for (;;) {
       const { results, revision } = await deadline.repeat((limits) =>
         this.#context.store.txn({ do: [{ count: held }] }, limits),
       );
-      if (results[0] < this.#permits) return;
-      await deadline.waitForChange({ in: held, from: revision + 1, filter: 'deletes' }, lease.lost);
+      let [holders] = results;
+      const until = (deletions: readonly unknown[]): boolean => (holders -= deletions.length) < this.#permits;
+      if (holders >= this.#permits)
+        await deadline.waitForChange({ in: held, from: revision + 1, filter: 'deletes', until }, lease.lost);
+      if (holders < this.#permits) return;
     }
   }
 }

@@ -1,5 +1,6 @@
 /** The deadline and abort signal of a call that waits for other programs, such as `db.lock`. */
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
+import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import type { Lease } from '../leases/lease.ts';
@@ -33,6 +34,8 @@ export interface KeyChangeFilter {
   readonly in: Key | Range;
   readonly from: number;
   readonly filter: WatchFilter;
+  /** Gets the events of each revision, and returns whether the wait is over. By default the first change ends it. */
+  readonly until?: (events: readonly WireWatchEvent[]) => boolean;
   /** The wait also ends after this many milliseconds. */
   readonly atMostMs?: number;
   /** The wait also ends if the watch reports no progress, as in an outage. */
@@ -146,18 +149,19 @@ export class WaitDeadline {
 
   /**
    * Waits until one of the given keys changes. Also resolves without a change at the deadline, when the call is
-   * aborted, if revision `from` was compacted, or after a transient failure of the watch. The caller must therefore read
-   * the keys again afterwards. Throws if `lost`, the signal that reports the loss of the caller's lease, aborts.
+   * aborted, if revision `from` was compacted, or after a transient failure of the watch. The caller must then read the
+   * keys again. Throws if `lost`, the signal that reports the loss of the caller's lease, aborts.
    */
   async waitForChange(
-    { in: target, from, filter, atMostMs = Infinity, endsOnSilence = false }: KeyChangeFilter,
+    { in: target, from, filter, until, atMostMs = Infinity, endsOnSilence = false }: KeyChangeFilter,
     lost?: AbortSignal,
   ): Promise<void> {
     lost?.throwIfAborted();
     const { timeoutMs, signal } = this.limits();
     if (signal?.aborted === true) return;
     const { driver } = this.#calls;
-    const terms = { range: keyOrRangeToWire(target, undefined), from, filter, previous: false };
+    const range = keyOrRangeToWire(target, undefined);
+    const terms = { range, from, filter, previous: false, progressMs: WATCH_PROGRESS_MS, prefersLeader: true };
     const undo: (() => void)[] = [];
     try {
       await new Promise<void>((resolve, reject) => {
@@ -166,12 +170,12 @@ export class WaitDeadline {
           endsOnSilence ? driver.schedule(2 * WATCH_PROGRESS_MS, wake) : null;
         let cancelSilence = awaitProgress();
         undo.push(() => cancelSilence?.());
-        const stream = driver.watch({ ...terms, progressMs: WATCH_PROGRESS_MS }, timeoutMs, (news) => {
+        const stream = driver.watch(terms, timeoutMs, (news) => {
           if (news.type === 'ended' && news.error.code !== 'COMPACTED') reject(news.error);
           else if (news.type === 'progress') {
             cancelSilence?.();
             cancelSilence = awaitProgress();
-          } else wake();
+          } else if (news.type === 'ended' || until?.(news.events) !== false) wake();
         });
         undo.push(() => stream.close(), driver.schedule(Math.min(timeoutMs, atMostMs), wake));
         undo.push(driver.onAbort(signal, wake), driver.onAbort(lost, wake));

@@ -3,17 +3,23 @@
  * (wire/keys/wait-queue-keys.ts). The program with the oldest sequential key holds the lock:
  *
  *   ~lock/nightly#0000000000000042   holds the lock
- *   ~lock/nightly#0000000000000057   watches 42
- *   ~lock/nightly#0000000000000061   watches 57
+ *   ~lock/nightly#0000000000000057   watches 42 to 57
+ *   ~lock/nightly#0000000000000061   watches 42 to 61
  *
- * Each program watches only the sequential key before its own, so that releasing the lock wakes only one program.
+ * No key can appear before an existing one. So a program that knows all keys before its own holds the lock as soon as it
+ * has seen their deletions, without another request. A program further back watches only the nearest keys, and reads
+ * again when one is deleted. So a release wakes at most `WATCHED_AHEAD` programs, however many wait.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { waitQueuePrefix, toSequentialKey, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
+import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import { keyBytes, keyText } from '../arguments/keys.ts';
-import type { Range } from '../arguments/ranges.ts';
 import type { Value } from '../arguments/values.ts';
-import type { AcquireAttempt, CoordinationContext } from './lock-handle.ts';
+import type { AcquireAttempt, AcquiredLock, CoordinationContext } from './lock-handle.ts';
+
+/** How many keys before its own a program watches. With three, it has two holders' time for its last read. */
+const WATCHED_AHEAD = 3;
+const LAST_KEYS = { reverse: true, limit: WATCHED_AHEAD + 1, keysOnly: true } as const;
 
 export function waitQueuePrefixText(kind: WaitQueueKind, name: string): string {
   return keyText(waitQueuePrefix(kind, name));
@@ -23,39 +29,35 @@ export function sequentialKeyText(waitQueue: string, token: number): string {
   return keyText(toSequentialKey(keyBytes(waitQueue, undefined), token));
 }
 
-/**
- * Joins the wait queue whose keys have the prefix `waitQueue`, by creating a key there. Waits until that key is the
- * oldest in the queue, and returns its creation revision, which is the fencing token.
- */
+/** Creates a key in the wait queue with the prefix `waitQueue`, and waits until that key is the oldest. */
 export async function enqueueAndWaitUntilFirst(
   { store }: CoordinationContext,
   waitQueue: string,
   value: Value,
   { lease, deadline }: AcquireAttempt,
-): Promise<number> {
+): Promise<AcquiredLock> {
   const enqueue = { put: waitQueue, value, sequential: true, lease } as const;
-  const take = { do: [enqueue, lastTwoKeysScanStep({ prefix: waitQueue })] } as const;
-  const taken = await deadline.retry((limits) => store.txn(take, limits));
-  const token = taken.revision;
-  const mine = sequentialKeyText(waitQueue, token);
-  let { revision } = taken;
-  let [, last] = taken.results;
+  const join = { do: [enqueue, { scan: { prefix: waitQueue }, ...LAST_KEYS }] } as const;
+  const { revision: token, results } = await deadline.retry((limits) => store.txn(join, limits));
+  const own = sequentialKeyText(waitQueue, token);
+  const end = `${own}\0`;
+  const query = { do: [{ scan: { start: waitQueue, end }, ...LAST_KEYS }] } as const;
+  let seen = { revision: token, page: results[1] };
   for (;;) {
-    const [own, before] = last.entries;
-    if (own?.key !== mine)
-      throw new QuorateError('LEASE_NOT_FOUND', 'the place among the waiting programs is gone');
+    const { entries, more } = seen.page;
+    const keys = new Set(entries.map(({ key }) => key));
+    const isDecided = (): boolean => !keys.has(own) || (!more && keys.size === 1);
+    const until = (events: readonly WireWatchEvent[]): boolean => {
+      for (const event of events) if (event.type === 'delete') keys.delete(keyText(event.key));
+      return more || isDecided();
+    };
+    const range = { start: entries.slice(1).at(-1)?.key ?? waitQueue, end };
+    if (!isDecided())
+      await deadline.waitForChange({ in: range, from: seen.revision + 1, filter: 'deletes', until }, lease.lost);
+    if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'the place in the wait queue is gone');
     lease.lost.throwIfAborted();
-    if (before === undefined) return token;
-    await deadline.waitForChange({ in: before.key, from: revision + 1, filter: 'deletes' }, lease.lost);
-    const query = { do: [lastTwoKeysScanStep({ start: waitQueue, end: `${mine}\0` })] } as const;
-    const seen = await deadline.repeat((limits) => store.txn(query, limits));
-    ({ revision } = seen);
-    [last] = seen.results;
+    if (isDecided()) return { waitQueue, token, sequentialKey: own, lease };
+    const read = await deadline.repeat((limits) => store.txn(query, limits));
+    seen = { revision: read.revision, page: read.results[0] };
   }
-}
-
-function lastTwoKeysScanStep<R extends Range>(
-  range: R,
-): { scan: R; reverse: true; limit: 2; keysOnly: true } {
-  return { scan: range, reverse: true, limit: 2, keysOnly: true };
 }

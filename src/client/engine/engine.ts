@@ -319,7 +319,10 @@ export class Engine {
     if (!this.#connections.isSettled) return;
     if (this.limits !== null) this.#requests.onConnected();
     const leader = this.#connections.leader();
-    if (leader !== null && leader !== this.#leader) this.#requests.leaderFound();
+    if (leader !== null && leader !== this.#leader) {
+      this.#requests.leaderFound();
+      this.watches.leaderFound();
+    }
     this.#leader = leader;
     this.#requests.endDelays(now);
     const { links } = this.#connections;

@@ -202,11 +202,16 @@ export class WatchTracker {
     link.farSince = this.#retry && isFarForWatches(link, routes, now) ? (link.farSince ?? now) : null;
     if (link.farSince === null || now < link.farSince + WATCH_MOVE_MS) return;
     link.farSince = null;
-    for (const { attachment } of link.watches.values()) {
-      if (attachment === null || attachment.isMoving) continue;
+    for (const { attachment, terms } of link.watches.values()) {
+      if (attachment === null || attachment.isMoving || terms.prefersLeader === true) continue;
       attachment.isMoving = true;
       this.#outbox.add(link.connection, { type: 'requestProgress', id: attachment.request });
     }
+  }
+
+  /** Moves the watches that prefer the leader. Called when a new leader is known, because the old one may be cut off. */
+  leaderFound(): void {
+    for (const watch of this.#open.values()) if (watch.terms.prefersLeader === true) this.#requeue(watch);
   }
 
   #requeue(watch: OpenWatch): void {

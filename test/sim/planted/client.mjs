@@ -164,9 +164,18 @@ export const CLIENT = [
     effect:
       'A client takes a lock when no other client is before it in the queue, without checking that it is still in the queue itself.',
     file: 'src/client/coordination/wait-queue.ts',
-    find: "const [own, before] = last.entries; if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', 'the place among the waiting programs is gone');",
-    replace: 'const before = last.entries.find(({ key }) => key !== mine);',
+    find: "if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'the place in the wait queue is gone');",
+    replace: '',
     finder: { test: 'test/unit/client/coordination/lock.test.ts' },
+  },
+  {
+    name: 'client-lock-after-nearest-keys',
+    effect:
+      'A client far back in the queue takes the lock when the keys that it watches are gone, although older ones remain.',
+    file: 'src/client/coordination/wait-queue.ts',
+    find: '(!more && keys.size === 1)',
+    replace: 'keys.size === 1',
+    finder: { test: 'test/unit/client/coordination/handover.test.ts' },
   },
   {
     name: 'client-watch-credit-only-when-delivered',

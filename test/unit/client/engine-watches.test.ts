@@ -257,3 +257,14 @@ test('closing the client ends its watches with an error', () => {
   bench.watch();
   expect(told(bench.news)).toEqual(['CLOSED', 'CLOSED']);
 });
+
+test('a watch that prefers the leader follows it, and uses another node if the leader refuses', () => {
+  const bench = EngineBench.threeNodes();
+  bench.watch({ prefersLeader: true });
+  expect(asked(bench).address).toBe('a:1');
+  bench.say('c:1', newLeader(2, 'n3'));
+  const { address, message } = asked(bench);
+  expect(address).toBe('c:1');
+  bench.say(address, failed(message.id, 'OVERLOADED'));
+  expect(asked(bench).address).not.toBe('c:1');
+});

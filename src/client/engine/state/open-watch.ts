@@ -34,6 +34,8 @@ export interface WatchParams {
   readonly previous: boolean;
   /** How often the node reports the progress of an idle watch. */
   readonly progressMs: Millis;
+  /** Asks the leader instead of the nearest node. A follower can learn of a commit some milliseconds later. */
+  readonly prefersLeader?: boolean;
 }
 
 /** What the engine reports to the owner of a watch: changes, progress, or the end of the watch. */

@@ -82,14 +82,16 @@ function leastBusy(links: readonly NodeConnection[]): NodeConnection | null {
 
 /**
  * Chooses the connection for a watch: of the nearest nodes, the one that serves the fewest of this client's watches. Ties
- * are broken at random, to spread clients over the nodes.
+ * are broken at random, to spread clients over the nodes. A watch that prefers the leader gets it, unless it refuses.
  */
 export function chooseWatchConnection(
-  { avoid }: OpenWatch,
-  { links }: UsableConnections,
+  { avoid, terms }: OpenWatch,
+  { links, leader }: UsableConnections,
   random: RandomFunction,
   now: Millis,
 ): NodeConnection | null {
+  if (terms.prefersLeader === true && leader !== null && leader !== avoid && takesWatches(leader, now))
+    return leader;
   const others = prefer(links, (link) => link !== avoid);
   const led = prefer(others, ({ view }) => view.leader !== null);
   const near = nearest(prefer(led, (link) => takesWatches(link, now)));

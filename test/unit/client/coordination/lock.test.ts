@@ -20,13 +20,6 @@ async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Prom
   await use(db, store);
 }
 
-/** The key of each watch that was opened, in order. */
-function watched({ node }: StoreNode): readonly string[] {
-  return node.conversations
-    .flatMap(({ heard }) => heard)
-    .flatMap((message) => (message.type === 'watch' ? [Buffer.from(message.range.start).toString()] : []));
-}
-
 function hasSequentialPut(operation: Operation): boolean {
   return (
     operation.type === 'txn' && operation.do.some((step) => step.type === 'put' && step.sequential === true)
@@ -54,24 +47,6 @@ test('one client holds the lock, and the others get it in their order with incre
     expect(order).toEqual(['a', 'b', 'c']);
     expect(tokens).toEqual([...new Set(tokens)].toSorted((a, b) => a - b));
     expect(await traces(db)).toEqual([]);
-  });
-});
-
-test('the holder watches its own sequential key, and each waiting client only the sequential key before its own', async () => {
-  await withStore(async (db, store) => {
-    await using watcher = await connect(store.node.url);
-    const held = await db.lock('jobs');
-    const waiting: Promise<AsyncDisposable>[] = [];
-    for (let count = 2; count <= 4; count += 1) {
-      waiting.push(db.lock('jobs'));
-      await standing(watcher, WAIT_QUEUE, count);
-    }
-    await held.release();
-    for (const each of waiting) await (await each)[Symbol.asyncDispose]();
-    const [own, ...sequentialKeys] = watched(store).filter((key) => key !== WAIT_QUEUE);
-    expect(own).toBe(sequentialKeys[0]);
-    expect(sequentialKeys).toHaveLength(3);
-    expect(new Set(sequentialKeys).size).toBe(3);
   });
 });
 
@@ -182,8 +157,7 @@ test('a client that loses its lease while it waits joins the queue again at the 
     await standing(db, WAIT_QUEUE, 3);
     const lease = (await db.get(sequentialKey))?.lease ?? 0n;
     store.apply({ type: 'leaseRevoke', id: lease });
-    await standing(db, WAIT_QUEUE, 2);
-    await standing(db, WAIT_QUEUE, 3);
+    expect(await standing(db, WAIT_QUEUE, 3)).not.toContain(sequentialKey);
     await held.release();
     const next = await patient;
     await next.release();
@@ -196,8 +170,7 @@ test('a waiting client whose lease was revoked returns the lock only with a toke
     const held = await db.lock('jobs');
     const waits = db.lock('jobs');
     const [, sequentialKey = ''] = await standing(db, WAIT_QUEUE, 2);
-    // The client does not renew its lease for a long time, but it is notified at once that no sequential key is before
-    // its own.
+    // The client does not renew its lease for a long time, but it is notified at once that its key is gone.
     store.apply({ type: 'leaseRevoke', id: (await db.get(sequentialKey))?.lease ?? 0n });
     await held.release();
     await using lock = await waits;
