@@ -17,8 +17,9 @@ import {
   type CoordinationContext,
 } from './lock-handle.ts';
 import { namedError, withNameInError } from './named-errors.ts';
-import { isTransient, WaitDeadline } from './wait-deadline.ts';
+import { WaitDeadline } from './wait-deadline.ts';
 import { waitQueuePrefixText, sequentialKeyText, enqueueAndWaitUntilFirst } from './wait-queue.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
 
 export type CampaignOptions = Omit<LockOptions, 'who'>;
 
@@ -169,10 +170,11 @@ export class Election<In = Value, Out = Decoded<In>> {
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
   ): AsyncGenerator<Entry<Out>, void, undefined> {
-    for (let yieldedRevision = 0; ; ) {
+    // The timeout applies only to the first watch.
+    for (let yieldedRevision = 0, limits = options; ; limits = { ...options, timeoutMs: MAX_TIMEOUT_MS }) {
       // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its position.
       const candidates = new Map<string, Entry<Out>>();
-      const watch = this.#values.watch({ prefix: this.#waitQueue }, { ...options, from: 'snapshot' });
+      const watch = this.#values.watch({ prefix: this.#waitQueue }, { ...limits, from: 'snapshot' });
       try {
         for await (const batch of watch) {
           for (const { key, entry } of batch.events) {

@@ -10,7 +10,8 @@ import type { Leases } from '../leases/leases.ts';
 import type { Value } from '../arguments/values.ts';
 import type { LockKeyMonitor } from './lock-key-monitor.ts';
 import { namedError, withNameInError } from './named-errors.ts';
-import { isTransient, WaitDeadline, type WaitOptions } from './wait-deadline.ts';
+import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
 
 /** The client components that locks, elections, semaphores and queues share. */
 export interface CoordinationContext {

@@ -11,7 +11,8 @@ import { isLeaseGone, type LockOptions, TTL_MS } from './lock-handle.ts';
 import { withNameInError } from './named-errors.ts';
 import type { Claim } from './queue-job.ts';
 import type { JobState, QueueHead, QueueStore, StoredJob } from './queue-store.ts';
-import { isTransient, WaitDeadline } from './wait-deadline.ts';
+import { WaitDeadline } from './wait-deadline.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
 
 /** What a worker can take on now. */
 export interface Capacity {

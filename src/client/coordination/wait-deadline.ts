@@ -6,7 +6,7 @@ import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wir
 import type { Lease } from '../leases/lease.ts';
 import { type RequestSender, CLEANUP_LIMITS } from '../requests/request-sender.ts';
 import { type TimeoutAndSignal, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
-import { retryDelayMs } from '../engine/rules/retry-policy.ts';
+import { isTransient, retryDelayMs } from '../engine/rules/retry-policy.ts';
 import { WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
@@ -49,18 +49,6 @@ const NOT_IN_TIME: Readonly<Record<WaitQueueKind, string>> = {
   semaphore: 'had no free permit',
   queue: 'had no job',
 };
-
-/**
- * Whether the error comes from a failover, an outage or overload, which a waiting call outlasts. The limit on leases is
- * reported instead, because it usually lasts until an operator acts.
- */
-export function isTransient(error: unknown): error is QuorateError {
-  if (!QuorateError.is(error)) return false;
-  const { code, retryable } = error;
-  return (
-    code === 'SESSION_EXPIRED' || code === 'SESSION_NOT_OWNED' || (retryable && code !== 'TOO_MANY_LEASES')
-  );
-}
 
 export class WaitDeadline {
   readonly #calls: RequestSender;

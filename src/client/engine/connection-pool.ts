@@ -79,6 +79,8 @@ export class ConnectionPool {
   readonly #revisions = new ReportedRevisions();
   /** Maps each member's address to its id, according to the latest membership report. */
   #memberIds: ReadonlyMap<string, string> = new Map();
+  /** Maps the id of each node to the address at which the client last reached it. */
+  readonly #reachedAt = new Map<string, string>();
   /** The established connections, in the order of their endpoints. */
   #links: readonly NodeConnection[] = [];
   #dials: DialRequest[] = [];
@@ -183,7 +185,9 @@ export class ConnectionPool {
 
   #onClosed(endpoint: EndpointState, failure: QuorateError, now: Millis): void {
     const { phase } = endpoint;
-    if (phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0) endpoint.onClosed(now);
+    const isDrained = phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0;
+    // Only a handshake refuses for good: the next one may present newer credentials than this connection did.
+    if (isDrained || (phase.kind === 'open' && isPermanentRejection(failure))) endpoint.onClosed(now);
     else endpoint.failed(failure, now, this.#random);
     this.#rebuildOpenConnections();
     this.#hasTwoLeaders &&= hasTwoLeaders(this.#links);
@@ -217,6 +221,7 @@ export class ConnectionPool {
     const measured = { isBehind: this.#revisions.add(welcome.revision, now), tookMs: now - endpoint.helloAt };
     const link = new NodeConnection(connection, { nodeId, limits, view: topology, ...measured }, now);
     endpoint.onWelcome(link);
+    this.#reachedAt.set(nodeId, endpoint.address);
     this.#rebuildOpenConnections();
     this.#applyTopology(topology, now);
   }
@@ -357,12 +362,19 @@ export class ConnectionPool {
     for (const endpoint of this.#endpoints.values()) endpoint.extendTimeouts(pausedMs);
   }
 
-  /** Returns an error if every endpoint has refused this client for a permanent reason; otherwise null. */
-  rejectedByAll(): QuorateError | null {
-    for (const { phase, failure } of this.#endpoints.values()) {
-      if (phase.kind !== 'idle' || !isPermanentRejection(failure)) return null;
-    }
-    return this.unreachable();
+  /**
+   * Returns an error if the cluster refuses this client for a permanent reason; otherwise null. That is so if every address
+   * refuses it, or most of the members that it has reached before. A node that is down, or the address of a former
+   * member, must not keep a call without a deadline waiting for ever.
+   */
+  rejection(): QuorateError | null {
+    if (this.#links.length > 0) return null;
+    if ([...this.#endpoints.values()].every(({ rejection }) => rejection !== null)) return this.unreachable();
+    const reached = this.view.members.flatMap(({ id }) => this.#reachedAt.get(id) ?? []);
+    const rejections = reached.flatMap((address) => this.#endpoints.get(address)?.rejection ?? []);
+    const [cause] = rejections;
+    if (cause === undefined || 2 * rejections.length <= reached.length) return null;
+    return new QuorateError(cause.code, this.unreachable().message, { details: cause.details, cause });
   }
 
   /** Returns the error for requests that fail because no node is reachable. */

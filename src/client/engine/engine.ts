@@ -11,10 +11,16 @@ import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/mes
 import { QuorateError } from '../../wire/errors.ts';
 import { ConnectionPool, type ConnectionPoolOptions, type DialRequest } from './connection-pool.ts';
 import { toEndpointStatus, type EndpointStatus } from './state/endpoint.ts';
-import type { ConnectionId } from './state/node-connection.ts';
+import type { ConnectionId, NodeConnection } from './state/node-connection.ts';
 import type { WatchId, WatchUpdate, WatchParams } from './state/open-watch.ts';
 import { type OutgoingFrame, FrameBatcher } from './state/frame-batcher.ts';
-import type { ResultReceiver, PendingRequest, RequestResult } from './state/request.ts';
+import type {
+  FailedMessage,
+  ResultReceiver,
+  PendingRequest,
+  RequestResult,
+  WriteResponseMessage,
+} from './state/request.ts';
 import { RequestTracker, type RequestTrackerOptions } from './request-tracker.ts';
 import type { RandomFunction } from './rules/retry-policy.ts';
 import { computeRoutes } from './state/routing.ts';
@@ -278,6 +284,8 @@ export class Engine {
       const error = new QuorateError('FRAME_INVALID', 'sent a message before its welcome');
       return this.#connections.drop(connection, error, now);
     }
+    if ((message.type === 'failed' || message.type === 'writeResponse') && isUnauthenticated(message))
+      return this.#logInAgain(link, message, now);
     switch (message.type) {
       case 'writeResponse':
       case 'readResponse':
@@ -310,8 +318,23 @@ export class Engine {
     }
   }
 
+  /**
+   * Handles the end of the credential with which a connection was opened. The client may have a newer one by now, such as
+   * a renewed certificate. So it reconnects and retries, and only a refused handshake fails calls with UNAUTHENTICATED.
+   */
+  #logInAgain(link: NodeConnection, { type, id }: FailedMessage | WriteResponseMessage, now: Millis): void {
+    link.leaving = true;
+    if (type === 'writeResponse') this.#requests.markNotApplied(link, id);
+    const message = `${link.nodeId} no longer accepts the login of this connection`;
+    this.#handleServerMessage(
+      link.connection,
+      { type: 'failed', id, code: 'UNAVAILABLE', message, outcome: 'not-applied', details: {} },
+      now,
+    );
+  }
+
   #dispatchRequestsAndWatches(now: Millis): void {
-    const rejection = this.#connections.rejectedByAll();
+    const rejection = this.#connections.rejection();
     if (rejection !== null) {
       this.#requests.failWaiting(rejection);
       this.watches.failWaiting(rejection);
@@ -381,4 +404,9 @@ export class Engine {
     if (links.length === 0) return this.#connections.unreachable();
     return links.every((link) => link.isSuspect(now)) ? failures.allNodesUnresponsiveError(links) : null;
   }
+}
+
+function isUnauthenticated(message: FailedMessage | WriteResponseMessage): boolean {
+  if (message.type === 'failed') return message.code === 'UNAUTHENTICATED';
+  return message.response.type === 'failure' && message.response.failure.code === 'UNAUTHENTICATED';
 }

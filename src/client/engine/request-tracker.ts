@@ -223,6 +223,15 @@ export class RequestTracker {
     this.#staleRetries.markUnknown(request);
   }
 
+  /**
+   * Records that the state machine has refused a write. The session stores that response for all attempts, so none is
+   * applied, and a retry needs a new sequence number.
+   */
+  markNotApplied(link: NodeConnection, id: number): void {
+    const request = this.#open.inFlight(link, id);
+    if (request?.payload.kind === 'write') request.outcomeUnknown = false;
+  }
+
   /** Retries at once the requests that were refused with NO_QUORUM. Called when a new leader is known. */
   leaderFound(): void {
     this.waiting.endDelaysOf((request) => {
@@ -232,7 +241,7 @@ export class RequestTracker {
     });
   }
 
-  /** Fails every request that is not in flight. Called when all endpoints have refused this client permanently. */
+  /** Fails every request that is not in flight. Called when the cluster has refused this client permanently. */
   failWaiting(error: QuorateError): void {
     this.#failWhere(({ phase }) => phase.at !== 'inFlight', error);
   }

@@ -15,7 +15,7 @@ import type { NodeConnection } from './state/node-connection.ts';
 import { OpenWatch, type WatchId, type WatchUpdate, type WatchParams } from './state/open-watch.ts';
 import type { FrameBatcher } from './state/frame-batcher.ts';
 import { ID_RANGES, RequestIdAllocator } from './rules/request-ids.ts';
-import { type RandomFunction, retryDelayMs } from './rules/retry-policy.ts';
+import { isTransient, type RandomFunction, retryDelayMs } from './rules/retry-policy.ts';
 import {
   hasOtherUsableConnection,
   isFarForWatches,
@@ -148,7 +148,7 @@ export class WatchTracker {
     const error = errorFromFailedMessage(failed);
     link.watches.delete(failed.id);
     if (error.code === 'COMPACTED') this.#failWatch(watch, watchCompactedError(watch.next, error));
-    else if (!error.retryable) this.#failWatch(watch, error);
+    else if (!isTransient(error)) this.#failWatch(watch, error);
     else this.#retryLater(watch, error, now);
     return true;
   }

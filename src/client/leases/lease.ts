@@ -4,6 +4,7 @@ import { RENEWALS_PER_TTL } from '../engine/rules/timeouts-and-limits.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { printAs } from '../arguments/print.ts';
 import type { ClockReading } from '../requests/platform.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
 
 /** The client functions that a `Lease` needs. */
 export interface LeaseContext {
@@ -165,7 +166,7 @@ export class Lease implements AsyncDisposable {
       ? error
       : new QuorateError('INTERNAL', String(error), { cause: error });
     if (failure.code === 'LEASE_NOT_FOUND') return this.abandon(failure);
-    if (!failure.retryable || this.remainingMs === 0) {
+    if (!isTransient(failure) || this.remainingMs === 0) {
       return this.abandon(notRenewedError(this.id, failure));
     }
     this.#failure = failure;

@@ -13,6 +13,7 @@ import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { CacheAgeTracker, NEVER } from './cache-age.ts';
 import type { WatchBatch } from './watch-options.ts';
 import { Watch } from './watch.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
 
 export interface CacheOptions extends CallOptions {
   /**
@@ -224,7 +225,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
       return this.#closeWith(new QuorateError('INTERNAL', String(error), { cause: error }));
     if (error.code === 'COMPACTED') return;
     // Close the cache if the error is permanent, or if the initial load failed (`db.cache` then rejects).
-    if (!error.retryable || this.#entries === null) return this.#closeWith(error);
+    if (!isTransient(error) || this.#entries === null) return this.#closeWith(error);
     await new Promise<void>((resolve) => {
       const cancel = this.#calls.driver.schedule(this.#confirmMs, resolve);
       this.#cancelPause = () => {

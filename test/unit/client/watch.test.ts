@@ -109,6 +109,20 @@ test('a watch that has begun its snapshot does not time out if the node is slow 
   expect(await taken).toEqual(['snapshot 2: a=old', '3: a=new']);
 });
 
+test('a watch that has begun its snapshot waits for the later pages beyond its timeout', async () => {
+  ignoreStalls();
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url, { timeoutMs: 1_000 });
+  for (const key of ['a', 'b', 'c']) store.put(key, key);
+  const held: (() => void)[] = [];
+  store.responsesRead = (respond) => (store.asked.length === 1 ? respond() : held.push(respond));
+  const watch = db.watch({ prefix: '' }, { from: 'snapshot' });
+  await watch.started();
+  await expect(db.get('a')).rejects.toMatchObject({ code: 'TIMEOUT' });
+  for (const respond of held) respond();
+  expect(await take(watch, 2)).toEqual(['snapshot 4: a=a, b=b', 'snapshot 4: c=c']);
+});
+
 test('a watch with previous: true returns the previous record with each change', async () => {
   await withStore(async (db) => {
     await db.put('a', '1');

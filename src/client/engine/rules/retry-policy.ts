@@ -1,4 +1,5 @@
-/** Backoff delays for retries and reconnects, and the budget that limits the number of retries. */
+/** Which errors pass, the backoff for retries and reconnects, and the budget that limits the number of retries. */
+import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import {
   BUDGET_CAP,
   BUDGET_PER_REQUEST,
@@ -9,6 +10,21 @@ import {
   RETRY_BASE_MS,
   RETRY_CAP_MS,
 } from './timeouts-and-limits.ts';
+
+/** Narrower than `QuorateError`, so that an error that is not transient keeps its type. */
+type TransientError = QuorateError & { readonly code: Exclude<ErrorCode, 'TOO_MANY_LEASES'> };
+
+/**
+ * Whether the error comes from a failover, an outage, overload or a new login. Watches, caches, renewals, workers and all
+ * calls that wait outlast these errors. The limit on leases is not among them, because it lasts until an operator acts.
+ */
+export function isTransient(error: unknown): error is TransientError {
+  if (!QuorateError.is(error)) return false;
+  const { code, retryable } = error;
+  return (
+    code === 'SESSION_EXPIRED' || code === 'SESSION_NOT_OWNED' || (retryable && code !== 'TOO_MANY_LEASES')
+  );
+}
 
 /** Returns a uniformly distributed number in [0, 1). */
 export type RandomFunction = () => number;

@@ -53,6 +53,11 @@ export class EndpointState {
     return this.phase.kind === 'open' && !this.phase.link.leaving;
   }
 
+  /** Why the node has refused the client for good; null if it has not, and during the next attempt. */
+  get rejection(): QuorateError | null {
+    return this.phase.kind === 'idle' && isPermanentRejection(this.failure) ? this.failure : null;
+  }
+
   /** Whether the address comes from the URL, and the first attempt to connect to it is still under way. */
   get isPendingSeed(): boolean {
     return this.seed && this.phase.kind === 'dialing' && this.failure === null;
@@ -95,7 +100,7 @@ export class EndpointState {
 
   /**
    * Records an orderly close, which resets the backoff. A close is orderly if the node is shutting down, has left the
-   * cluster, or is already connected under another address.
+   * cluster, wants a new login, or is already connected under another address.
    */
   onClosed(now: Millis): void {
     this.#failures = 0;

@@ -55,7 +55,7 @@ test('a client that got a lock after the history was compacted is still notified
 });
 
 /**
- * Refuses the first watch permanently, as nodes do while a token is being replaced. `rejected` resolves when that
+ * Refuses the first watch permanently, as nodes do while a right is missing. `rejected` resolves when that
  * has happened.
  */
 function rejectingOnce(store: StoreNode): { readonly rejected: Promise<unknown> } {
@@ -65,7 +65,7 @@ function rejectingOnce(store: StoreNode): { readonly rejected: Promise<unknown> 
     ...store.node.script,
     watch: (message, to) => {
       if (message.type !== 'watch' || rejection.signal.aborted) return watch?.(message, to);
-      to.say(failed(message.id, 'UNAUTHENTICATED'));
+      to.say(failed(message.id, 'PERMISSION_DENIED'));
       rejection.abort();
     },
   };
