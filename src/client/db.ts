@@ -45,7 +45,7 @@ export class Db extends Namespace implements AsyncDisposable {
   }
 
   /** Internal: programs call `connect` instead. */
-  constructor(driver: EngineDriver, timeoutMs: number, who: string) {
+  constructor(driver: EngineDriver, timeoutMs: number | undefined, who: string) {
     const calls = new RequestSender(driver, timeoutMs);
     const view = new KeyspaceView(() => driver.limits ?? NO_OPTIONS, IDENTITY_CODEC);
     const store = new Keyspace(calls, view);

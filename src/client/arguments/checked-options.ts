@@ -125,12 +125,15 @@ export function checkNoUnknownFields(what: string, given: object, fields: readon
   }
 }
 
-export function toTimeoutAndSignal(options: CallOptions, defaultTimeoutMs: number): TimeoutAndSignal {
+/** `connectionTimeoutMs` is the timeout that the program has given to `connect`, if any. */
+export function toTimeoutAndSignal(options: CallOptions, connectionTimeoutMs: number | undefined): TimeoutAndSignal {
   checkIsObject(options, null);
-  const { timeoutMs = defaultTimeoutMs, signal } = options;
+  const { timeoutMs = connectionTimeoutMs, signal } = options;
   if (signal !== undefined && !isSignal(signal))
     throw invalidArgument(`signal is an AbortSignal, not ${describeValue(signal)}`);
-  return { timeoutMs: checkTimeout(timeoutMs), signal };
+  if (timeoutMs === undefined) return { timeoutMs: DEFAULT_TIMEOUT_MS, signal, [IS_DEFAULT_TIMEOUT]: true };
+  const limits = { timeoutMs: checkTimeout(timeoutMs), signal };
+  return IS_DEFAULT_TIMEOUT in options ? { ...limits, [IS_DEFAULT_TIMEOUT]: true } : limits;
 }
 
 /** Recognizes an AbortSignal by its properties and not with `instanceof`, since some programs use a polyfill. */
@@ -381,7 +384,14 @@ function invalidArgument(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message);
 }
 
+/**
+ * Marks a timeout that the program has not given, and which therefore leaves out the time in a moving queue. It is a
+ * symbol so that one SDK method can pass it to another among the options, whose names are checked.
+ */
+export const IS_DEFAULT_TIMEOUT: unique symbol = Symbol('isDefaultTimeout');
+
 export interface TimeoutAndSignal {
+  readonly [IS_DEFAULT_TIMEOUT]?: true;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }

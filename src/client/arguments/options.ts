@@ -298,7 +298,7 @@ export interface ConnectOptions {
    * The timeout of `connect`, and the default timeout of later calls, in milliseconds. It does not apply to calls that
    * wait for other programs, such as `lock`.
    *
-   * @default 5_000
+   * @default 5_000, not counting the time for which a call waits behind earlier calls that the cluster answers
    */
   readonly timeoutMs?: number | undefined;
 

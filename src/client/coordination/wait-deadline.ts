@@ -53,21 +53,20 @@ const NOT_IN_TIME: Readonly<Record<WaitQueueKind, string>> = {
 export class WaitDeadline {
   readonly #calls: RequestSender;
   readonly #waitQueue: string;
-  readonly #timeoutMs: number;
-  readonly #until: number;
+  readonly #limits: TimeoutAndSignal;
+  readonly #leftMs: () => number;
   readonly #signal: AbortSignal | undefined;
   /** Number of transient failures since the last response. The backoff grows with it. */
   #failures = 0;
 
   /** `waitQueue` is the key prefix of the lock or other resource to wait for. It is used only in error messages. */
-  constructor(calls: RequestSender, waitQueue: string, { timeoutMs = Infinity, signal }: WaitOptions) {
+  constructor(calls: RequestSender, waitQueue: string, options: WaitOptions) {
     this.#calls = calls;
     this.#waitQueue = waitQueue;
-    const isEndless = timeoutMs === Infinity;
-    const limits = calls.limits({ timeoutMs: isEndless ? undefined : timeoutMs, signal });
-    this.#timeoutMs = isEndless ? timeoutMs : limits.timeoutMs;
-    this.#until = calls.driver.now() + this.#timeoutMs;
-    this.#signal = limits.signal;
+    const { timeoutMs = Infinity, signal } = options;
+    this.#signal = calls.limits({ signal }).signal;
+    this.#limits = timeoutMs === Infinity ? { timeoutMs, signal } : calls.limits(options);
+    this.#leftMs = calls.driver.countDown(this.#limits);
   }
 
   /**
@@ -104,9 +103,9 @@ export class WaitDeadline {
     const { driver } = this.#calls;
     const pauseMs = (error.details.retryAfterMs ?? 0) + retryDelayMs(this.#failures, () => driver.random());
     this.#failures += 1;
-    const leftMs = this.#until - driver.now();
+    const leftMs = this.#leftMs();
     if (leftMs > 0) await this.#calls.pause(pauseMs, { timeoutMs: leftMs, signal: this.#signal });
-    if (pauseMs >= leftMs || driver.now() >= this.#until) throw error;
+    if (pauseMs >= leftMs || this.#leftMs() <= 0) throw error;
   }
 
   /** Revokes a lease, even through an outage. Afterwards its keys are gone, unless the client may no longer revoke it. */
@@ -121,16 +120,16 @@ export class WaitDeadline {
 
   /** Returns the remaining timeout and the signal for the next request. Throws TIMEOUT after the deadline. */
   limits(): TimeoutAndSignal {
-    const leftMs = this.#until - this.#calls.driver.now();
-    if (leftMs > 0) return { timeoutMs: Math.min(leftMs, MAX_TIMEOUT_MS), signal: this.#signal };
+    const leftMs = this.#leftMs();
+    if (leftMs > 0) return { ...this.#limits, timeoutMs: Math.min(leftMs, MAX_TIMEOUT_MS) };
     const missed = NOT_IN_TIME[parseWaitQueue(this.#waitQueue)?.kind ?? 'lock'];
-    const message = `${describeWaitQueue(this.#waitQueue)} ${missed} within ${this.#timeoutMs} ms`;
+    const message = `${describeWaitQueue(this.#waitQueue)} ${missed} within ${this.#limits.timeoutMs} ms`;
     throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
   }
 
   /** Returns the deadline for cleanup requests, which must run even after this deadline or an abort. */
   forCleanup(): WaitDeadline {
-    const isLate = this.#until - this.#calls.driver.now() < CLEANUP_LIMITS.timeoutMs;
+    const isLate = this.#leftMs() < CLEANUP_LIMITS.timeoutMs;
     if (!isLate && this.#signal?.aborted !== true) return this;
     return new WaitDeadline(this.#calls, this.#waitQueue, CLEANUP_LIMITS);
   }

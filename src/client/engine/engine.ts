@@ -19,6 +19,7 @@ import type {
   ResultReceiver,
   PendingRequest,
   RequestResult,
+  TimeoutKind,
   WriteResponseMessage,
 } from './state/request.ts';
 import { RequestTracker, type RequestTrackerOptions } from './request-tracker.ts';
@@ -85,6 +86,8 @@ export class Engine {
    * sockets.
    */
   #graceUntil: Millis = 0;
+  /** When the first request since the last `drain` was submitted. */
+  #firstSubmitAt: Millis = Infinity;
 
   constructor(options: EngineOptions, random: RandomFunction) {
     this.#requests = new RequestTracker(this.#outbox, random, this.#history, options);
@@ -118,17 +121,23 @@ export class Engine {
     return this.#requests.openCount;
   }
 
+  /** Returns for how long after `since` the cluster has worked off the requests that were queued then. */
+  queueMovedMs(since: Millis): Millis {
+    return Math.max(0, this.#requests.waiting.movedAt(since) - since);
+  }
+
   /**
    * Returns false if the client's queue is so full that `submit` would refuse a read or a put. The caller can then skip
    * encoding the request.
    */
-  admits(timeoutMs: Millis, now: Millis): boolean {
-    return this.#phase !== 'running' || this.#requests.waiting.admits(timeoutMs, now);
+  admits(timeoutMs: Millis, now: Millis, timeoutKind: TimeoutKind): boolean {
+    return this.#phase !== 'running' || this.#requests.waiting.admits(timeoutMs, now, timeoutKind);
   }
 
-  submit(payload: RequestPayload, timeoutMs: Millis, now: Millis, receiver: ResultReceiver = null): number {
+  submit(payload: RequestPayload, timeoutMs: Millis, now: Millis, receiver: ResultReceiver = null, timeoutKind: TimeoutKind = 'given'): number {
     this.#startIfLazy(timeoutMs);
-    const id = this.#requests.submit(payload, timeoutMs, now, receiver);
+    const id = this.#requests.submit(payload, timeoutMs, now, receiver, timeoutKind);
+    this.#firstSubmitAt = Math.min(this.#firstSubmitAt, now);
     if (this.#phase === 'closed') this.#requests.closeAll(this.failure);
     return id;
   }
@@ -209,6 +218,9 @@ export class Engine {
 
   drain(now: Millis): EngineOutput {
     this.#handleProcessPause(now);
+    // A loop that makes very many calls takes seconds, in which none of them can be sent.
+    if (now - this.#firstSubmitAt >= PROCESS_PAUSE_MS) this.#requests.restartTimeouts(this.#firstSubmitAt, now);
+    this.#firstSubmitAt = Infinity;
     this.#expireRequestsAndWatches(now);
     // A closed client requests no wake-up, because the timer would keep the process running.
     this.#wakeAt = Infinity;
@@ -343,7 +355,7 @@ export class Engine {
     if (this.limits !== null) this.#requests.onConnected();
     const leader = this.#connections.leader();
     if (leader !== null && leader !== this.#leader) {
-      this.#requests.leaderFound();
+      this.#requests.leaderFound(now);
       this.watches.leaderFound();
     }
     this.#leader = leader;

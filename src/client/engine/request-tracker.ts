@@ -20,6 +20,7 @@ import {
   newRequest,
   type PendingRequest,
   type RequestResult,
+  type TimeoutKind,
 } from './state/request.ts';
 import { type RandomFunction, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
 import { mayResendElsewhere, chooseConnection, type UsableConnections } from './state/routing.ts';
@@ -98,23 +99,32 @@ export class RequestTracker {
     return this.#open.size;
   }
 
-  submit(payload: RequestPayload, timeoutMs: Millis, now: Millis, receiver: ResultReceiver = null): number {
+  submit(payload: RequestPayload, timeoutMs: Millis, now: Millis, receiver: ResultReceiver = null, timeoutKind: TimeoutKind = 'given'): number {
     const id = this.#ids.take(this.#open);
     const { waiting } = this;
     const isOwn = typeof receiver === 'function';
     if (
       !isOwn &&
-      !(bypassesOverloadCheck(payload) ? waiting.canAccept(payload) : waiting.admits(timeoutMs, now))
+      !(bypassesOverloadCheck(payload) ? waiting.canAccept(payload) : waiting.admits(timeoutMs, now, timeoutKind))
     ) {
       this.#settled.push({ id, receiver, ok: false, error: failures.queueFullError() });
       return id;
     }
-    const request = newRequest(id, payload, timeoutMs, now, receiver);
+    const request = newRequest(id, payload, timeoutMs, now, receiver, timeoutKind);
     resumeUnknownWrite(request, this.sessions);
     this.#open.add(request);
     if (payload.kind === 'connect') this.#connectCalls.add(request);
-    else waiting.enqueue(request);
+    else waiting.enqueue(request, now);
     return id;
+  }
+
+  /** Restarts the default timeouts of the unsent requests that were submitted since this time. */
+  restartTimeouts(since: Millis, now: Millis): void {
+    for (const request of this.#open.all(({ submittedAt, attempts }) => submittedAt >= since && attempts === 0)) {
+      if (request.timeoutKind === 'given') continue;
+      request.deadline = now + request.leftBeforeWaitMs;
+      this.#open.setTimer(request, request.deadline);
+    }
   }
 
   /** Fails a request that its caller has aborted, and cancels it at the node if it is in flight. */
@@ -143,8 +153,10 @@ export class RequestTracker {
     if (inFlight === undefined) this.#outbox.cancel(request);
     else link.onResponse(request, now);
     const action = message.type === 'writeResponse' ? decideRetry(request, message, this.sessions) : 'final';
-    if (action === 'final') this.#succeed(request, message);
-    else {
+    if (action === 'final') {
+      this.waiting.answered(request, now);
+      this.#succeed(request, message);
+    } else {
       link.release(request);
       this.#staleRetries.rejected(request);
       if (action === 'renumber') releaseSequence(request);
@@ -153,7 +165,7 @@ export class RequestTracker {
         action === 'renumber' ? now : now + retryDelayMs(request.attempts, this.#random),
       );
     }
-    if (request.outcomeUnknown) this.#retryOldestWrite();
+    if (request.outcomeUnknown) this.#retryOldestWrite(now);
     return true;
   }
 
@@ -161,8 +173,8 @@ export class RequestTracker {
    * Ends the retry delay of the session's oldest write. Writes that may have been applied keep their numbers, and a
    * full session admits them only in order. With a random delay before each, most of them would time out.
    */
-  #retryOldestWrite(): void {
-    this.waiting.endDelaysOf((request) => {
+  #retryOldestWrite(now: Millis): void {
+    this.waiting.endDelaysOf(now, (request) => {
       const matches = request.slot?.isOldest === true;
       if (matches) request.skipsBudget = true;
       return matches;
@@ -178,6 +190,7 @@ export class RequestTracker {
     // only if time is left, which happens when the node has capped a long timeout at its own maximum.
     const isOver = error.code === 'TIMEOUT' && request.deadline - now < MIN_RESEND_MS;
     const mayGoOn = this.#retry && safe && error.retryable && !isOver;
+    if (!error.retryable) this.waiting.answered(request, now);
     if (!mayGoOn) return this.#fail(request, failures.finalError(request, error));
     link.release(request);
     if (error.outcome === 'not-applied') this.#staleRetries.rejected(request);
@@ -233,8 +246,8 @@ export class RequestTracker {
   }
 
   /** Retries at once the requests that were refused with NO_QUORUM. Called when a new leader is known. */
-  leaderFound(): void {
-    this.waiting.endDelaysOf((request) => {
+  leaderFound(now: Millis): void {
+    this.waiting.endDelaysOf(now, (request) => {
       const matches = request.bestError?.code === 'NO_QUORUM';
       if (matches) request.skipsBudget = true;
       return matches;
@@ -263,6 +276,7 @@ export class RequestTracker {
     cause: () => QuorateError | null,
   ): void {
     for (const request of this.#open.dueBy(now)) {
+      this.waiting.extendDeadline(request);
       const { deadline, phase } = request;
       if (deadline > now || (isInGrace && phase.at === 'inFlight')) continue;
       const final = withoutStackTrace(() =>
@@ -297,7 +311,7 @@ export class RequestTracker {
       this.#markOutcomeUnknown(request);
       request.avoid = link;
       request.skipsBudget = true;
-      this.waiting.enqueue(request);
+      this.waiting.enqueue(request, now);
     }
   }
 
@@ -321,7 +335,7 @@ export class RequestTracker {
         this.waiting.remove(request);
         const mayTry = request.attempts === 0 || request.skipsBudget || this.#budget.take(now);
         if (mayTry) this.#send(request, link, now);
-        else this.waiting.awaitToken(request);
+        else this.waiting.awaitToken(request, now);
       }
     }
   }

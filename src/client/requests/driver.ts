@@ -4,14 +4,14 @@ import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/cli
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { DialRequest } from '../engine/connection-pool.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
 import { alreadyAbortedError, queueFullError } from '../engine/state/request-errors.ts';
 import type { ConnectionId } from '../engine/state/node-connection.ts';
 import type { WatchId, WatchUpdate, WatchParams } from '../engine/state/open-watch.ts';
 import type { OutgoingFrame } from '../engine/state/frame-batcher.ts';
-import { type ResponseMessage, settleCallerPromise } from '../engine/state/request.ts';
+import { type PromiseCallbacks, type ResponseMessage, settleCallerPromise, type TimeoutKind } from '../engine/state/request.ts';
 import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { operationNameOf } from '../engine/rules/request-payload.ts';
@@ -104,6 +104,25 @@ export class EngineDriver {
     return this.#platform.schedule(Math.min(MAX_TIMER_MS, Math.ceil(delayMs)), run);
   }
 
+  /**
+   * Starts the timeout of a call that makes several requests. The returned function gives the remaining milliseconds.
+   * The default timeout leaves out the time for which each step has waited behind earlier requests.
+   */
+  countDown(limits: TimeoutAndSignal): () => number {
+    let [leftMs, readAt] = [limits.timeoutMs, this.now()];
+    return () => {
+      const now = this.now();
+      leftMs -= now - readAt - (IS_DEFAULT_TIMEOUT in limits ? this.#engine.queueMovedMs(readAt) : 0);
+      readAt = now;
+      return leftMs;
+    };
+  }
+
+  /** Tells the program of a problem that fails none of its calls. */
+  warn(warning: QuorateError): void {
+    this.#platform.warn?.(warning);
+  }
+
   status(): EngineStatus {
     return this.#engine.status();
   }
@@ -126,9 +145,9 @@ export class EngineDriver {
    * While tracing is on, this method always returns null. The engine then refuses each call separately, so that each
    * call appears in the trace.
    */
-  rejection({ timeoutMs }: TimeoutAndSignal): Promise<never> | null {
-    if (this.#engine.admits(timeoutMs, this.#platform.now()) || this.#platform.trace?.isOn() === true)
-      return null;
+  rejection(limits: TimeoutAndSignal): Promise<never> | null {
+    const isAdmitted = this.#engine.admits(limits.timeoutMs, this.#platform.now(), timeoutKindOf(limits));
+    if (isAdmitted || this.#platform.trace?.isOn() === true) return null;
     this.#rejection ??= handledRejection(queueFullError());
     return this.#rejection;
   }
@@ -139,7 +158,7 @@ export class EngineDriver {
       return this.start(work, limits).response;
     this.#scheduleFlush();
     return new Promise<ResponseMessage>((resolve, reject) => {
-      this.#engine.submit(work, limits.timeoutMs, this.#platform.now(), { resolve, reject });
+      this.#engine.submit(work, limits.timeoutMs, this.#platform.now(), { resolve, reject }, timeoutKindOf(limits));
     });
   }
 
@@ -156,9 +175,10 @@ export class EngineDriver {
 
   #begin(
     work: RequestPayload,
-    { timeoutMs, signal }: TimeoutAndSignal,
+    limits: TimeoutAndSignal,
     traced: TracedCall | null,
   ): CancellableCall {
+    const { timeoutMs, signal } = limits;
     if (signal?.aborted === true)
       return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };
     let id = 0;
@@ -168,7 +188,7 @@ export class EngineDriver {
     };
     const response = new Promise<ResponseMessage>((resolve, reject) => {
       const release = this.onAbort(signal, cancel);
-      id = this.#engine.submit(work, timeoutMs, this.#platform.now(), {
+      const receiver: PromiseCallbacks = {
         resolve: (value, node) => {
           release();
           if (traced !== null) traced.node = node;
@@ -179,7 +199,8 @@ export class EngineDriver {
           if (traced !== null) traced.node = node;
           reject(error);
         },
-      });
+      };
+      id = this.#engine.submit(work, timeoutMs, this.#platform.now(), receiver, timeoutKindOf(limits));
     });
     this.#scheduleFlush();
     return { response, cancel };
@@ -261,7 +282,7 @@ export class EngineDriver {
     for (const connection of closes) this.#sockets.get(connection)?.close();
     for (const request of dials) this.#dial(request);
     this.#setWakeTimer(wakeAt);
-    if (warning !== null) this.#platform.warn?.(warning);
+    if (warning !== null) this.warn(warning);
     const { failure, clusterId } = this.#engine;
     if (failure !== null) this.onLeasesLost(failure);
     // A successor renews no old lease and accepts no old token. Holders learn that before any of its responses.
@@ -348,6 +369,10 @@ export class EngineDriver {
       this.#drainEngine();
     });
   }
+}
+
+function timeoutKindOf(limits: TimeoutAndSignal): TimeoutKind {
+  return IS_DEFAULT_TIMEOUT in limits ? 'default' : 'given';
 }
 
 /** Returns a rejected promise that is marked as handled, so that Node.js reports no unhandled rejection for it. */

@@ -1,5 +1,6 @@
 /** Sends the requests of all SDK methods, with their deadlines. */
 import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
+import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { toTimeoutAndSignal, type TimeoutAndSignal, checkReadOptions } from '../arguments/checked-options.ts';
@@ -23,10 +24,13 @@ export class RequestSender {
   readonly driver: EngineDriver;
   /** The timeout of calls that do not set one. */
   readonly timeoutMs: number;
+  readonly #givenTimeoutMs: number | undefined;
 
-  constructor(driver: EngineDriver, timeoutMs: number) {
+  /** `timeoutMs` is the option of `connect`. */
+  constructor(driver: EngineDriver, timeoutMs: number | undefined) {
     this.driver = driver;
-    this.timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    this.#givenTimeoutMs = timeoutMs;
   }
 
   /**
@@ -116,7 +120,7 @@ export class RequestSender {
   }
 
   limits(options: CallOptions): TimeoutAndSignal {
-    return toTimeoutAndSignal(options, this.timeoutMs);
+    return toTimeoutAndSignal(options, this.#givenTimeoutMs);
   }
 
   /**
@@ -124,13 +128,12 @@ export class RequestSender {
    * the signal for the next request, and throws TIMEOUT after the deadline.
    */
   deadline(options: CallOptions): () => TimeoutAndSignal {
-    const { timeoutMs, signal } = this.limits(options);
-    const deadline = this.driver.now() + timeoutMs;
+    const limits = this.limits(options);
+    const leftMs = this.driver.countDown(limits);
     return () => {
-      const leftMs = deadline - this.driver.now();
-      // Rounding can make `leftMs` larger than the timeout, and so than the largest valid one.
-      if (leftMs > 0) return { timeoutMs: Math.min(leftMs, timeoutMs), signal };
-      const message = `the call did not finish within ${timeoutMs} ms`;
+      const timeoutMs = leftMs();
+      if (timeoutMs > 0) return { ...limits, timeoutMs };
+      const message = `the call did not finish within ${limits.timeoutMs} ms`;
       throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
     };
   }

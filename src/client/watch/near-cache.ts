@@ -1,7 +1,7 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
+import { checkFunction, checkOptionNames, checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { compareKeys } from '../arguments/keys.ts';
@@ -78,10 +78,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
 
   /** Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. */
   async load(options: CallOptions): Promise<void> {
-    const { timeoutMs, signal } = options;
-    void this.#runWatchLoop(timeoutMs);
+    void this.#runWatchLoop(options.timeoutMs);
     try {
-      await this.waitFor(1, { timeoutMs, signal });
+      await this.#waitFor(1, this.#calls.limits(options));
     } catch (error) {
       this.close();
       throw error;
@@ -133,29 +132,28 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
     checkOptionNames('call', options);
     checkInteger('revision', revision, 0);
+    // This call sends nothing, so the client's queue does not extend its timeout.
     const { timeoutMs, signal } = this.#calls.limits(options);
-    let gaveUp: QuorateError | null = null;
-    const giveUp = (error: QuorateError): void => {
-      gaveUp = error;
-      this.#changed.notifyAll();
-    };
-    const aborted = (): void =>
-      giveUp(new QuorateError('ABORTED', 'the wait was aborted', { ...NO_EFFECT, cause: signal?.reason }));
-    const tooLate = `the cache has not reached revision ${revision} within ${timeoutMs} ms`;
-    const cancelTimer = this.#calls.driver.schedule(timeoutMs, () =>
-      giveUp(new QuorateError('TIMEOUT', tooLate, NO_EFFECT)),
-    );
-    const release = this.#calls.driver.onAbort(signal, aborted);
-    if (signal?.aborted === true) aborted();
-    try {
-      while (this.#entries === null || this.#revision < revision) {
-        if (this.#end !== null) throw this.#end;
-        if (gaveUp !== null) throw gaveUp;
-        await this.#changed.wait();
+    await this.#waitFor(revision, { timeoutMs, signal });
+  }
+
+  async #waitFor(revision: number, limits: TimeoutAndSignal): Promise<void> {
+    const { timeoutMs, signal } = limits;
+    const { driver } = this.#calls;
+    const leftMs = driver.countDown(limits);
+    const wake = (): void => this.#changed.notifyAll();
+    while (this.#entries === null || this.#revision < revision) {
+      if (this.#end !== null) throw this.#end;
+      if (signal?.aborted === true)
+        throw new QuorateError('ABORTED', 'the wait was aborted', { ...NO_EFFECT, cause: signal.reason });
+      const waitMs = leftMs();
+      if (waitMs <= 0) {
+        const message = `the cache has not reached revision ${revision} within ${timeoutMs} ms`;
+        throw new QuorateError('TIMEOUT', message, NO_EFFECT);
       }
-    } finally {
-      cancelTimer();
-      release();
+      const undo = [driver.schedule(waitMs, wake), driver.onAbort(signal, wake)];
+      await this.#changed.wait();
+      for (const each of undo) each();
     }
   }
 

@@ -125,8 +125,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
 
   async #startWatch(target: Key | Range, options: WatchOptions): Promise<StartedWatch> {
     const checked = checkWatchOptions(options);
-    const { timeoutMs } = this.#calls.limits(options);
-    const limits = { timeoutMs, signal: this.#closed.signal };
+    const limits = { ...this.#calls.limits(options), signal: this.#closed.signal };
     const plan = { ...checked, range: this.#view.target(target), limits };
     if (options.signal !== undefined) this.#closeOnAbort(options.signal);
     if (plan.from === 'snapshot') return await this.#beginSnapshot(plan);

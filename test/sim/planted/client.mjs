@@ -74,9 +74,25 @@ export const CLIENT = [
     effect:
       'While no node is reachable, the SDK assumes that its queue moves as slowly as before. New requests are refused as overload instead of being served a moment later.',
     file: 'src/client/engine/queues/queue-wait-estimator.ts',
-    find: 'return isKnown && !this.#isStalled(now) ? (waiting * elapsedMs) / this.#dequeued : waiting / DEFAULT_DEQUEUES_PER_MS;',
-    replace: 'return isKnown ? (waiting * elapsedMs) / this.#dequeued : waiting / DEFAULT_DEQUEUES_PER_MS;',
+    find: 'return isKnown && !this.#isStalled(now)',
+    replace: 'return isKnown',
     finder: { test: 'test/unit/client/overload.test.ts' },
+  },
+  {
+    name: 'client-burst-times-out',
+    effect: 'The later calls of a burst time out in the client, although the cluster answers all that it gets.',
+    file: 'src/client/engine/queues/send-queues.ts',
+    find: 'if (deadline <= request.deadline) return;',
+    replace: 'return;',
+    finder: { test: 'test/unit/client/bursts.test.ts' },
+  },
+  {
+    name: 'client-any-response-is-progress',
+    effect: 'Writes wait through an outage far beyond their timeout, because local reads are still answered.',
+    file: 'src/client/engine/queues/send-queues.ts',
+    find: 'this.#progress.movedAt(request.waitsSince)',
+    replace: 'this.#progress.movedAt(Infinity)',
+    finder: { test: 'test/unit/client/bursts.test.ts' },
   },
   {
     name: 'client-rejection-settles-all',

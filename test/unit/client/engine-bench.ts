@@ -26,6 +26,13 @@ export const WRITE_OF_B: RequestPayload = {
   kind: 'write',
   operation: Uint8Array.of(1, OPS.put.tag, 0, 0, 0, 1, 98, 0, 0, 0, 0),
 };
+/** A put of a million bytes, and how many of them fill the queue of a client. */
+export const LARGE_VALUE: Uint8Array = new Uint8Array(1_000_000);
+export const LARGE_WRITE: RequestPayload = {
+  kind: 'write',
+  operation: Buffer.concat([Uint8Array.of(1, OPS.put.tag), LARGE_VALUE]),
+};
+export const MAX_LARGE_WRITES = 269;
 export const DELETE: RequestPayload = { kind: 'write', operation: Uint8Array.of(1, OPS.delete.tag) };
 export const RENEWAL: RequestPayload = { kind: 'repeat', operation: Uint8Array.of(1, OPS.leaseRenew.tag) };
 export const READ: RequestPayload = readAt('linearizable');

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
-import { MAX_WAITING } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
-import { answered, EngineBench, READ, WRITE } from './engine-bench.ts';
+import { answered, EngineBench, LARGE_VALUE, MAX_LARGE_WRITES, READ, WRITE } from './engine-bench.ts';
 import { failed, ScriptedNode, written } from './scripted-node.ts';
 
 const PATIENCE_MS = 1_000;
@@ -98,19 +97,19 @@ test('a program that exceeds the limit of waiting requests is refused at once, b
   await using db = await connect(node.url, { sessions: false });
   let made = 0;
   const counting = db.withCodec({
-    encode: (value: string) => {
+    encode: (value: Uint8Array) => {
       made += 1;
       return value;
     },
     decode: String,
   });
-  const puts = Array.from({ length: MAX_WAITING + 100 }, () => counting.put('a', '1'));
+  const puts = Array.from({ length: MAX_LARGE_WRITES + 100 }, () => counting.put('a', LARGE_VALUE));
   const gets = [db.get('a'), db.read('a').then(() => undefined)];
   const rejection = { code: 'OVERLOADED', outcome: 'not-applied', retryable: true };
-  for (const call of [...puts.slice(MAX_WAITING), ...gets])
+  for (const call of [...puts.slice(MAX_LARGE_WRITES), ...gets])
     await expect(call).rejects.toMatchObject(rejection);
-  expect(made).toBe(MAX_WAITING);
-  const waiting = Promise.allSettled(puts.slice(0, MAX_WAITING));
+  expect(made).toBe(MAX_LARGE_WRITES);
+  const waiting = Promise.allSettled(puts.slice(0, MAX_LARGE_WRITES));
   await db.close();
   expect((await waiting).every(({ status }) => status === 'rejected')).toBe(true);
 });

@@ -8,9 +8,9 @@ import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { NodeMetrics } from '../../../src/server/runtime/metrics/node-metrics.ts';
 import { readText } from '../../tidy/repository.ts';
-import { MAX_WAITING } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { ScriptedNode } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
+import { LARGE_VALUE, MAX_LARGE_WRITES } from './engine-bench.ts';
 
 /** The part of `@opentelemetry/api` that the example uses. It records into a global array. */
 const API = `
@@ -81,7 +81,7 @@ test('calls that the client refuses under overload are reported, each with its o
   const failed: unknown[] = [];
   const calls = channel('tracing:quorate.call:error');
   const hear = (message: unknown): void => void failed.push(message);
-  const puts = Array.from({ length: MAX_WAITING }, () => db.put('a', '1'));
+  const puts = Array.from({ length: MAX_LARGE_WRITES }, () => db.put('a', LARGE_VALUE));
   calls.subscribe(hear);
   try {
     for (const call of [db.put('a', '1'), db.get('a')])

@@ -1,4 +1,5 @@
-import type { Millis } from '../rules/timeouts-and-limits.ts';
+import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
+import { maxQueueWaitMs, type Millis } from '../rules/timeouts-and-limits.ts';
 
 /**
  * Estimates how long a new request would wait in the client's send queue, from the rate at which requests leave the
@@ -11,6 +12,8 @@ import type { Millis } from '../rules/timeouts-and-limits.ts';
  * typical of a cluster on fast machines.
  */
 const DEFAULT_DEQUEUES_PER_MS = 8;
+/** An assumed rate refuses only requests whose timeout is shorter than the default. */
+const MAX_ASSUMED_WAIT_MS = maxQueueWaitMs(DEFAULT_TIMEOUT_MS);
 /**
  * The measured rate at which requests leave the queue is used only if it covers at least this many milliseconds and
  * `MIN_SAMPLE_REQUESTS` requests. A smaller sample is mostly noise.
@@ -54,7 +57,7 @@ export class QueueWaitEstimator {
     const isKnown = elapsedMs >= MIN_SAMPLE_MS && this.#dequeued >= MIN_SAMPLE_REQUESTS;
     return isKnown && !this.#isStalled(now)
       ? (waiting * elapsedMs) / this.#dequeued
-      : waiting / DEFAULT_DEQUEUES_PER_MS;
+      : Math.min(waiting / DEFAULT_DEQUEUES_PER_MS, MAX_ASSUMED_WAIT_MS);
   }
 
   #isStalled(now: Millis): boolean {

@@ -1,17 +1,18 @@
 /**
- * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry. The number
- * of requests, their total size and their expected wait are limited. A program that submits requests faster than the
- * cluster handles them gets OVERLOADED.
+ * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry. Their memory
+ * is limited. A request with the default timeout waits for as long as the queue moves. One with a given timeout is
+ * refused with OVERLOADED if it would wait for too much of that time.
  */
 import { KeyWriteOrder } from './key-write-order.ts';
 import { mergeByArrival, PendingRequestQueue } from './request-queue.ts';
 import { DELAYED, QUEUED } from '../state/node-connection.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
+import { QueueProgress } from './queue-progress.ts';
 import { QueueWaitEstimator } from './queue-wait-estimator.ts';
-import type { PendingRequest } from '../state/request.ts';
+import type { PendingRequest, TimeoutKind } from '../state/request.ts';
 import type { RetryBudget } from '../rules/retry-policy.ts';
 import { needsSequenceNumber } from '../sessions/session-writes.ts';
-import { type Millis, MAX_WAITING_BYTES, MAX_WAITING, maxQueueWaitMs } from '../rules/timeouts-and-limits.ts';
+import { type Millis, MAX_WAITING_BYTES, maxQueueWaitMs, WAITING_OVERHEAD_BYTES } from '../rules/timeouts-and-limits.ts';
 import { isKeepAliveRequest, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
 import { REVISION_READ } from '../state/rollback-detector.ts';
 
@@ -39,6 +40,7 @@ export class SendQueues {
    */
   readonly #heldBack = new Map<PendingRequest, number>();
   readonly order = new KeyWriteOrder();
+  readonly #progress = new QueueProgress();
   readonly #waitEstimator = new QueueWaitEstimator();
   /** Number of queued requests, including writes that wait for earlier writes to the same key (key-write-order.ts). */
   #queued = 0;
@@ -80,19 +82,46 @@ export class SendQueues {
     return this.#queued + this.#delayed.size + this.#awaitingToken.size;
   }
 
+  get #memoryBytes(): number {
+    return this.#bytes + this.size * WAITING_OVERHEAD_BYTES;
+  }
+
   /** Whether to accept a new request, given the queue's size and expected wait. Retries bypass this check. */
-  admits(timeoutMs: Millis, now: Millis): boolean {
+  admits(timeoutMs: Millis, now: Millis, timeoutKind: TimeoutKind): boolean {
     if (this.size === 0) return true;
-    if (this.size >= MAX_WAITING || this.#bytes >= MAX_WAITING_BYTES) return false;
+    if (this.#memoryBytes >= MAX_WAITING_BYTES) return false;
+    if (timeoutKind === 'default') return true;
     return this.#waitEstimator.waitMs(this.#queued, now) <= maxQueueWaitMs(timeoutMs);
   }
 
   /**
    * Whether the queue has room for a request that bypasses the normal overload check, such as a deletion. For these
-   * requests the queue limit is twice `MAX_WAITING`. For urgent ones, such as lease renewals, it is three times.
+   * requests the queue limit is a quarter higher. For urgent ones, such as lease renewals, it is higher by half.
    */
   canAccept(payload: RequestPayload): boolean {
-    return this.size < (isKeepAliveRequest(payload) ? 3 : 2) * MAX_WAITING;
+    return this.#memoryBytes < (isKeepAliveRequest(payload) ? 1.5 : 1.25) * MAX_WAITING_BYTES;
+  }
+
+  /** Records that a node has given its final response to a request. */
+  answered({ submittedAt }: PendingRequest, now: Millis): void {
+    if (this.#queued > 0 || this.needsRetryToken) this.#progress.answered(submittedAt, now);
+  }
+
+  /** Returns when a request that was submitted by this time was last answered while others waited for their turn. */
+  movedAt(submittedBy: Millis): Millis {
+    return this.#progress.movedAt(submittedBy);
+  }
+
+  /**
+   * Moves a default deadline by the time for which the request has waited in a moving queue. Attempts and their backoff
+   * use up the timeout, so a request that is always refused still ends.
+   */
+  extendDeadline(request: PendingRequest): void {
+    if (request.timeoutKind === 'given' || request.lane === null || request.lane === this.#delayed) return;
+    const deadline = this.#progress.movedAt(request.waitsSince) + request.leftBeforeWaitMs;
+    if (deadline <= request.deadline) return;
+    request.deadline = deadline;
+    this.#open.setTimer(request, deadline);
   }
 
   /**
@@ -116,7 +145,8 @@ export class SendQueues {
     return oldest !== undefined && oldest <= (this.#heldBack.get(request) ?? 0);
   }
 
-  enqueue(request: PendingRequest): void {
+  enqueue(request: PendingRequest, now: Millis): void {
+    beginWait(request, now);
     const isNew = request.attempts === 0;
     if (this.#holds.size > 0 && isNew && request.payload.kind === 'write') {
       this.#heldBack.set(request, this.#lastHold);
@@ -138,7 +168,8 @@ export class SendQueues {
     this.#enqueueDelayed(request, this.order.orderedRetryAt(request, until), this.#delayed);
   }
 
-  awaitToken(request: PendingRequest): void {
+  awaitToken(request: PendingRequest, now: Millis): void {
+    beginWait(request, now);
     this.order.block(request);
     this.#enqueueDelayed(request, request.deadline, this.#awaitingToken);
   }
@@ -153,6 +184,7 @@ export class SendQueues {
   remove(request: PendingRequest): void {
     const { lane } = request;
     if (lane === null) return;
+    this.extendDeadline(request);
     if (this.#heldBack.size > 0) this.#heldBack.delete(request);
     lane.remove(request);
     this.#bytes -= request.bytes;
@@ -171,25 +203,25 @@ export class SendQueues {
   advance(now: Millis, budget: RetryBudget): void {
     if (this.#delayed.size === 0 && !this.needsRetryToken) return;
     for (const request of this.#open.dueBy(now)) {
-      if (request.lane === this.#delayed) this.#endDelay(request);
+      if (request.lane === this.#delayed) this.#endDelay(request, now);
     }
     for (const request of this.#awaitingToken) {
       if (!budget.take(now)) return;
       request.skipsBudget = true;
-      this.#endDelay(request);
+      this.#endDelay(request, now);
     }
   }
 
   /** Cuts short the retry delay of the requests that match the predicate `matches`, and queues them for sending. */
-  endDelaysOf(matches: (request: PendingRequest) => boolean): void {
+  endDelaysOf(now: Millis, matches: (request: PendingRequest) => boolean): void {
     for (const lane of [this.#delayed, this.#awaitingToken]) {
-      for (const request of lane) if (matches(request)) this.#endDelay(request);
+      for (const request of lane) if (matches(request)) this.#endDelay(request, now);
     }
   }
 
-  #endDelay(request: PendingRequest): void {
+  #endDelay(request: PendingRequest, now: Millis): void {
     this.remove(request);
-    this.enqueue(request);
+    this.enqueue(request, now);
   }
 
   #queueFor(request: PendingRequest): PendingRequestQueue {
@@ -199,4 +231,9 @@ export class SendQueues {
     if (request.payload === REVISION_READ) return this.#anyLane;
     return needsLeader(request.payload) ? this.#leaderLane : this.#anyLane;
   }
+}
+
+function beginWait(request: PendingRequest, now: Millis): void {
+  request.waitsSince = now;
+  request.leftBeforeWaitMs = request.deadline - now;
 }

@@ -156,14 +156,17 @@ export const CLEANUP_TIMEOUT_MS = 1_000;
  */
 export const MAX_WINDOW = 1_000;
 
-/** Maximum number of requests in the client's queues. Further requests are refused with OVERLOADED. */
-export const MAX_WAITING = 16_384;
-export const MAX_WAITING_BYTES: number = 64 * 1024 * 1024;
+/**
+ * Maximum memory of the requests in the client's queues. Further requests are refused with OVERLOADED. Each counts with
+ * its size and `WAITING_OVERHEAD_BYTES` for its objects and promises, so 100,000 requests of 1.5 KiB fit.
+ */
+export const MAX_WAITING_BYTES: number = 256 * 1024 * 1024;
+export const WAITING_OVERHEAD_BYTES = 1024;
 /** Duration of a typical disk stall on a busy node. */
 const DISK_STALL_MS = 750;
 
 /**
- * Returns how long a request with this timeout may wait in the client's queue. The client refuses a request whose
+ * Returns how long a request with this given timeout may wait in the client's queue. The client refuses one whose
  * expected wait is longer. The result leaves time for one disk stall on a node (`DISK_STALL_MS`), but is always between
  * a quarter and half of the timeout.
  */

@@ -4,7 +4,7 @@ import { describeFailures } from '../../../wire/names/endpoints.ts';
 import { type EndpointState, isPermanentRejection } from './endpoint.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { PendingRequest } from './request.ts';
-import { type Millis, OVERLOADED_RETRY_MS } from '../rules/timeouts-and-limits.ts';
+import { MAX_WAITING_BYTES, type Millis, OVERLOADED_RETRY_MS } from '../rules/timeouts-and-limits.ts';
 import { isWrite } from '../rules/request-payload.ts';
 
 /**
@@ -48,7 +48,8 @@ export function finalError(request: PendingRequest, final: QuorateError): Quorat
 
 export function queueFullError(): QuorateError {
   const message = 'too many requests are waiting in this client';
-  const details = { retryAfterMs: OVERLOADED_RETRY_MS };
+  const hint = `make fewer calls at a time; without a timeoutMs, ${MAX_WAITING_BYTES / 2 ** 20} MiB of calls can wait`;
+  const details = { retryAfterMs: OVERLOADED_RETRY_MS, hint };
   return withoutStackTrace(() => new QuorateError('OVERLOADED', message, { details }));
 }
 

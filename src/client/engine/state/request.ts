@@ -49,6 +49,9 @@ interface RequestList {
   remove(request: PendingRequest): void;
 }
 
+/** A timeout that the program has given always holds. The default leaves out the time in a queue that moves. */
+export type TimeoutKind = 'given' | 'default';
+
 export interface PendingRequest {
   readonly id: RequestId;
   readonly receiver: ResultReceiver;
@@ -56,7 +59,11 @@ export interface PendingRequest {
   /** An upper bound of the request's size in a frame, in bytes. */
   readonly bytes: number;
   readonly submittedAt: Millis;
-  readonly deadline: Millis;
+  readonly timeoutKind: TimeoutKind;
+  deadline: Millis;
+  /** When the request last began to wait in a queue, and how much of its timeout was left then. */
+  waitsSince: Millis;
+  leftBeforeWaitMs: Millis;
   phase: RequestPhase;
   /** How many times the request was sent. */
   attempts: number;
@@ -118,6 +125,7 @@ export function newRequest(
   timeoutMs: Millis,
   now: Millis,
   receiver: ResultReceiver = null,
+  timeoutKind: TimeoutKind = 'given',
 ): PendingRequest {
   return {
     id,
@@ -125,7 +133,10 @@ export function newRequest(
     payload,
     bytes: payloadSizeUpperBound(payload),
     submittedAt: now,
+    timeoutKind,
     deadline: now + timeoutMs,
+    waitsSince: now,
+    leftBeforeWaitMs: timeoutMs,
     phase: QUEUED,
     attempts: 0,
     node: undefined,

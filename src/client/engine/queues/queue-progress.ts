@@ -1,0 +1,26 @@
+/**
+ * Records when the client's queue has moved. For a waiting request, only the responses to requests that were submitted
+ * before its wait count. Otherwise a stream of local reads would keep a write waiting through an outage.
+ */
+import type { Millis } from '../rules/timeouts-and-limits.ts';
+
+/** Responses within this time share a record. The records span more than the default timeout. */
+const RESOLUTION_MS = 50;
+const MAX_RECORDS = 128;
+
+export class QueueProgress {
+  /** Both times increase from each record to the next. */
+  readonly #records: { readonly submittedAt: Millis; readonly answeredAt: Millis }[] = [];
+
+  answered(submittedAt: Millis, now: Millis): void {
+    const records = this.#records;
+    while ((records.at(-1)?.submittedAt ?? -Infinity) > submittedAt) records.pop();
+    if (now - (records.at(-1)?.answeredAt ?? -Infinity) < RESOLUTION_MS) return;
+    if (records.push({ submittedAt, answeredAt: now }) > MAX_RECORDS) records.shift();
+  }
+
+  /** Returns when a request that was submitted by this time was last answered; -Infinity if none was. */
+  movedAt(submittedBy: Millis): Millis {
+    return this.#records.findLast(({ submittedAt }) => submittedAt <= submittedBy)?.answeredAt ?? -Infinity;
+  }
+}
