@@ -68,7 +68,7 @@ const OPTION_NAMES = {
   push: new Set<string>([...CALL_OPTIONS, ...RETRY_OPTIONS, 'type', 'delayMs', 'runAt']),
   work: new Set<string>(['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'who']),
   watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),
-  cache: new Set<string>([...CALL_OPTIONS, 'confirmMs']),
+  cache: new Set<string>([...CALL_OPTIONS, 'confirmMs', 'onError']),
   transact: new Set<string>([...CALL_OPTIONS, 'maxAttempts', 'fence']),
   connect: new Set<string>([
     ...CALL_OPTIONS,

@@ -1,6 +1,7 @@
 /** Codecs, which convert a program's values to the bytes that are stored, and back. */
 import { QuorateError } from '../../wire/errors.ts';
-import type { Value } from './values.ts';
+import { type StandardSchema, validatorOf } from './schema.ts';
+import { type Value, valueBytes } from './values.ts';
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
 
 /** Converts values to bytes and back. `In` is the type that writes accept, `Out` the type of `entry.value`. */
@@ -23,11 +24,13 @@ export const IDENTITY_CODEC: Codec<Value, Uint8Array> = {
 /** Throws if `codec` is not a codec. This reports early the common mistake of passing `json` instead of `json()`. */
 export function checkCodec<In, Out>(codec: Codec<In, Out>): Codec<In, Out> {
   if (isCodec(codec)) return codec;
-  throw new QuorateError('INVALID_ARGUMENT', 'a codec needs encode and decode: use json()');
+  throw new QuorateError('INVALID_ARGUMENT', 'a codec needs encode and decode: use json(), or json(schema)');
 }
 
 function isCodec(codec: unknown): boolean {
-  return typeof codec === 'object' && codec !== null && 'encode' in codec && 'decode' in codec;
+  if (typeof codec !== 'object' || codec === null) return false;
+  // A schema of zod has these methods too, but they do not convert to bytes.
+  return 'encode' in codec && 'decode' in codec && !('~standard' in codec);
 }
 
 /** Removes a leading byte order mark, which the text decoders keep but `JSON.parse` refuses. */
@@ -39,13 +42,34 @@ export function stripByteOrderMark(text: string): string {
  * Returns a codec that stores values as JSON: `db.withCodec(json<Settings>())`. Decoded values are not validated
  * against `T`.
  */
-export function json<T>(): Codec<T> {
-  return {
+export function json<T>(): Codec<T>;
+/** Returns a JSON codec that validates what is written and what is read: `db.withCodec(json(z.object({ … })))`. */
+export function json<In, Out = In>(schema: StandardSchema<In, Out>): Codec<In, Out>;
+export function json(schema?: StandardSchema): Codec<unknown> {
+  return withSchema(schema, {
     encode: (value) => {
       const text: unknown = JSON.stringify(value);
       if (typeof text === 'string') return text;
       throw new QuorateError('INVALID_ARGUMENT', `JSON cannot represent a ${typeof value}`);
     },
     decode: (bytes) => JSON.parse(stripByteOrderMark(strictDecoder.decode(bytes))),
+  });
+}
+
+/**
+ * Adds validation to a codec. A write stores the schema's input, so that a transformation runs once, in the read. The
+ * write validates what a read would get, because encoding can change a value: in JSON, a date becomes text.
+ */
+export function withSchema(schema: StandardSchema | undefined, codec: Codec<unknown>): Codec<unknown> {
+  if (schema === undefined) return codec;
+  const validate = validatorOf(schema);
+  const decode = (bytes: Uint8Array): unknown => validate(codec.decode(bytes));
+  return {
+    encode: (value) => {
+      const bytes = valueBytes(codec.encode(value), undefined);
+      decode(bytes);
+      return bytes;
+    },
+    decode,
   };
 }

@@ -6,6 +6,7 @@ import { keyText } from './keys.ts';
 import { printAs } from './print.ts';
 import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 import { messageOf } from '../../wire/thrown.ts';
+import { type StandardSchema, validatorOf } from './schema.ts';
 
 export interface EntryJson {
   readonly key: string;
@@ -15,6 +16,11 @@ export interface EntryJson {
   readonly version: number;
   readonly lease: string;
   readonly remainingMs?: number;
+}
+
+/** The options of the read that an entry comes from. With `keysOnly`, it has no value that a codec could decode. */
+export interface EntrySource {
+  readonly keysOnly?: boolean | undefined;
 }
 
 /**
@@ -30,6 +36,11 @@ export class Entry<Out = Uint8Array> {
    */
   readonly key: string;
   readonly keyBytes: Uint8Array;
+  /**
+   * The value, decoded by the codec; the raw bytes if no codec is set. Throws VALUE_INVALID if decoding fails. The
+   * value is decoded on first access, so that one invalid value does not fail a whole scan or watch.
+   */
+  declare readonly value: Out;
   /** The stored value. Empty if the entry comes from a scan with `keysOnly`. */
   readonly valueBytes: Uint8Array;
   /** The revision that created the key. A key that is deleted and put again gets a new `createRevision`. */
@@ -48,14 +59,23 @@ export class Entry<Out = Uint8Array> {
   readonly #codec: Codec<never, Out>;
   #decoded: { readonly value: Out } | null = null;
 
+  /** Each entry has this getter as its own property, because `{ ...entry }` skips the getters of a class. */
+  static readonly #VALUE: PropertyDescriptor = {
+    enumerable: true,
+    get(this: Entry<unknown>): unknown {
+      return this.#decode();
+    },
+  };
+
   static {
     printAs(this, (entry: Entry<unknown>) => {
-      const { key, keyBytes: _key, valueBytes: _value, lease, ...metadata } = entry;
+      const { key, createRevision, modRevision, version, remainingMs, lease } = entry;
+      const metadata = { createRevision, modRevision, version, remainingMs };
       return { key, value: entry.#printedValue(), ...metadata, lease: lease === 0n ? undefined : lease };
     });
   }
 
-  constructor(record: KvRecord, prefixLength: number, codec: Codec<never, Out>) {
+  constructor(record: KvRecord, prefixLength: number, codec: Codec<never, Out>, { keysOnly }: EntrySource) {
     this.keyBytes = new Uint8Array(record.key.subarray(prefixLength));
     this.key = keyText(this.keyBytes);
     this.valueBytes = new Uint8Array(record.value);
@@ -65,15 +85,8 @@ export class Entry<Out = Uint8Array> {
     this.lease = record.lease;
     this.remainingMs = record.remainingMs;
     this.#codec = codec;
-  }
-
-  /**
-   * The value, decoded by the codec; the raw bytes if no codec is set. Throws VALUE_INVALID if decoding fails. The
-   * value is decoded on first access, so that one invalid value does not fail a whole scan or watch.
-   */
-  get value(): Out {
-    this.#decoded ??= { value: this.#decode() };
-    return this.#decoded.value;
+    if (this.#codec === IDENTITY_CODEC) this.value = codec.decode(this.valueBytes);
+    else Object.defineProperty(this, 'value', keysOnly ? { ...Entry.#VALUE, enumerable: false } : Entry.#VALUE);
   }
 
   /** Returns the value decoded as UTF-8 text. */
@@ -81,10 +94,13 @@ export class Entry<Out = Uint8Array> {
     return lenientDecoder.decode(this.valueBytes);
   }
 
-  /** Parses the value as JSON. Throws a SyntaxError if it is not valid JSON. The type `T` is not checked. */
-  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller chooses `T`; it is not checked
-  json<T = unknown>(): T {
-    return JSON.parse(stripByteOrderMark(this.text()));
+  /**
+   * Parses the value as JSON. Throws a SyntaxError if it is not valid JSON, and VALUE_INVALID if it does not match
+   * `schema`. Without a schema, the type `T` is not checked.
+   */
+  json<T = unknown>(schema?: StandardSchema<unknown, T>): T {
+    const parsed: T = JSON.parse(stripByteOrderMark(this.text()));
+    return schema === undefined ? parsed : validatorOf(schema)(parsed);
   }
 
   /**
@@ -114,7 +130,8 @@ export class Entry<Out = Uint8Array> {
 
   #decode(): Out {
     try {
-      return this.#codec.decode(this.valueBytes);
+      this.#decoded ??= { value: this.#codec.decode(this.valueBytes) };
+      return this.#decoded.value;
     } catch (cause) {
       const why = messageOf(cause);
       const message = `the value of ${describeWaitQueue(this.key)} (revision ${this.modRevision}) cannot be decoded: ${why}`;

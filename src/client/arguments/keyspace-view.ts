@@ -5,7 +5,7 @@ import { checkWaitQueueName, parseWaitQueue, type WaitQueueKind } from '../../wi
 import { messageOf } from '../../wire/thrown.ts';
 import type { Codec } from './codec.ts';
 import { IDENTITY_CODEC } from './codec.ts';
-import { Entry } from './entry.ts';
+import { Entry, type EntrySource } from './entry.ts';
 import { rangeBoundBytes, keyBytes, keyText } from './keys.ts';
 import type { Key } from './keys.ts';
 import { toKeyRange, keyOrRangeToWire } from './ranges.ts';
@@ -97,8 +97,8 @@ export class KeyspaceView<In, Out> {
     return valueBytes(this.#encode(value), this.#limits().maxValueBytes);
   }
 
-  entry(record: KvRecord): Entry<Out> {
-    return new Entry(record, this.#prefix?.length ?? 0, this.codec);
+  entry(record: KvRecord, source: EntrySource = {}): Entry<Out> {
+    return new Entry(record, this.#prefix?.length ?? 0, this.codec, source);
   }
 
   /** Converts a record to an `Entry`. Returns undefined if there is no record. */

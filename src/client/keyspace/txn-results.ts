@@ -77,5 +77,6 @@ function toScanResult<Out>(
   view: KeyspaceView<never, Out>,
 ): ScanPage<Out> | number {
   if ('count' in step) return count;
-  return checkResultType('scan' in step, { entries: records.map((record) => view.entry(record)), more });
+  if (!('scan' in step)) throw unexpectedResponse('a step');
+  return { entries: records.map((record) => view.entry(record, step)), more };
 }

@@ -2,7 +2,8 @@
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Codec } from '../arguments/codec.ts';
+import { type Codec, withSchema } from '../arguments/codec.ts';
+import type { StandardSchema } from '../arguments/schema.ts';
 import { toOwnRealm } from './own-realm.ts';
 
 const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, copyBuffers: true };
@@ -12,14 +13,17 @@ const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, cop
  * bytes, dates, bigints, sets and `undefined` properties. Maps are decoded as plain objects. Decoded values are not
  * validated against `T`.
  */
-export function msgpack<T>(): Codec<T> {
+export function msgpack<T>(): Codec<T>;
+/** Returns a MessagePack codec that validates what is written and what is read, as `json(schema)` does. */
+export function msgpack<In, Out = In>(schema: StandardSchema<In, Out>): Codec<In, Out>;
+export function msgpack(schema?: StandardSchema): Codec<unknown> {
   const packr = new Packr(OPTIONS);
   const unpackr = new Unpackr(OPTIONS);
-  return {
+  return withSchema(schema, {
     encode: (value) => {
       if (value !== undefined && typeof value !== 'function') return packr.pack(toOwnRealm(value));
       throw new QuorateError('INVALID_ARGUMENT', `MessagePack cannot represent a ${typeof value}`);
     },
     decode: (bytes) => unpackr.unpack(bytes),
-  };
+  });
 }

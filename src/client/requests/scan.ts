@@ -27,7 +27,9 @@ export async function* iterateScanEntries<Out>(
   plan: () => ScanPlan,
   view: KeyspaceView<never, Out>,
 ): AsyncGenerator<Entry<Out>, void, undefined> {
-  for await (const { records } of fetchPages(plan())) for (const record of records) yield view.entry(record);
+  const planned = plan();
+  for await (const { records } of fetchPages(planned))
+    for (const record of records) yield view.entry(record, planned.terms);
 }
 
 /** Yields the pages of a scan, always at least one. Each page is prefetched while the caller reads the previous one. */

@@ -1,7 +1,7 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { checkFunction, checkOptionNames, checkInteger, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { checkFunction, checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { compareKeys } from '../arguments/keys.ts';
@@ -23,6 +23,14 @@ export interface CacheOptions extends CallOptions {
    * @default 1_000
    */
   readonly confirmMs?: number | undefined;
+
+  /**
+   * Called with VALUE_INVALID and the entry for each value that the codec cannot decode. The cache keeps the last good
+   * entry of that key, or has none. If the function throws, the cache closes.
+   *
+   * @default a warning: `process.on('warning')`, or in a browser on the console
+   */
+  readonly onError?: ((error: QuorateError, entry: Entry<unknown>) => void) | undefined;
 }
 
 const CONFIRM_MS = 1_000;
@@ -30,8 +38,9 @@ const MIN_CONFIRM_MS = 100;
 
 /**
  * An in-memory copy of a key range, kept up to date by a watch. Reads send no request, and `ageMs` says how stale the
- * copy may be. The copy always reflects exactly one revision. If the watch falls behind compaction, the cache reloads
- * the range, and serves the old copy until the reload is complete.
+ * copy may be. The copy always reflects exactly one revision, except that a value which cannot be decoded does not
+ * replace the one before. If the watch falls behind compaction, the cache reloads the range,
+ * and serves the old copy until the reload is complete.
  */
 export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   readonly #calls: RequestSender;
@@ -39,6 +48,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   readonly #range: Range;
   readonly #bounds: KeyRange;
   readonly #confirmMs: number;
+  readonly #onError: NonNullable<CacheOptions['onError']>;
   readonly #changed = new ConditionVariable();
   readonly #age: CacheAgeTracker;
   #entries: Map<string, Entry<Out>> | null = null;
@@ -73,6 +83,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#range = range;
     this.#bounds = view.range(range);
     this.#confirmMs = checkInteger('confirmMs', options.confirmMs ?? CONFIRM_MS, MIN_CONFIRM_MS);
+    this.#onError = options.onError ?? ((error) => calls.driver.warn(error));
+    checkFunction('onError', this.#onError);
     this.#age = new CacheAgeTracker(calls, this.#bounds.start, this.#confirmMs);
   }
 
@@ -234,16 +246,17 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   #applyBatch(batch: WatchBatch<Out>): void {
+    // Decode first, so that `onError` does not see half a revision in the cache.
+    const changes = batch.events.map(({ key, entry }) => [key, entry && this.#lastGood(entry)] as const);
+    const entries = batch.type === 'snapshot' ? this.#loading : this.#entries;
+    for (const [key, entry] of changes) {
+      if (entry === undefined) entries?.delete(key);
+      else entries?.set(key, entry);
+    }
     if (batch.type === 'snapshot') {
-      for (const { key, entry } of batch.events) if (entry !== undefined) this.#loading.set(key, entry);
       if (!batch.isLast) return;
       this.#entries = this.#loading;
       this.#age.reloaded(this.#requestedAt);
-    } else {
-      for (const { key, entry } of batch.events) {
-        if (entry === undefined) this.#entries?.delete(key);
-        else this.#entries?.set(key, entry);
-      }
     }
     this.#revision = batch.revision;
     if (batch.type !== 'progress') {
@@ -252,6 +265,20 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     }
     this.#age.reached(batch.revision);
     this.#changed.notifyAll();
+  }
+
+  /** Returns `entry` if its value can be decoded. Otherwise reports it, and returns the entry that it would replace. */
+  #lastGood(entry: Entry<Out>): Entry<Out> | undefined {
+    try {
+      void entry.value;
+      return entry;
+    } catch (error) {
+      if (!QuorateError.is(error)) throw error;
+      this.#onError(error, entry);
+      const held = this.#entries?.get(entry.key);
+      // After a reload, the key may have been deleted and created again.
+      return held?.createRevision === entry.createRevision ? held : undefined;
+    }
   }
 }
 

@@ -239,7 +239,7 @@ test.each<[string, (db: Db) => unknown]>([
     'options are an object with any of timeoutMs, signal, ttlMs, id, not 5000',
     (db) => untyped(db, 'lease', 5000),
   ],
-  ['a codec needs encode and decode: use json()', (db) => untyped(db, 'withCodec', json)],
+  ['a codec needs encode and decode: use json(), or json(schema)', (db) => untyped(db, 'withCodec', json)],
 ])('invalid arguments cause a specific message: %s', async (message, call) => {
   await using db = await connect('quorate://127.0.0.1:1', { lazy: true });
   const made = Promise.resolve().then(() => call(db));

@@ -1,0 +1,43 @@
+/** Validates values with a Standard Schema (https://standardschema.dev), as zod, valibot and ArkType make them. */
+import { QuorateError } from '../../wire/errors.ts';
+
+/** The part of version 1 of the standard that the SDK uses. It is copied so that the package needs no dependency. */
+export interface StandardSchema<In = unknown, Out = In> {
+  readonly '~standard': {
+    readonly validate: (value: unknown) => SchemaResult<Out> | Promise<SchemaResult<Out>>;
+    readonly types?: { readonly input: In; readonly output: Out } | undefined;
+  };
+}
+
+type SchemaResult<Out> =
+  | { readonly value: Out; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
+
+interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+const MAX_SHOWN_ISSUES = 3;
+
+/** Returns a function that gives the schema's output for a value. Its error has the schema's issues as `cause`. */
+export function validatorOf<Out>(schema: StandardSchema<unknown, Out>): (value: unknown) => Out {
+  const standard = schema?.['~standard'];
+  if (typeof standard?.validate !== 'function')
+    throw new QuorateError('INVALID_ARGUMENT', 'the schema is not a Standard Schema, such as one of zod or valibot');
+  return (value) => {
+    const result = standard.validate(value);
+    if ('then' in result) {
+      result.catch(() => {});
+      throw new QuorateError('INVALID_ARGUMENT', 'the schema is asynchronous; use one without async checks');
+    }
+    if (result.issues === undefined) return result.value;
+    const message = Array.from(result.issues, describeIssue).slice(0, MAX_SHOWN_ISSUES).join('; ');
+    throw new QuorateError('VALUE_INVALID', message, { cause: result.issues });
+  };
+}
+
+function describeIssue({ message, path = [] }: SchemaIssue): string {
+  const names = Array.from(path, (part) => String(typeof part === 'object' ? part.key : part));
+  return names.length === 0 ? message : `${names.join('.')}: ${message}`;
+}
