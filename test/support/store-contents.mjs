@@ -3,7 +3,7 @@
  */
 export async function contentsOf(db) {
   const entries = [];
-  for await (const entry of db.scan({ prefix: '' })) {
+  for await (const entry of db.scan({ prefix: '', includeInternal: true })) {
     const { key, value, createRevision, modRevision, version, lease } = entry;
     const expires = entry.remainingMs !== undefined;
     const bytes = Buffer.from(value).toString('base64');

@@ -29,7 +29,7 @@ export async function exportLostKeys(
   const counts = { lost: 0, conflict: 0, deleted: 0, coordination: 0 };
   async function* lines(wanted: 'lost' | 'conflict'): AsyncGenerator<string> {
     yield formatFirstLine(state.revision);
-    const current = db.scan({ prefix }, { atRevision });
+    const current = db.scan({ prefix, includeInternal: true }, { atRevision });
     for await (const each of compareKeys(state.records(Buffer.from(prefix)), current, state)) {
       interrupt?.throwIfAborted();
       const kind = parseWaitQueue(Buffer.from(each.key).toString()) === null ? each.kind : 'coordination';

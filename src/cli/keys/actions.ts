@@ -85,7 +85,8 @@ export async function deleteKeys(
   target: string | { readonly prefix: string },
   flags: { readonly ifRevision?: number; readonly fence?: LockToken },
 ): Promise<void> {
-  const { deleted, revision } = await db.delete(target, flags);
+  const keys = typeof target === 'string' ? target : { ...target, includeInternal: true };
+  const { deleted, revision } = await db.delete(keys, flags);
   const sentence = `deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'} (revision ${revision})`;
   await out.printOne({ json: { deleted, revision }, raw: String(deleted), cells: [sentence] });
 }
@@ -109,10 +110,10 @@ export async function scanKeys(db: Db, out: Output, prefix: string, flags: ScanF
   const { count: countOnly = false, keysOnly = false } = flags;
   if (countOnly) {
     const options = { ...readOptions(flags), ...revisionBoundsOf(flags) };
-    const count = await db.count({ prefix }, options);
+    const count = await db.count({ prefix, includeInternal: true }, options);
     return await out.printOne({ json: { count }, raw: String(count), cells: [String(count)] });
   }
-  const found = db.scan({ prefix }, scanOptions(flags));
+  const found = db.scan({ prefix, includeInternal: true }, scanOptions(flags));
   await out.printMany(keysOnly ? KEY_COLUMNS : RECORD_COLUMNS, toEntryRows(found, keysOnly));
 }
 

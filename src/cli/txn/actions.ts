@@ -77,12 +77,14 @@ function parseTxn(input: Uint8Array): Txn {
 
 /**
  * A `JSON.parse` reviver for the types that JSON lacks: bytes, 64-bit integers and fencing tokens. In the input, a
- * fencing token is written as the key of the lock's holder.
+ * fencing token is written as the key of the lock's holder. As in all commands, a range has the keys of locks and queues.
  */
 function reviveTxnValue(name: string, value: unknown): unknown {
   if (name === 'fence' && typeof value === 'string') return parseFence(value);
   if (name === 'by' || name === 'lease') return toBigInt(value);
-  return typeof value === 'object' && value !== null && 'b64' in value ? decodeBase64(value) : value;
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  if ('b64' in value) return decodeBase64(value);
+  return ['scan', 'count', 'delete'].includes(name) ? { includeInternal: true, ...value } : value;
 }
 
 /** Decodes `{"b64": …}` strictly. `Buffer.from` alone would skip invalid characters and return the wrong bytes. */

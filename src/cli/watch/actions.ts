@@ -23,8 +23,9 @@ export async function watch(
 ): Promise<void> {
   if (interrupt === null && limit === Number.POSITIVE_INFINITY) throw notInShellError();
   const options = { from: snapshot ? 'snapshot' : from, filter, previous } as const;
+  const keys = typeof target === 'string' ? target : { ...target, includeInternal: true };
   let revisions = 0;
-  for await (const batch of db.watch(target, { ...options, signal: interrupt ?? undefined })) {
+  for await (const batch of db.watch(keys, { ...options, signal: interrupt ?? undefined })) {
     await out.write(out.format === 'table' ? formatBatch(batch) : `${toPrintableJson(toBatchJson(batch))}\n`);
     if (batch.type === 'changes') revisions += 1;
     if (revisions >= limit) return;

@@ -12,6 +12,9 @@ import { toKeyRange, keyOrRangeToWire } from './ranges.ts';
 import type { Range } from './ranges.ts';
 import { valueBytes } from './values.ts';
 import type { Value } from './values.ts';
+import { type BoundedRange, hiddenRangesOf, visibleParts } from './internal-keys.ts';
+import { checkBoolean } from './checked-options.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 
 /**
  * The size limits that the nodes report. The fields are undefined before the first connection, and the client then
@@ -91,6 +94,18 @@ export class KeyspaceView<In, Out> {
         'the key of a job is outside of every namespace; use the client itself',
       );
     return keyOrRangeToWire(target, this.#limits().maxKeyBytes, this.#prefix);
+  }
+
+  /** Returns the ranges of internal keys that `target` leaves out. */
+  hiddenIn(target: Key | Range): readonly BoundedRange[] {
+    if (typeof target === 'string' || isBytes(target)) return [];
+    const range = this.range(target);
+    return checkBoolean('includeInternal', target.includeInternal, false) ? [] : hiddenRangesOf(range);
+  }
+
+  /** Returns the parts of `target` around the internal keys that it leaves out. */
+  parts(target: Key | Range): readonly KeyRange[] {
+    return visibleParts(this.target(target), this.hiddenIn(target));
   }
 
   value(value: In): Uint8Array {

@@ -10,7 +10,16 @@ import type { Key } from './keys.ts';
  * A range of keys. `{ prefix }` selects all keys with that prefix (`''` selects every key). `{ start, end }` selects
  * the keys from `start` (inclusive) to `end` (exclusive). Without `end`, the range has no upper bound.
  */
-export type Range = { readonly prefix: Key } | { readonly start: Key; readonly end?: Key | undefined };
+export type Range = RangeBounds & {
+  /**
+   * Includes the keys of locks, elections, semaphores and queues. A range within the prefix `~` always has them.
+   *
+   * @default false
+   */
+  readonly includeInternal?: boolean | undefined;
+};
+
+export type RangeBounds = { readonly prefix: Key } | { readonly start: Key; readonly end?: Key | undefined };
 
 const RANGE_USAGE = 'a range is { prefix } or { start, end }';
 
@@ -22,7 +31,7 @@ export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix
   if (typeof range !== 'object' || range === null || Array.isArray(range))
     throw invalidArgument(`${RANGE_USAGE}, not ${describeValue(range)}`);
   for (const field of Object.keys(range)) {
-    if (field !== 'prefix' && field !== 'start' && field !== 'end')
+    if (field !== 'prefix' && field !== 'start' && field !== 'end' && field !== 'includeInternal')
       throw invalidArgument(`${RANGE_USAGE}, not { ${field} }`);
   }
   if ('prefix' in range) {

@@ -52,6 +52,7 @@ import {
   writeResponseOf,
 } from '../requests/responses.ts';
 import { countKeysInRange, iterateScanEntries, type ScanPlan } from '../requests/scan.ts';
+import { joinDeletions, splitStep } from '../requests/split-steps.ts';
 import { type HistoryOptions, type KeyHistory, readHistory } from './history.ts';
 import { revert, type RevertOptions, type RevertResult } from './revert.ts';
 import { Turn } from './transaction-turns.ts';
@@ -183,14 +184,15 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   async delete(target: Key | Range, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
     checkOptionNames('delete', options);
     const fenced = toFenceField(options, this.#view);
-    const pending = this.#calls.write(options, {
+    const fields = {
       type: 'delete',
-      target: this.#view.target(target),
       conditions: toConditions(options),
       returnPrevious: checkBoolean('returnPrevious', options.returnPrevious, false),
       ...fenced,
-    });
-    const response = pending.then((written) => writeResponseOf('delete', written));
+    } as const;
+    const operation = splitStep(this.#view.parts(target), (part) => ({ ...fields, target: part }));
+    const response = this.#calls.write(options, operation).then((written) =>
+      operation.type === 'txn' ? joinDeletions(writeResponseOf('txn', written)) : writeResponseOf('delete', written));
     return toDeleteResult(await withFenceInError(fenced.fence, response), this.#view);
   }
 
@@ -356,6 +358,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   ): ScanPlan {
     return {
       range: this.#view.range(range),
+      hidden: this.#view.hiddenIn(range),
       terms: { ...checkReadOptions(options), ...scanned },
       fetch: (query, minRevision) => this.#calls.startRead({ ...options, minRevision }, query, limits()),
     };

@@ -2,10 +2,8 @@
 import type {
   Compare,
   Fence,
-  GetQuery,
   KeyRange,
   Operand,
-  ScanQuery,
   TxnOperation,
   TxnStep as WireStep,
 } from '../../wire/messages/client-protocol.ts';
@@ -16,7 +14,6 @@ import {
   PUT_OPTIONS,
   checkNoUnknownFields,
   toConditions,
-  toRevisionFilter,
   checkBoolean,
   checkAmount,
   checkInt64,
@@ -29,6 +26,9 @@ import {
   checkInteger,
 } from '../arguments/checked-options.ts';
 import { toFenceField } from '../arguments/fence.ts';
+import { visibleParts } from '../arguments/internal-keys.ts';
+import { countQuery } from '../requests/scan.ts';
+import { splitStep } from '../requests/split-steps.ts';
 import { queryAtRevision } from '../requests/read-queries-and-pages.ts';
 import type { CountStep, GetManyStep, GetStep, ScanStep, Txn, TxnCompare, TxnStep } from './txn-types.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
@@ -106,8 +106,10 @@ function toStep<In>(step: TxnStep<In>, view: KeyspaceView<In, unknown>): WireSte
       ...sequentialOptionOf(step),
     };
   }
-  if ('delete' in step)
-    return { type: 'delete', target: view.target(step.delete), ...toPutDeleteOptionFields(step, view) };
+  if ('delete' in step) {
+    const fields = toPutDeleteOptionFields(step, view);
+    return splitStep<WireStep>(view.parts(step.delete), (target) => ({ type: 'delete', target, ...fields }));
+  }
   if ('increment' in step) {
     const by = checkAmount(step.by ?? 1);
     return {
@@ -137,31 +139,17 @@ function toReadStep(
   step: GetStep | GetManyStep | ScanStep | CountStep,
   view: KeyspaceView<never, unknown>,
 ): WireStep {
-  const read = toLatestRevisionQuery(step, view);
-  if ('count' in step) return read;
-  return queryAtRevision(
-    checkAtRevision(step.atRevision),
-    read,
-    'scan' in step ? toRevisionFilter(step) : undefined,
-  );
-}
-
-function toLatestRevisionQuery(
-  step: GetStep | GetManyStep | ScanStep | CountStep,
-  view: KeyspaceView<never, unknown>,
-): GetQuery | ScanQuery {
-  if ('get' in step) return { type: 'get', keys: [view.key(step.get)] };
-  if ('getMany' in step) {
-    const keys = checkArray('getMany', step.getMany).map((key) => view.key(key));
-    return { type: 'get', keys };
-  }
+  if ('count' in step) return splitStep(visibleParts(view.range(step.count), view.hiddenIn(step.count)), countQuery);
+  const atRevision = checkAtRevision(step.atRevision);
   if ('scan' in step) {
-    const range = view.range(step.scan);
-    const { limit, reverse, keysOnly } = checkScanOptions(step);
-    return { type: 'scan', range, limit, reverse, keysOnly, countOnly: false };
+    const parts = visibleParts(view.range(step.scan), view.hiddenIn(step.scan));
+    const { filter, ...terms } = checkScanOptions(step);
+    return splitStep<WireStep>(terms.reverse ? parts.toReversed() : parts, (range) =>
+      queryAtRevision(atRevision, { type: 'scan', range, ...terms, countOnly: false }, filter),
+    );
   }
-  const range = view.range(step.count);
-  return { type: 'scan', range, limit: 0, reverse: false, keysOnly: true, countOnly: true };
+  const keys = 'get' in step ? [step.get] : checkArray('getMany', step.getMany);
+  return queryAtRevision(atRevision, { type: 'get', keys: keys.map((key) => view.key(key)) });
 }
 
 function checkStepFields(step: TxnStep<unknown>): void {

@@ -4,6 +4,7 @@ import type { Entry } from '../arguments/entry.ts';
 import { toDeleteResult, unexpectedResponse, toIncrementResult, toPutResult } from '../requests/responses.ts';
 import type { ScanPage, Txn, TxnResult, TxnStep, TxnStepResult } from './txn-types.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { joinDeletions, joinScans } from '../requests/split-steps.ts';
 
 type AnyStep = TxnStep<unknown>;
 type UntypedSteps = readonly AnyStep[];
@@ -44,6 +45,8 @@ function stepResult<Out>(
   if (result?.type === 'delete') return checkResultType('delete' in step, toDeleteResult(result, view));
   if (result?.type === 'increment') return checkResultType('increment' in step, toIncrementResult(result));
   if (result?.type === 'txn' && 'txn' in step) return txnResult(step.txn, result, view);
+  if (result?.type === 'txn' && 'delete' in step) return toDeleteResult(joinDeletions(result), view);
+  if (result?.type === 'txn') return stepResult(step, joinScans(result, 'scan' in step ? step.limit : undefined), view);
   if (result?.type === 'get') return entriesOf(step, result.records, view);
   if (result?.type === 'scan') return toScanResult(step, result, result.more, view);
   if (result?.type === 'historical') {

@@ -10,7 +10,7 @@ import type {
   SequentialOption,
   TtlOptions,
 } from '../arguments/options.ts';
-import type { Range } from '../arguments/ranges.ts';
+import type { Range, RangeBounds } from '../arguments/ranges.ts';
 import type { DeleteResult, IncrementResult, PutResult } from '../requests/responses.ts';
 import type { Value } from '../arguments/values.ts';
 
@@ -41,7 +41,7 @@ export interface Txn<
  * an absent key, all numeric fields count as 0, so `{ key, version: 0 }` tests for absence. A comparison of an absent
  * key's `value` is always false.
  */
-export type TxnCompare<In = Value> = ({ readonly key: Key } | Range) &
+export type TxnCompare<In = Value> = ({ readonly key: Key } | RangeBounds) &
   TxnOperand<In> & {
     /** @default '=' */
     readonly operator?: '=' | '!=' | '<' | '>' | undefined;

@@ -2,16 +2,21 @@
  * Implements a scan as an async iterable. The next page is fetched while the program reads the current page. All pages
  * are read at the revision of the first page, so the scan sees a consistent snapshot.
  */
-import type { Bytes, KeyRange, Query } from '../../wire/messages/client-protocol.ts';
+import type { Bytes, KeyRange, Query, ScanQuery } from '../../wire/messages/client-protocol.ts';
 import type { CheckedReadOptions, CheckedScanOptions } from '../arguments/checked-options.ts';
 import type { CancellableCall } from './driver.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { queryAtRevision, pageOf } from './read-queries-and-pages.ts';
 import type { RecordPage } from './read-queries-and-pages.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { type BoundedRange, isInAny, isInRange, visibleParts } from '../arguments/internal-keys.ts';
+import { readResponseOf } from './responses.ts';
+import { joinScans, splitStep } from './split-steps.ts';
 
 export interface ScanPlan {
   readonly range: KeyRange;
+  /** The parts of the range to leave out. */
+  readonly hidden: readonly BoundedRange[];
   readonly terms: CheckedReadOptions & CheckedScanOptions;
   /** Starts the request for one page. */
   readonly fetch: (query: Query, minRevision: number) => CancellableCall;
@@ -35,6 +40,7 @@ export async function* iterateScanEntries<Out>(
 /** Yields the pages of a scan, always at least one. Each page is prefetched while the caller reads the previous one. */
 export async function* fetchPages({
   range,
+  hidden,
   terms,
   fetch,
 }: ScanPlan): AsyncGenerator<RecordPage, void, undefined> {
@@ -47,17 +53,18 @@ export async function* fetchPages({
   try {
     while (next !== null) {
       const page: RecordPage = pageOf(await next.call.response, next.at);
-      left -= page.records.length;
+      const records = page.records.filter(({ key }) => !isInAny(key, hidden));
+      const rest = page.resume && remainingVisibleRange({ range, hidden }, page.resume, terms.reverse);
+      left -= records.length;
       next = null;
-      if (page.resume !== null && left > 0) {
-        const rest = remainingRange(range, page.resume, terms.reverse);
+      if (rest !== null && left > 0) {
         const query = pageQuery(rest, terms, left, page.revision);
         // Pass the scan's revision as `minRevision`, so that a lagging node waits until it has applied that revision.
         next = { call: fetch(query, Math.max(minRevision, page.revision)), at: page.revision };
         // Avoid an unhandled rejection of the prefetch. The loop throws the error when it reaches that page.
         next.call.response.catch(() => {});
       }
-      yield page;
+      yield { ...page, records, resume: rest && page.resume };
     }
   } finally {
     next?.call.cancel('the scan has ended');
@@ -68,22 +75,31 @@ export async function* fetchPages({
  * Counts the keys in a range. This can take several requests, because a node examines only a limited number of keys per
  * request if the query has a filter or an earlier revision.
  */
-export async function countKeysInRange({ range, terms, fetch }: ScanPlan): Promise<number> {
+export async function countKeysInRange({ range, hidden, terms, fetch }: ScanPlan): Promise<number> {
   const { minRevision, atRevision } = terms;
+  const parts = visibleParts(range, hidden);
+  if (parts.length > 1 && atRevision === null && terms.filter === undefined) {
+    const { response } = fetch(splitStep(parts, countQuery), minRevision);
+    return joinScans(readResponseOf('txn', await response).result).count;
+  }
   let at = atRevision;
   let count = 0;
-  let rest: KeyRange | null = range;
-  while (rest !== null) {
-    const query = queryAtRevision(at, { type: 'scan', range: rest, ...COUNT }, terms.filter);
-    const page = pageOf(await fetch(query, Math.max(minRevision, at ?? 0)).response, at);
-    count += page.count;
-    at = page.revision;
-    rest = page.resume === null ? null : remainingRange(rest, page.resume, false);
+  for (const part of parts) {
+    let rest: KeyRange | null = part;
+    while (rest !== null) {
+      const query = queryAtRevision(at, countQuery(rest), terms.filter);
+      const page = pageOf(await fetch(query, Math.max(minRevision, at ?? 0)).response, at);
+      count += page.count;
+      at = page.revision;
+      rest = page.resume === null ? null : remainingRange(rest, page.resume, false);
+    }
   }
   return count;
 }
 
-const COUNT = { limit: 0, reverse: false, keysOnly: true, countOnly: true } as const;
+export function countQuery(range: KeyRange): ScanQuery {
+  return { type: 'scan', range, limit: 0, reverse: false, keysOnly: true, countOnly: true };
+}
 
 function pageQuery(
   range: KeyRange,
@@ -108,4 +124,12 @@ function remainingRange(range: KeyRange, key: Bytes, reverse: boolean): KeyRange
   const start = new Uint8Array(key.length + 1);
   start.set(key);
   return { start, end: range.end };
+}
+
+/** Like `remainingRange`, but jumps over the hidden range that `key` is in. Returns null if nothing remains. */
+function remainingVisibleRange({ range, hidden }: Pick<ScanPlan, 'range' | 'hidden'>, key: Bytes, reverse: boolean): KeyRange | null {
+  const skipped = hidden.find((each) => isInRange(key, each));
+  if (skipped === undefined) return remainingRange(range, key, reverse);
+  if (reverse) return { start: range.start, end: skipped.start };
+  return isInRange(skipped.end, range) ? { start: skipped.end, end: range.end } : null;
 }

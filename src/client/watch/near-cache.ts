@@ -14,6 +14,7 @@ import { CacheAgeTracker, NEVER } from './cache-age.ts';
 import type { WatchBatch } from './watch-options.ts';
 import { Watch } from './watch.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
+import { isInAny } from '../arguments/internal-keys.ts';
 
 export interface CacheOptions extends CallOptions {
   /**
@@ -46,7 +47,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   readonly #calls: RequestSender;
   readonly #view: KeyspaceView<never, Out>;
   readonly #range: Range;
-  readonly #bounds: KeyRange;
+  readonly #parts: readonly KeyRange[];
   readonly #confirmMs: number;
   readonly #onError: NonNullable<CacheOptions['onError']>;
   readonly #changed = new ConditionVariable();
@@ -81,11 +82,12 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#calls = calls;
     this.#view = view;
     this.#range = range;
-    this.#bounds = view.range(range);
+    const { start } = view.range(range);
+    this.#parts = view.parts(range);
     this.#confirmMs = checkInteger('confirmMs', options.confirmMs ?? CONFIRM_MS, MIN_CONFIRM_MS);
     this.#onError = options.onError ?? ((error) => calls.driver.warn(error));
     checkFunction('onError', this.#onError);
-    this.#age = new CacheAgeTracker(calls, this.#bounds.start, this.#confirmMs);
+    this.#age = new CacheAgeTracker(calls, start, this.#confirmMs);
   }
 
   /** Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. */
@@ -102,10 +104,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   /** Returns the record of a key. Throws if the key is not in the cached range, or the cache is closed. */
   get(key: Key): Entry<Out> | undefined {
     const bytes = this.#view.key(key);
-    const { start, end } = this.#bounds;
-    const isBehind = end !== null && end.length > 0 && compareKeys(bytes, end) >= 0;
     const name = this.#view.nameOf(bytes);
-    if (isBehind || compareKeys(bytes, start) < 0) {
+    if (!isInAny(bytes, this.#parts)) {
       throw new QuorateError('INVALID_ARGUMENT', `"${name}" is not in the range of this cache`);
     }
     return this.#loadedEntries().get(name);

@@ -25,9 +25,11 @@ import {
   checkWatchOptions,
   type WatchOptions,
 } from './watch-options.ts';
+import { type BoundedRange, isInAny } from '../arguments/internal-keys.ts';
 
 interface ResolvedWatchParams extends CheckedWatchOptions {
   readonly range: KeyRange;
+  readonly hidden: readonly BoundedRange[];
   readonly limits: TimeoutAndSignal;
 }
 
@@ -126,7 +128,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   async #startWatch(target: Key | Range, options: WatchOptions): Promise<StartedWatch> {
     const checked = checkWatchOptions(options);
     const limits = { ...this.#calls.limits(options), signal: this.#closed.signal };
-    const plan = { ...checked, range: this.#view.target(target), limits };
+    const plan = { ...checked, range: this.#view.target(target), hidden: this.#view.hiddenIn(target), limits };
     if (options.signal !== undefined) this.#closeOnAbort(options.signal);
     if (plan.from === 'snapshot') return await this.#beginSnapshot(plan);
     const { start } = plan.range;
@@ -146,6 +148,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     const unlimited = { ...plan.limits, timeoutMs: MAX_TIMEOUT_MS };
     const rest = fetchPages({
       range: plan.range,
+      hidden: plan.hidden,
       terms: { ...checkReadOptions({}), ...checkScanOptions({}) },
       fetch: (query, minRevision) =>
         this.#calls.startRead({ minRevision }, query, minRevision === 0 ? plan.limits : unlimited),
@@ -157,26 +160,31 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
 
   #openStream(plan: ResolvedWatchParams, from: number, timeoutMs = plan.limits.timeoutMs): void {
     if (this.#closed.signal.aborted) return;
-    const { range, filter, previous, progressMs, yieldsProgress } = plan;
+    const { range, filter, previous, progressMs } = plan;
     const terms = { range, from, filter, previous, progressMs };
-    this.#stream = this.#calls.driver.watch(terms, timeoutMs, (news) => this.#enqueue(news, yieldsProgress));
+    this.#stream = this.#calls.driver.watch(terms, timeoutMs, (news) => this.#enqueue(news, plan));
   }
 
   /**
    * Queues changes, progress or an error for the program's `for await` loop. Events are copied at once, so that they do
    * not keep the received network frame in memory.
    */
-  #enqueue(news: WatchUpdate, tellsProgress: boolean): void {
+  #enqueue(news: WatchUpdate, plan: ResolvedWatchParams): void {
     switch (news.type) {
       case 'ended':
         return this.#queue.fail(news.error);
       case 'changes': {
         const { revision, bytes } = news;
-        const events = news.events.map((event) => this.#toWatchEvent(event));
-        return this.#queue.push({ batch: { type: 'changes', revision, events }, bytes });
+        const events = news.events
+          .filter((event) => !isInAny(event.type === 'delete' ? event.key : event.record.key, plan.hidden))
+          .map((event) => this.#toWatchEvent(event));
+        if (events.length > 0) return this.#queue.push({ batch: { type: 'changes', revision, events }, bytes });
+        // The node does not take this watch for idle, and so reports no progress itself.
+        this.#stream?.consumed(bytes);
+        return this.#enqueue({ type: 'progress', watch: news.watch, revision }, plan);
       }
       case 'progress': {
-        if (!tellsProgress) return;
+        if (!plan.yieldsProgress) return;
         const queued = {
           batch: { type: 'progress', revision: news.revision, events: [] },
           bytes: 0,

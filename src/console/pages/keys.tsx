@@ -74,7 +74,7 @@ export function KeysPage({ params }: Props): VNode {
 function KeyCount({ prefix }: { readonly prefix: string }): VNode {
   const { db } = useSession();
   const { value } = useLive(
-    (signal) => db.count({ prefix }, readOptions(db, signal)),
+    (signal) => db.count({ prefix, includeInternal: true }, readOptions(db, signal)),
     { watch: { prefix } },
     [prefix],
   );

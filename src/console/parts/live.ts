@@ -88,9 +88,10 @@ async function nextChange(
   keys: string | Range,
   signal: AbortSignal,
 ): Promise<{ readonly changed: Promise<unknown> }> {
+  const target = typeof keys === 'string' ? keys : { ...keys, includeInternal: true };
   try {
     // Without a leader the watch cannot start, and the view must not wait long for that.
-    const watch = db.watch(keys, { signal, timeoutMs: db.status().available ? POLL_MS : MIN_PAUSE_MS });
+    const watch = db.watch(target, { signal, timeoutMs: db.status().available ? POLL_MS : MIN_PAUSE_MS });
     await watch.started();
     const first = watch[Symbol.asyncIterator]().next();
     return { changed: first.catch(() => pause(POLL_MS)).finally(() => watch.close()) };

@@ -40,7 +40,7 @@ export async function listFolder(
   let start = rangeBoundBytes(from.startsWith(prefix) ? from : prefix);
   for (let limit = PAGE_ITEMS + 1; ; ) {
     let count = 0;
-    for await (const { key } of store.scan({ start, end }, { ...options, limit, keysOnly: true })) {
+    for await (const { key } of store.scan({ start, end, includeInternal: true }, { ...options, limit, keysOnly: true })) {
       count += 1;
       const slash = key.indexOf('/', prefix.length);
       const path = slash === -1 ? key : key.slice(0, slash + 1);
@@ -64,7 +64,7 @@ export async function searchKeys(
 ): Promise<Listing> {
   const items: TreeItem[] = [];
   const wanted = text.toLowerCase();
-  const range = { start: from.startsWith(prefix) ? from : prefix, end: endOf(prefix) };
+  const range = { start: from.startsWith(prefix) ? from : prefix, end: endOf(prefix), includeInternal: true };
   let count = 0;
   for await (const { key } of store.scan(range, { ...options, limit: SEARCHED_KEYS + 1, keysOnly: true })) {
     if (count === SEARCHED_KEYS) return { items, next: key };

@@ -63,7 +63,7 @@ test('a command is ended when all keys are deleted, because another client may t
   await withCluster(async (db, at) => {
     await using holder = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
     await holder.prints(/"name":"jobs"/u);
-    await db.delete({ prefix: '' });
+    await db.delete({ prefix: '', includeInternal: true });
     expect(await holder.ended).toMatchObject({ code: 8, err: expect.stringContaining('error[LOCK_LOST]') });
   });
 });

@@ -36,7 +36,7 @@ async function quorate(line: string, input: string | Buffer = '') {
 
 async function contents(): Promise<unknown[]> {
   const found = [];
-  for await (const { keyBytes, value, remainingMs } of db.scan({ prefix: '' }))
+  for await (const { keyBytes, value, remainingMs } of db.scan({ prefix: '', includeInternal: true }))
     found.push([keyBytes, value, remainingMs !== undefined]);
   return found;
 }
@@ -116,7 +116,7 @@ describe('export and import', () => {
     await db.put('later', '');
     const file = path.join(home, 'keys.jsonl');
     expect(await quorate(`export ${file} --revision ${revision}`)).toMatchObject({ code: 0, out: '152\n' });
-    await db.delete({ prefix: '' });
+    await db.delete({ prefix: '', includeInternal: true });
     expect(await quorate('import -', await readFile(file))).toMatchObject({ code: 0, out: '152\n' });
     expect(await contents()).toEqual(before);
     await db.put('k/1', 'mine');
@@ -204,4 +204,12 @@ describe('contexts', () => {
     expect(await resolved('--user al', {}, terminal)).toBe('al:secret');
     await expect(resolved('--user al', {})).rejects.toThrow('NAME:PASSWORD');
   });
+});
+
+test('commands on all keys include those of locks and queues', async () => {
+  store.put('~lock/x#1', 'holder');
+  expect((await quorate('scan')).out).toContain('~lock/x#1');
+  expect((await quorate('scan --count')).out.trim()).toBe('1');
+  expect((await quorate('txn', '{"do":[{"count":{"prefix":""}}]}')).out).toContain('"results":[1]');
+  expect((await quorate('delete --prefix= --yes')).out.trim()).toBe('1');
 });

@@ -5,8 +5,8 @@ import { StoreNode } from './store-node.ts';
 
 /** Loops that first yield an existing item, and then continue until their client is closed. */
 const LOOPS: Readonly<Record<string, (db: Db) => AsyncIterable<unknown>>> = {
-  'a watch': (db) => db.watch({ prefix: '' }, { from: 1 }),
-  'a watch with a snapshot': (db) => db.watch({ prefix: '' }, { from: 'snapshot' }),
+  'a watch': (db) => db.watch({ prefix: '~' }, { from: 1 }),
+  'a watch with a snapshot': (db) => db.watch({ prefix: '~' }, { from: 'snapshot' }),
   'the leaders of an election': (db) => db.election('primary').observe(),
 };
 

@@ -92,7 +92,7 @@ test('no request is sent before the first entry is needed, and at most one page 
     const entries = db.scan({ prefix: '' })[Symbol.asyncIterator]();
     expect(node.reads).toHaveLength(0);
     await entries.next();
-    await db.count({ prefix: '' });
+    await db.count({ prefix: '', includeInternal: true });
     // The count was sent after the two pages that the scan had requested in advance.
     expect(node.reads.map(({ query }) => query.type === 'scan' && query.countOnly)).toEqual([
       false,
@@ -114,7 +114,7 @@ test('the first page determines the revision of all others, and a node that is b
 
 test('count requests no entries', async () => {
   await scanning(async (db) => {
-    expect(await db.count({ prefix: '' })).toBe(KEYS.length);
+    expect(await db.count({ prefix: '', includeInternal: true })).toBe(KEYS.length);
     expect(await db.count({ start: 'c', end: 'e' })).toBe(2);
   });
 });
@@ -175,7 +175,7 @@ test('if a prefetched page fails, the scan returns the entries of the current pa
     for await (const entry of db.scan({ prefix: '' })) {
       seen.push(entry.key);
       // The next page has failed by the time this returns.
-      await db.count({ prefix: '' }).catch(() => {});
+      await db.count({ prefix: '', includeInternal: true }).catch(() => {});
     }
   };
   await expect(loop()).rejects.toMatchObject({ code: 'INTERNAL' });
