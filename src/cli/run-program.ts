@@ -13,6 +13,7 @@ import { resolveConnection } from './command/resolve-connection.ts';
 import { restoreFullHelp } from './command/short-help.ts';
 import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
 import type { RunWithClient } from './command/context.ts';
+import { withoutLogin } from '../wire/names/endpoints.ts';
 
 export interface ProgramContext {
   readonly io: Io;
@@ -126,7 +127,7 @@ function wantsJson(argv: readonly string[], io: Io): boolean {
 /** Returns the flags that select the cluster, for a hint that suggests another command. */
 function findClusterFlags(argv: readonly string[]): string {
   const found = [...argumentsAsLines(argv).matchAll(/^(--endpoints|--context)[=\n](.+)$/gm)];
-  return found.map(([, flag, value]) => ` ${flag} ${value}`).join('');
+  return found.map(([, flag, value = '']) => ` ${flag} ${flag === '--endpoints' ? withoutLogin(value) : value}`).join('');
 }
 
 /** Returns the arguments before `--`, one on each line. */

@@ -1,6 +1,6 @@
 /** Reads the address and the credentials of a cluster from the variables that the command line also reads. */
 import { QuorateError } from '../wire/errors.ts';
-import { DEFAULT_ENDPOINTS, parseEndpoints } from '../wire/names/endpoints.ts';
+import { DEFAULT_ENDPOINTS, loginOfUrl, parseEndpoints, withoutLogin } from '../wire/names/endpoints.ts';
 import { checkOptionNames } from './arguments/checked-options.ts';
 import type { ConnectOptions } from './arguments/options.ts';
 
@@ -15,15 +15,16 @@ export function connectionFromEnvironment(
   options: ConnectOptions,
 ): readonly [url: string, options: ConnectOptions] {
   checkOptionNames('connect', options);
-  const hasLogin = (options.accessToken ?? options.user ?? options.password) !== undefined;
+  const url = endpointsOf(env);
+  const hasLogin = (options.accessToken ?? options.user ?? options.password ?? loginOfUrl(url)) !== undefined;
   const tls = options.tls ?? variable(env, 'QUORATE_TLS');
-  return [endpointsOf(env), { ...options, tls, ...(hasLogin ? {} : loginOf(env)) }];
+  return [url, { ...options, tls, ...(hasLogin ? {} : loginOf(env)) }];
 }
 
 function endpointsOf(env: Environment): string {
   const url = variable(env, 'QUORATE_ENDPOINTS') ?? DEFAULT_ENDPOINTS;
   try {
-    parseEndpoints(url);
+    parseEndpoints(withoutLogin(url));
     return url;
   } catch (error) {
     if (!QuorateError.is(error)) throw error;

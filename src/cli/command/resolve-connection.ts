@@ -5,12 +5,15 @@
  *   --context NAME                     the context's; variables are ignored
  *   --endpoints or QUORATE_ENDPOINTS   the variables'; no context is read, so its secrets reach no other cluster
  *   QUORATE_CONTEXT, or the current    the variables', or else the context's
+ *
+ * A login in the URL of --endpoints or QUORATE_ENDPOINTS ranks after the flags, and before the variables.
  */
 import type { Command } from 'commander';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Io } from '../terminal/io.ts';
 import { CONNECTION_FIELDS, findContext, type NamedContext, readContexts } from './contexts-file.ts';
 import { applyEnvVariables } from './flags.ts';
+import { loginOfUrl, withoutLogin } from '../../wire/names/endpoints.ts';
 
 type ConnectionFlags = Partial<NamedContext> & { readonly context?: string; readonly data?: string };
 
@@ -24,10 +27,11 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
   const given = typed.context === undefined ? command.opts<ConnectionFlags>() : typed;
   const context = selectContext(typed.context, given, io);
   // A token and a password are alternatives, so one source gives both.
-  const login =
-    [typed, given].find(({ accessToken, user }) => (accessToken ?? user) !== undefined) ?? context;
+  const logins: readonly ConnectionFlags[] = [typed, urlLoginOf(given), given, urlLoginOf(context)];
+  const login = logins.find(({ accessToken, user }) => (accessToken ?? user) !== undefined) ?? context;
+  const url = given.endpoints ?? context.endpoints;
   const resolved = {
-    endpoints: given.endpoints ?? context.endpoints,
+    endpoints: url === undefined ? undefined : withoutLogin(url),
     tls: given.tls ?? context.tls,
     accessToken: login.accessToken,
     user: login.user === undefined ? undefined : await withPassword(login.user, io),
@@ -35,6 +39,11 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
   // The commands that `doctor` prints repeat the flags whose source is `cli`.
   for (const field of CONNECTION_FIELDS)
     command.setOptionValueWithSource(field, resolved[field], typed[field] === undefined ? 'config' : 'cli');
+}
+
+function urlLoginOf({ endpoints = '' }: ConnectionFlags): ConnectionFlags {
+  const user = loginOfUrl(endpoints);
+  return user === undefined ? {} : { user };
 }
 
 function selectContext(

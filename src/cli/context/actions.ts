@@ -2,7 +2,7 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { QuorateError } from '../../wire/errors.ts';
-import { parseEndpoints } from '../../wire/names/endpoints.ts';
+import { loginOfUrl, parseEndpoints, withoutLogin } from '../../wire/names/endpoints.ts';
 import {
   type Contexts,
   contextsPath,
@@ -18,8 +18,10 @@ import { ask } from '../terminal/prompt.ts';
 export async function setContext(
   io: Io,
   name: string,
-  { endpoints, tls, accessToken, user }: NamedContext,
+  { endpoints: url, tls, accessToken, user: givenUser }: NamedContext,
 ): Promise<void> {
+  const endpoints = withoutLogin(url);
+  const user = givenUser ?? (accessToken === undefined ? loginOfUrl(url) : undefined);
   parseEndpoints(endpoints);
   const context = {
     endpoints,
@@ -52,7 +54,8 @@ export async function removeContext(io: Io, name: string): Promise<void> {
 
 export async function listContexts(io: Io, out: Output): Promise<void> {
   const { current, contexts } = readContexts(io.env);
-  const rows = [...contexts].map(([name, { endpoints, tls, accessToken, user }]) => {
+  const rows = [...contexts].map(([name, { endpoints: url, tls, accessToken, user }]) => {
+    const endpoints = withoutLogin(url);
     const login = user === undefined ? accessToken && 'token' : `user ${user.split(':')[0]}`;
     const isCurrent = name === current;
     const cells = [name, isCurrent ? 'yes' : 'no', endpoints, tls ?? '-', login ?? '-'];

@@ -9,7 +9,9 @@ import type { OutputStream } from './io.ts';
  * `clusterFlags` is appended to it, so that it reaches the same cluster.
  */
 export function formatError(error: QuorateError, json: boolean, color = false, clusterFlags = ''): string {
-  const { code, message, outcome, retryable, details } = error;
+  const { code, outcome, retryable, details } = error;
+  // Many errors repeat an argument, which may be a URL with a password in the wrong place.
+  const message = error.message.replaceAll(/(:\/\/[^\s:]*:)(?!PASSWORD@)\S*@/gu, '$1…@');
   if (json) {
     const { hint, ...facts } = details;
     return `${toPrintableJson({ code, message, outcome, retryable, ...facts, hint })}\n`;

@@ -108,7 +108,9 @@ function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null)
   if (typeof options === 'object' && options !== null) return;
   const like =
     kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${[...OPTION_NAMES[kind]].join(', ')}`;
-  throw invalidArgument(`options are an object ${like}, not ${describeValue(options)}`);
+  // Text in the place of the options of `connect` is probably a password or a token.
+  const given = kind === 'connect' && typeof options === 'string' ? 'a string' : describeValue(options);
+  throw invalidArgument(`options are an object ${like}, not ${given}`);
 }
 
 /**
@@ -180,7 +182,8 @@ export interface CheckedConnectOptions {
   readonly clientName: string;
 }
 
-export function checkConnectOptions(options: ConnectOptions): CheckedConnectOptions {
+/** `urlLogin` is the `NAME` or `NAME:PASSWORD` of the URL. */
+export function checkConnectOptions(options: ConnectOptions, urlLogin?: string): CheckedConnectOptions {
   checkOptionNames('connect', options);
   const clientName = options.clientName ?? CLIENT_NAME;
   if (typeof clientName !== 'string' || clientName.length > MAX_NAME_LENGTH) {
@@ -194,7 +197,7 @@ export function checkConnectOptions(options: ConnectOptions): CheckedConnectOpti
     ...toTimeoutAndSignal(options, DEFAULT_TIMEOUT_MS),
     tls: checkTls(options.tls),
     accessToken: checkAccessToken(options.accessToken),
-    login: checkLogin(options),
+    login: checkLogin(withUrlLogin(options, urlLogin)),
     lazy: checkBoolean('lazy', options.lazy, false),
     discover: checkBoolean('discover', options.discover, true),
     retry: checkBoolean('retry', options.retry, true),
@@ -210,6 +213,13 @@ function checkTls(tls: string | TlsOptions | undefined): string | TlsOptions | n
   if (typeof tls === 'string') return tls;
   checkOptionNames('tls', tls);
   return tls;
+}
+
+/** The options `user` and `accessToken` replace the login of the URL, and `password` replaces its password. */
+function withUrlLogin(options: ConnectOptions, login: string | undefined): ConnectOptions {
+  if (login === undefined || (options.user ?? options.accessToken) !== undefined) return options;
+  const [user, password] = login.split(/:(.*)/su);
+  return { user, password: options.password ?? password };
 }
 
 function checkLogin({ user, password, accessToken }: ConnectOptions): string | null {

@@ -289,7 +289,7 @@ export interface ConnectOptions {
    * The user and password with which this program logs in, instead of a certificate or a token. Without `tls` or a
    * `quorates://` URL, they are sent unencrypted.
    *
-   * @default none
+   * @default those of the URL: `quorate://NAME:PASSWORD@HOST`
    */
   readonly user?: string | undefined;
   readonly password?: string | undefined;

@@ -17,9 +17,26 @@ export function hasTlsScheme(url: string): boolean {
   return url.startsWith(SECURE_SCHEME);
 }
 
+/** The scheme and the login of a URL. The login extends to the last @, so that no part of a password counts as a host. */
+const LOGIN = /^([^:@]*:\/\/)?(.*)@/su;
+
+export function withoutLogin(url: string): string {
+  return url.replace(LOGIN, '$1');
+}
+
+/** Returns the login of a URL such as `quorate://ann:secret@a,b` as `NAME` or `NAME:PASSWORD`, with its escapes decoded. */
+export function loginOfUrl(url: string): string | undefined {
+  const login = LOGIN.exec(url)?.[2];
+  try {
+    return login === undefined ? undefined : decodeURIComponent(login);
+  } catch {
+    throw invalidArgumentError('the login in the URL has an invalid escape; write % as %25');
+  }
+}
+
 /**
  * Parses a list of endpoints such as `quorate://a:7400,b,[::1]:7410`. The scheme is optional. Throws INVALID_ARGUMENT
- * with a message that names the invalid part.
+ * with a message that names the invalid part, unless that may be a password. The caller removes a login first.
  */
 export function parseEndpoints(url: string): readonly Endpoint[] {
   const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));
@@ -27,6 +44,8 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
   const [other] = /^[a-z]+:\/\//u.exec(list) ?? [];
   if (other !== undefined)
     throw invalidArgumentError(`the URL begins with ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);
+  if (/[@?=]/u.test(list))
+    throw invalidArgumentError(`the URL takes no parameters; a login is written ${SCHEME}NAME:PASSWORD@HOST`);
   return list.split(',').map((part) => {
     if (part.trim() === '') throw invalidArgumentError(`an address is missing in "${url}"`);
     const endpoint = parseEndpoint(part.trim());
@@ -52,7 +71,9 @@ export function formatEndpoint({ host, port }: Endpoint): string {
 }
 
 function invalidEndpointError(text: string, rule: string): QuorateError {
-  return invalidArgumentError(`"${text}" is not an endpoint: ${rule}`);
+  // If the host was forgotten, a password stands in the place of the port.
+  const shown = text.replace(/^([^:[]+:)(?!\d{0,5}$).*/su, '$1…');
+  return invalidArgumentError(`"${shown}" is not an endpoint: ${rule}`);
 }
 
 function invalidArgumentError(message: string): QuorateError {

@@ -180,6 +180,8 @@ describe('contexts', () => {
     ['', { QUORATE_ACCESS_TOKEN: 'other' }, 'a:1 other'],
     ['', { QUORATE_ENDPOINTS: 'c:1', QUORATE_CONTEXT: 'b' }, 'c:1'],
     ['--endpoints c:1', {}, 'c:1'],
+    ['--endpoints quorate://u:p%40@c:1', { QUORATE_USER: 'x:y' }, 'quorate://c:1 u:p@'],
+    ['--user x:y', { QUORATE_ENDPOINTS: 'u:p@c:1' }, 'c:1 x:y'],
     ['--context b', { QUORATE_ENDPOINTS: 'c:1', QUORATE_USER: 'x:y' }, 'b:1 token'],
     ['--context b --endpoints c:1 --user x:y', {}, 'c:1 x:y'],
   ])('the flags "%s" and the variables %j give %s', async (line, env, expected) => {
@@ -190,10 +192,11 @@ describe('contexts', () => {
   });
 
   test('only its owner may have access to the file, and no secret is listed', async () => {
-    await quorate(`context set a --endpoints ${store.node.url} --user al:secret`);
+    await quorate(`context set a --endpoints al:secret@${store.node.address}`);
     const file = path.join(home, '.config/quorate/contexts.json');
     expect((await stat(file)).mode & 0o777).toBe(0o600);
     expect((await quorate('context ls -o json')).out).toMatch(/"login":"user al"\}\n$/u);
+    expect((await quorate('context ls')).out).not.toContain('secret');
     expect((await quorate('--context b get k')).err).toContain('the contexts are a');
     await chmod(file, 0o644);
     expect((await quorate('--context a get k')).err).toContain('chmod 600');

@@ -1,3 +1,5 @@
+import { inspect } from 'node:util';
+
 import { afterEach, expect, test, vi } from 'vitest';
 
 import { connectionFromEnvironment } from '../../../src/client/environment.ts';
@@ -37,4 +39,40 @@ test.each([
   [{ QUORATE_USER: 'a:b', QUORATE_ACCESS_TOKEN: 't' }, /not both$/u],
 ])('the error for %o names the variable', (env, message) => {
   expect(() => connectionFromEnvironment(env, {})).toThrow(message);
+});
+
+test('a login in the URL is sent like that of the options, which replace it', async () => {
+  await using node = await ScriptedNode.start();
+  const logins = new Set<unknown>();
+  node.onRequest((headers) => logins.add(headers['sec-websocket-protocol']));
+  const password = 'se:cr@et,/é';
+  vi.stubEnv('QUORATE_ENDPOINTS', `ann:${password}@${node.address}`);
+  vi.stubEnv('QUORATE_USER', 'bob:other');
+  for (const [url, options] of [
+    [node.url, { user: 'ann', password }],
+    [`quorate://ann:${encodeURIComponent(password)}@${node.address}`, {}],
+    [`quorate://ann@${node.address}`, { password }],
+    [`quorate://bob:other@${node.address}`, { user: 'ann', password }],
+    [undefined, {}],
+  ] as const) {
+    await using db = await connect(url, options);
+    expect(inspect([db, db.status()], { depth: null })).not.toContain('ann:');
+  }
+  expect(logins.size).toBe(1);
+});
+
+test.each([
+  'quorate://ann:hunter2@127.0.0.1:1',
+  'quorate://ann:hunter2@',
+  'quorate://ann:hunter2@a,',
+  'quorate://ann:a@hunter2@a:0',
+  'quorate://ann:hunter2%@a',
+  'quorate://ann:hunter2',
+  'quorate://hunter2@a',
+  'quorate://a?password=hunter2',
+  'redis://ann:hunter2@a',
+])('the error for %s does not repeat the password', async (url) => {
+  const error = await connect(url, { timeoutMs: 50 }).catch((thrown: unknown) => thrown);
+  expect(error).toHaveProperty('code');
+  expect(inspect(error, { depth: null })).not.toContain('hunter2');
 });
