@@ -1,3 +1,4 @@
+import { checkNoOptions } from './arguments/checked-options.ts';
 import { checkCodec, type Codec } from './arguments/codec.ts';
 import type { Decoded, Value } from './arguments/values.ts';
 import type { Key } from './arguments/keys.ts';
@@ -59,6 +60,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
    * its keys. Namespaces can be nested, and keep the codec.
    */
   namespace(prefix: Key): Namespace<In, Out> {
+    checkNoOptions('namespace(prefix)', arguments[1]);
     return new Namespace(this.#context, this.#view.withPrefix(prefix));
   }
 
@@ -67,6 +69,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
    * `db.withCodec(json<Settings>())`.
    */
   override withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Namespace<NewIn, NewOut> {
+    checkNoOptions('withCodec(codec)', arguments[1]);
     return new Namespace(this.#context, this.#view.withCodec(checkCodec(codec)));
   }
 
@@ -138,11 +141,13 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
 
   /** Returns a handle for the leader election with this name. Sends no request. */
   election(name: string): Election<In, Out> {
+    checkNoOptions('election(name)', arguments[1]);
     return new Election(this.#context, this.#view.fullName('election', name), this.#view.codec);
   }
 
   /** Returns a lock that up to `permits` programs can hold at once. All programs must pass the same `permits`. */
   semaphore(name: string, permits: number): Semaphore {
+    checkNoOptions('semaphore(name, permits)', arguments[2]);
     return new Semaphore(this.#context, this.#view.fullName('semaphore', name), permits);
   }
 

@@ -93,6 +93,9 @@ const TOKEN_PATTERN = /^[\w-]{1,256}$/u;
 
 export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: object): void {
   checkIsObject(options, kind);
+  // These have no fields of their own, so they would pass as empty options.
+  if (isSignal(options) || 'getTime' in options || 'then' in options)
+    throw invalidArgument(`options are an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not a signal, date or promise`);
   for (const name of Object.keys(options)) {
     if (!OPTION_NAMES[kind].has(name)) {
       throw invalidArgument(`unknown option "${name}"; allowed: ${[...OPTION_NAMES[kind]].join(', ')}`);
@@ -383,6 +386,12 @@ export function checkInt64(name: string, value: bigint | undefined): bigint {
 export function checkAmount(by: number | bigint): bigint {
   if (typeof by === 'bigint' ? BigInt.asIntN(64, by) === by : Number.isSafeInteger(by)) return BigInt(by);
   throw invalidArgument(`an increment is a safe integer or a bigint of 64 bits, not ${describeValue(by)}`);
+}
+
+/** Throws if a method that has no options was given some. `usage` shows its parameters. */
+export function checkNoOptions(usage: string, options: unknown): void {
+  // A number is allowed, because `map` and `forEach` pass an index.
+  if (options !== undefined && typeof options !== 'number') throw invalidArgument(`${usage} takes no further argument`);
 }
 
 export function checkFunction(name: string, value: unknown): void {

@@ -253,6 +253,9 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
    * revision was compacted. In that case, start a new watch with `from: 'snapshot'`.
    */
   watch(target: Key | Range, options: WatchOptions = NO_OPTIONS): Watch<Out> {
+    // Other errors are thrown in the loop, but a program that passes a listener has no loop.
+    if (typeof options === 'function' || typeof arguments[2] === 'function')
+      throw new QuorateError('INVALID_ARGUMENT', 'watch takes no listener; use for await (const batch of db.watch(…))');
     return new Watch(this.#calls, this.#view, target, options);
   }
 

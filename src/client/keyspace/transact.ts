@@ -8,6 +8,7 @@
  */
 import { QuorateError } from '../../wire/errors.ts';
 import {
+  checkNoOptions,
   checkNoUnknownFields,
   checkAmount,
   toLifetimeFields,
@@ -139,6 +140,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
 
   /** Returns the record of a key at the transaction's snapshot revision, or the transaction's own write to the key. */
   async get(key: Key): Promise<Entry<Out> | undefined> {
+    checkNoOptions('tx.get(key)', arguments[1]);
     const [entry] = await this.getMany([key]);
     return entry;
   }
@@ -148,6 +150,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
    */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
     this.#checkOpen();
+    checkNoOptions('tx.getMany(keys)', arguments[1]);
     const texts = checkArray('keys', keys).map((key) => this.#view.name(key));
     const missing = [...new Set(texts.filter((text) => !this.#writes.has(text)))];
     const found = new Map<string, Entry<Out> | undefined>();
@@ -175,6 +178,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
   }
 
   delete(key: Key): void {
+    checkNoOptions('tx.delete(key)', arguments[1]);
     this.#bufferWrite(key, { type: 'delete' });
   }
 

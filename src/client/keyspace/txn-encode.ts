@@ -72,6 +72,7 @@ function toCompare<In>(compare: TxnCompare<In>, view: KeyspaceView<In, unknown>)
 function toCompareTarget<In>(compare: TxnCompare<In>, view: KeyspaceView<In, unknown>): KeyRange {
   const named = ['key', 'prefix', 'start'].filter((field) => field in compare);
   if (named.length !== 1) throw invalidArgument('a compare needs one of key, prefix, start');
+  if (Object.hasOwn(compare, 'end') && named[0] !== 'start') throw invalidArgument('a compare with end needs start');
   if ('key' in compare) return { start: view.key(compare.key), end: null };
   if ('prefix' in compare) return view.range({ prefix: compare.prefix });
   return view.range({ start: compare.start, end: compare.end });
