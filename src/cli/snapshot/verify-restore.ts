@@ -123,6 +123,8 @@ export async function restoreSnapshot(
     `Copy each directory to its machine, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
       `--cluster ${clusterName} --peers ${members} …\n`,
   );
+  if (ids.length === 1)
+    io.stderr.write(`For a node that stays alone, write --standalone in place of --peers ${members}.\n`);
 }
 
 function describeAge({ ageMs, due }: NewCluster, { keepTimes }: RestoreFlags): string {

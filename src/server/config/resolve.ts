@@ -32,7 +32,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
   const given = new UserSettings(input);
   const id = given.require(table.STANDALONE)
     ? (given.get(table.ID) ?? STANDALONE_ID)
-    : given.require(table.ID);
+    : given.require(table.ID, '; a single node needs only --standalone and --data');
   const dataDir = given.require(table.DATA);
   const standalone = isStandalone(given, input);
   const { clusterName, peers } = standalone

@@ -143,13 +143,13 @@ export class UserSettings {
   }
 
   /** Returns the validated value of the setting, or its default. Throws CONFIG_INVALID if there is neither. */
-  require<T>(setting: Setting<T>): T {
+  require<T>(setting: Setting<T>, flagAdvice = ''): T {
     const value = this.get(setting);
     if (value !== undefined) return value;
     const { key, kind, about } = setting;
     const hint =
       this.#options === undefined
-        ? `give ${toFlagName(key)} ${kind.metavar}, ${toEnvName(key)}, or "${key}" in a --config file`
+        ? `give ${toFlagName(key)} ${kind.metavar}, ${toEnvName(key)}, or "${key}" in a --config file${flagAdvice}`
         : `give "${key}" in ${this.#options.name}`;
     throw new QuorateError('CONFIG_INVALID', `${key} is not set. ${about}`, { details: { hint } });
   }
