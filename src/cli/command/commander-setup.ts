@@ -49,7 +49,9 @@ export function toUsageError(error: CommanderError, help: string): QuorateError 
   const suggestion = more.join(' ').replace(/^\((.*)\)$/, '$1 ');
   const dashed = /unknown option '-[^-]/.test(sentence);
   const dashes = dashed ? 'a value that begins with a dash comes after --; ' : '';
-  const hint = (suggestion === '' ? dashes : suggestion) + help;
+  const isSplit = error.code === 'commander.excessArguments' && !sentence.includes('Expected 0');
+  const quotes = isSplit ? 'put quotes around a value that has spaces; ' : '';
+  const hint = (suggestion === '' ? dashes + quotes : suggestion) + help;
   return new QuorateError('INVALID_ARGUMENT', rewordCommanderError(sentence), {
     cause: error,
     details: { hint },

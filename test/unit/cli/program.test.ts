@@ -39,6 +39,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['get a b', 'too many arguments', 'quorate get --help'],
     ['get k --password=secret', "unknown option '--password'", 'quorate get --help'],
     ['quorate://ann:secret@a', "unknown command 'quorate://ann:…@a'", 'quorate --help'],
+    ['put k two words', 'too many arguments', 'put quotes around a value that has spaces'],
     ['put k -v', "unknown option '-v'", 'a value that begins with a dash comes after --'],
     ['put k -V', "unknown option '-V'", 'a value that begins with a dash comes after --'],
     ['lease revoke 5 --version', "unknown option '--version'", 'quorate lease revoke --help'],
