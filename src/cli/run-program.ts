@@ -127,7 +127,9 @@ function wantsJson(argv: readonly string[], io: Io): boolean {
 /** Returns the flags that select the cluster, for a hint that suggests another command. */
 function findClusterFlags(argv: readonly string[]): string {
   const found = [...argumentsAsLines(argv).matchAll(/^(--endpoints|--context)[=\n](.+)$/gm)];
-  return found.map(([, flag, value = '']) => ` ${flag} ${flag === '--endpoints' ? withoutLogin(value) : value}`).join('');
+  return found
+    .map(([, flag, value = '']) => ` ${flag} ${flag === '--endpoints' ? withoutLogin(value) : value}`)
+    .join('');
 }
 
 /** Returns the arguments before `--`, one on each line. */

@@ -1,4 +1,11 @@
-import { DEFAULT_ENDPOINTS, formatEndpoint, hasTlsScheme, loginOfUrl, parseEndpoints, withoutLogin } from '../wire/names/endpoints.ts';
+import {
+  DEFAULT_ENDPOINTS,
+  formatEndpoint,
+  hasTlsScheme,
+  loginOfUrl,
+  parseEndpoints,
+  withoutLogin,
+} from '../wire/names/endpoints.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { checkConnectOptions, describeValue } from './arguments/checked-options.ts';
 import { Db } from './db.ts';
@@ -12,7 +19,10 @@ export async function connectWithPlatform(
   url: string,
   options: ConnectOptions,
 ): Promise<Db> {
-  const { timeoutMs, signal, lazy, tls, accessToken, login, ...engine } = checkConnectOptions(options, loginOfUrl(checkUrl(url)));
+  const { timeoutMs, signal, lazy, tls, accessToken, login, ...engine } = checkConnectOptions(
+    options,
+    loginOfUrl(checkUrl(url)),
+  );
   const seeds = new Set(parseEndpoints(withoutLogin(url)).map(formatEndpoint));
   // Use TLS whenever a certificate or an access token is given, so that a token is never sent in plain text.
   const isSafe = hasTlsScheme(url) || tls !== null || accessToken !== null;

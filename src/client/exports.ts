@@ -24,9 +24,10 @@ export type {
 } from './coordination/listings.ts';
 export type { LockContender, LockStatus } from './coordination/lock-status.ts';
 export type { WaitOptions } from './coordination/wait-deadline.ts';
-export type { Queue } from './coordination/queue.ts';
-export type { DeadJob, Job } from './coordination/queue-job.ts';
-export type { PushOptions, RetryOptions } from './coordination/queue-options.ts';
+export type { ListJobsOptions, Queue } from './coordination/queue.ts';
+export type { Job, JobInfo } from './coordination/queue-job.ts';
+export type { JobStatus } from '../wire/keys/queue-keys.ts';
+export type { JobOptions, PushOptions, RetryOptions } from './arguments/job-options.ts';
 export type { QueueCounts } from './coordination/queue-store.ts';
 export type { JobHandler, WorkOptions } from './coordination/queue-worker.ts';
 export type { Semaphore } from './coordination/semaphore.ts';
@@ -67,6 +68,7 @@ export type {
   CompactResult,
   DeleteResult,
   IncrementResult,
+  PushResult,
   PutResult,
   ReadMetadata,
   EntryWithMetadata,

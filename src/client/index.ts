@@ -21,6 +21,7 @@ import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
 import { offeredSubprotocols, createBasePlatform } from './requests/platform.ts';
 import type { OpenSocket, Platform, ClientSocket } from './requests/platform.ts';
 import { readTlsFolder } from './tls-folder.ts';
+import { transactScope } from './transact-scope.ts';
 
 export * from './exports.ts';
 
@@ -178,7 +179,9 @@ const node: Platform = {
   // The `Date` of a new context is real even if a program's test has faked the global one before it loads the SDK.
   wallNow: runInNewContext('Date.now'),
   openSocket,
-  endOfTurn: (run) => setImmediate(run),
+  // The end of a turn serves all calls and listeners, whichever call has asked for it.
+  endOfTurn: (run) => transactScope.exit(() => setImmediate(run)),
+  transactScope,
   who: () => `${hostname()} pid ${process.pid}`,
   warn: (warning) => process.emitWarning(warning),
   trace: {

@@ -21,7 +21,7 @@ import type { CoordinationContext, LockHandle, LockOptions } from './coordinatio
 import { lockStatus, type LockStatus } from './coordination/lock-status.ts';
 import { lock, tryLock, withLock } from './coordination/lock.ts';
 import { Queue } from './coordination/queue.ts';
-import type { RetryOptions } from './coordination/queue-options.ts';
+import type { RetryOptions } from './arguments/job-options.ts';
 import { Semaphore } from './coordination/semaphore.ts';
 import { Keyspace } from './keyspace/keyspace.ts';
 import type { Lease } from './leases/lease.ts';
@@ -122,7 +122,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
     return await listLocks(this.#context, this.#view, options);
   }
 
-  /** Returns a page of the queues that have jobs, with their counts. */
+  /** Returns a page of the queues that have jobs or workers, with their counts. */
   async listQueues(options: ListOptions = NO_OPTIONS): Promise<ListPage<QueueSummary>> {
     return await listQueues(this.#context, this.#view, options);
   }
@@ -153,7 +153,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
 
   /** Returns a work queue, whose payloads pass through this view's codec. Sends no request. */
   queue(name: string, options: RetryOptions = {}): Queue<In, Out> {
-    return new Queue(this.#context, this.#view.fullName('queue', name), this.#view.codec, options);
+    return new Queue(this.#context, this.#view.fullName('queue', name), this.#view, options);
   }
 
   /** Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate. */

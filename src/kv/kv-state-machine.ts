@@ -44,6 +44,7 @@ import { runReadTxn, TXN_PAGE_LIMITS } from './operations/txn.ts';
 import { runToCompletion, type Resumable } from './entry/unfinished-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
 import { Tally } from './cost/meter.ts';
+import { type QueueDepths, queueDepths } from './queues/queue-depths.ts';
 
 /**
  * The default for the `term` argument of `apply`. No leader has term 0, so with this default `leaseExpire` and
@@ -288,6 +289,10 @@ class KvStateMachine implements StateMachine {
       revisionKeeping: (keptBytes) => tables.history.revisionKeeping(keptBytes),
       revisionAt: (timeMs) => times.revisionAt(timeMs),
     };
+  }
+
+  queueDepths(clusterTimeMs: number): QueueDepths {
+    return queueDepths(this.#state.tables.records, this.#state.meter, clusterTimeMs);
   }
 
   periodOf(revision: number): RevisionPeriod | null {

@@ -28,6 +28,7 @@ import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import type { Resumable } from './entry/unfinished-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
 import type { Tally } from './cost/meter.ts';
+import type { QueueDepths } from './queues/queue-depths.ts';
 
 /**
  * The replicated state machine: it applies log entries and returns responses. It is deterministic: it uses no
@@ -137,6 +138,9 @@ export interface StateMachine {
    * due lease is always returned, even if it has too many keys.
    */
   leasesDue(clusterTimeMs: number, max: number): bigint[];
+
+  /** Counts the jobs of the queues. During a partly executed entry, which it does not finish, they are provisional. */
+  queueDepths(clusterTimeMs: number): QueueDepths;
 
   /** Returns when a revision was created; null if this node does not know. The answer is not replicated state. */
   periodOf(revision: number): RevisionPeriod | null;

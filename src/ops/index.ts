@@ -1,6 +1,5 @@
 /** The table of all operations, and the types that are derived from it. */
 import { accessChange } from './access.ts';
-import { clusterTime } from './cluster-time.ts';
 import { compact } from './compact.ts';
 import { remove } from './delete.ts';
 import { keyExpire } from './expiry.ts';
@@ -11,6 +10,7 @@ import { increment } from './increment.ts';
 import { leaseExpire, leaseGrant, leaseLimitSet, leaseRenew, leaseRevoke } from './leases.ts';
 import { logbookWrite } from './logbook.ts';
 import { put } from './put.ts';
+import { queuePush, queueRetry, queueTake } from './queues.ts';
 import type { Read, ReadResult } from './reads.ts';
 import type { Revision } from './records.ts';
 import { resolve, sessionClose, sessionExpire, sessionOpen, sessionRenew } from './sessions.ts';
@@ -43,7 +43,9 @@ export const OPS = {
   importAbort,
   keyExpire,
   leaseLimitSet,
-  clusterTime,
+  queuePush,
+  queueTake,
+  queueRetry,
 };
 
 type Ops = typeof OPS;
@@ -94,6 +96,7 @@ export type CompactOperation = OperationOf<'compact'>;
 export type LeaseName = Extract<OpName, `lease${string}`>;
 export type FenceName = Extract<OpName, `fence${string}`>;
 export type ImportName = Extract<OpName, `import${string}`>;
+export type QueueName = Extract<OpName, `queue${string}`>;
 export type SessionName = Extract<OpName, `session${string}` | 'resolve'>;
 export type LeaseOperation = OperationOf<LeaseName>;
 export type FenceOperation = OperationOf<FenceName>;

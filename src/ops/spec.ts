@@ -45,6 +45,28 @@ export interface BasicRequestFieldTypes {
   keys: readonly Bytes[];
   records: readonly KvRecord[];
   leases: readonly { readonly id: bigint; readonly ttlMs: number }[];
+  bool: boolean;
+  /** The prefix of a queue's keys, such as `~queue/mails#`. The keys of its jobs are within the node's limit. */
+  queue: Bytes;
+  /** Up to `MAX_NOTE_BYTES`, whatever the node's limits are. */
+  note: Bytes;
+  /** From 0 to 2^39 milliseconds. */
+  delayMs: number;
+  jobEnds: readonly JobEnd[];
+}
+
+export const MAX_NOTE_BYTES = 4_096;
+/** How an attempt can end. `dead` is a failure without further attempts; `givenBack` does not count as an attempt. */
+export const JOB_OUTCOMES = ['done', 'failed', 'dead', 'givenBack'] as const;
+
+export interface JobEnd {
+  /** A note with the JOB of its keys (queue-records.ts). */
+  readonly job: Bytes;
+  readonly outcome: (typeof JOB_OUTCOMES)[number];
+  /** For `givenBack`: the time until the job may start again. */
+  readonly delayMs: number;
+  /** For `failed` and `dead`: a note with the `JobFailure` as JSON. */
+  readonly failure: Bytes;
 }
 
 /** The types of a response's fields. */
@@ -56,6 +78,7 @@ export interface NonRecursiveResponseTypes {
   int64: bigint;
   ids: readonly bigint[];
   bool: boolean;
+  values: readonly Bytes[];
   record: KvRecord | null;
   records: readonly KvRecord[];
 }
@@ -89,6 +112,8 @@ export type KeyAccess =
       readonly end?: never;
       /** The state machine appends something to `key`. */
       readonly isPrefix?: boolean | undefined;
+      /** The state machine chooses keys under this prefix, so several steps of a transaction may name it. */
+      readonly choosesKeys?: true;
       /** The write hardly enlarges an existing record, so it is allowed while the cluster lacks space. */
       readonly keepsSize?: true;
     }
@@ -146,6 +171,8 @@ export interface OpSpec<Q = RequestFields, R = ResponseFields, Args = object> {
    * entry is read from the log, without limits, so a later version must not make it stricter.
    */
   check?(request: Args, limits: OperationLimits): string | null;
+  /** The keys of an operation that has the permission `keys`, but is no step of a transaction and has no fence. */
+  uses?(request: Args): readonly KeyAccess[];
   /** The operation deletes keys, such as those of a lease, so it may take long although it names none. */
   readonly deletesUnnamedKeys?: true;
   /** The order of two such operations on one key does not matter, so the SDK may retry one after the other. */
@@ -174,7 +201,7 @@ export function defineOp<const Q extends RequestFields, const R extends Response
  * with a fencing token, it takes effect only if that is the token of the lock's current holder.
  */
 export function defineWrite<const Q extends RequestFields, const R extends ResponseFields>(
-  spec: Omit<WriteSpec<Q, R, OpFieldValues<Q>>, 'permission' | 'deletesUnnamedKeys'> & {
+  spec: Omit<WriteSpec<Q, R, OpFieldValues<Q>>, 'permission' | 'uses' | 'deletesUnnamedKeys'> & {
     readonly request: CheckedHeaderFields<Q>;
   },
 ): WriteSpec<Q & { readonly fence: 'fence' }, R, OpFieldValues<Q>> {

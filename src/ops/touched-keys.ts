@@ -5,6 +5,7 @@ import {
   type Operation,
   type OperationOf,
   OPS,
+  SPECS,
   type TxnStep,
   type WriteName,
   type WriteOperation,
@@ -27,11 +28,16 @@ export function declaredKeyAccessesOf<N extends WriteName>(
   return WRITES[write.type].touches(write);
 }
 
+/** Whether the keys that the write changes are known only once it has been executed. */
+export function choosesKeys(write: WriteOperation): boolean {
+  return declaredKeyAccessesOf(write).some((access) => access.does === 'write' && access.choosesKeys);
+}
+
 /** Returns everything that the request may read or change. Both branches of a transaction count. */
 export function touchedKeysOf(step: Operation | TxnStep): readonly TouchedKeys[] {
   if (isRead(step)) return keysTouchedByRead(step);
   if (isWrite(step)) return keysTouchedByWrite(step);
-  if (step.type !== 'txn') return [];
+  if (step.type !== 'txn') return SPECS[step.type].uses?.(step) ?? [];
   return [
     ...step.when.map(({ target }) => toReadAccess(target)),
     ...step.do.flatMap(touchedKeysOf),

@@ -155,7 +155,10 @@ for (const page of [
     await using demo = await startDemo('node_modules/.bin/quorate', installed.folder);
     const examples = (await examplesIn(page, demo.endpoints)).join('\n');
     // Deletes all keys first, so that the second run does not find those of the first one.
-    const program = examples.replace(/^const db = .*$/mu, "$&\nawait db.delete({ prefix: '', includeInternal: true });");
+    const program = examples.replace(
+      /^const db = .*$/mu,
+      "$&\nawait db.delete({ prefix: '', includeInternal: true });",
+    );
     const comments = [...program.matchAll(/(?:^|\s)\/\/ (.+)$/gmu)].map(([, text]) => text);
     for (const output of await outputsOf(program)) expect(output.trimEnd().split('\n')).toEqual(comments);
   });

@@ -60,12 +60,14 @@ export function toUsageError(error: CommanderError, help: string): QuorateError 
 
 /** Rewrites Commander's message for an invalid value to the form `--timeout is "5": it must be a time like 3s`. */
 function rewordCommanderError(sentence: string): string {
-  return sentence
-    // The value of a misspelt option may be a password.
-    .replace(/^(unknown option '(?:--[^=]*(?==)|-[up])).+/su, "$1'")
-    .replace(/^option '.*?(--[\w-]+).*?' argument '(.*)' is invalid\. /su, '$1 is "$2": ')
-    .replace(/^command-argument value '(.*)' is invalid for argument '(.*?)'\. /su, '$2 is "$1": ')
-    .replace(/\.$/u, '');
+  return (
+    sentence
+      // The value of a misspelt option may be a password.
+      .replace(/^(unknown option '(?:--[^=]*(?==)|-[up])).+/su, "$1'")
+      .replace(/^option '.*?(--[\w-]+).*?' argument '(.*)' is invalid\. /su, '$1 is "$2": ')
+      .replace(/^command-argument value '(.*)' is invalid for argument '(.*?)'\. /su, '$2 is "$1": ')
+      .replace(/\.$/u, '')
+  );
 }
 
 /** Parses a flag's value with the parser of a node setting. Throws INVALID_ARGUMENT with the name of the flag. */

@@ -30,7 +30,10 @@ export async function exportKeys(
   const remainingMsOf = lifetimeReader(db);
   async function* pieces(): AsyncGenerator<string> {
     let piece = formatFirstLine(revision);
-    for await (const entry of db.scan({ prefix: flags.prefix ?? '', includeInternal: true }, { atRevision: revision })) {
+    for await (const entry of db.scan(
+      { prefix: flags.prefix ?? '', includeInternal: true },
+      { atRevision: revision },
+    )) {
       // These keys contain revisions and times of this cluster, which mean something else in another.
       if (parseWaitQueue(entry.key) !== null) {
         counts.coordination += 1;

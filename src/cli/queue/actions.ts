@@ -15,16 +15,14 @@ export async function printQueues({ db, out }: CommandContext, prefix: string): 
 
 export async function printDeadJobs({ db, out, printNotice }: CommandContext, name: string): Promise<void> {
   async function* rows(): AsyncGenerator<OutputRow> {
-    for await (const { id, type, attempts, error, value } of db.queue(name).deadJobs())
-      yield toRow({ id, type, attempts, error, value: bytesToJson(value) }, [
-        id,
-        type ?? '-',
-        attempts,
-        error,
-        value,
-      ]);
+    for await (const job of db.queue(name).deadJobs()) {
+      const { id, type, attempts, error, cause, stack, value } = job;
+      const failedAt = job.failedAt?.toJSON();
+      const json = { id, type, attempts, failedAt, error, cause, stack, value: bytesToJson(value) };
+      yield toRow(json, [id, type, attempts, failedAt, error, cause, value]);
+    }
   }
-  const count = await out.printMany(['ID', 'TYPE', 'ATTEMPTS', 'ERROR', 'VALUE'], rows());
+  const count = await out.printMany(['ID', 'TYPE', 'ATTEMPTS', 'FAILED', 'ERROR', 'CAUSE', 'VALUE'], rows());
   if (count === 0 && out.format === 'table')
     printNotice('no queue of this name has dead jobs; quorate queue list shows the names');
 }
@@ -33,14 +31,14 @@ export async function changeDeadJobs(
   { db, out }: CommandContext,
   verb: 'retry' | 'remove',
   name: string,
-  target: number | 'all',
+  target: { readonly id: string } | 'all',
 ): Promise<void> {
   const queue = db.queue(name);
   let count = 0;
-  for await (const { id } of target === 'all' ? queue.deadJobs() : [{ id: target }])
+  for await (const { id } of target === 'all' ? queue.deadJobs() : [target])
     if (await queue[verb](id)) count += 1;
   if (count === 0 && target !== 'all')
-    throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead job ${target}`);
+    throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead job ${target.id}`);
   const done = verb === 'retry' ? 'retried' : 'removed';
   await out.printOne({
     json: { [done]: count },
@@ -49,9 +47,9 @@ export async function changeDeadJobs(
   });
 }
 
-function toRow(json: object, values: readonly (string | number | Uint8Array)[]): OutputRow {
+function toRow(json: object, values: readonly (string | number | Uint8Array | undefined)[]): OutputRow {
   const cells = values.map((each) =>
-    bytesToPrintableText(each instanceof Uint8Array ? each : Buffer.from(String(each))),
+    bytesToPrintableText(each instanceof Uint8Array ? each : Buffer.from(String(each ?? '-'))),
   );
   return { json, raw: cells.join('\t'), cells };
 }

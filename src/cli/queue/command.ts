@@ -1,7 +1,7 @@
 /** Defines `queue …`. */
 import type { Command } from 'commander';
 import type { RunWithClient } from '../command/context.ts';
-import { flagWithoutEnv, integerParser, utf8Parser } from '../command/flags.ts';
+import { flagWithoutEnv, utf8Parser } from '../command/flags.ts';
 
 export function addQueueCommands(parent: Command, run: RunWithClient): readonly Command[] {
   const queue = parent
@@ -13,7 +13,7 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
     .alias('ls')
     .summary('list the queues with their counts')
     .description(
-      'List the queues that have jobs and whose names begin with PREFIX, with the number of jobs in each state.',
+      'List the queues that have jobs or workers and whose names begin with PREFIX, with the number of jobs in each state.',
     )
     .argument('[PREFIX]', '', utf8Parser('name'), '')
     .action(async (prefix: string) => {
@@ -23,6 +23,9 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
   const dead = queue
     .command('dead')
     .summary('list the jobs that have no attempts left, with their last errors')
+    .description(
+      'List the jobs that have no attempts left, with the time, error and cause of their last failure. --output json adds the stack.',
+    )
     .argument('<NAME>', '', utf8Parser('name'))
     .action(async (name: string) => {
       const { printDeadJobs } = await import('./actions.ts');
@@ -36,18 +39,20 @@ export function addQueueCommands(parent: Command, run: RunWithClient): readonly 
         `${summary.replace(/^./u, (first) => first.toUpperCase())}. Exit code 3 if no dead job has this id.`,
       )
       .argument('<NAME>', '', utf8Parser('name'))
-      .argument('[ID]', 'as quorate queue dead shows it', integerParser(1))
+      .argument('[ID]', 'as quorate queue dead shows it')
       .addOption(flagWithoutEnv('--all', 'all dead jobs of the queue'))
       .action(
         async (
           name: string,
-          id: number | undefined,
+          id: string | undefined,
           { all = false }: { all?: boolean },
           command: Command,
         ) => {
           if (all !== (id === undefined)) command.error('error: give either ID or --all');
           const { changeDeadJobs } = await import('./actions.ts');
-          await run(command, (session) => changeDeadJobs(session, verb, name, id ?? 'all'));
+          await run(command, (session) =>
+            changeDeadJobs(session, verb, name, id === undefined ? 'all' : { id }),
+          );
         },
       );
   return [

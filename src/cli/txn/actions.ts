@@ -116,6 +116,7 @@ function toResultJson(result: TxnStepResult): unknown {
   if (result === undefined) return null;
   if (typeof result === 'number') return result;
   if (isArrayResult(result)) return result.map(toResultJson);
+  if ('isDuplicate' in result) return result;
   if ('keyBytes' in result) return toEntryJson(result);
   if ('entries' in result) return { entries: result.entries.map(toEntryJson), more: result.more };
   if ('succeeded' in result) return { ...result, results: result.results.map(toResultJson) };

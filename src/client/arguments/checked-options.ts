@@ -48,6 +48,7 @@ export const PUT_OPTIONS = [
 ] as const;
 export const DELETE_OPTIONS = ['ifPresent', 'ifRevision', 'ifVersion', 'returnPrevious', 'fence'] as const;
 const RETRY_OPTIONS = ['maxAttempts', 'backoffMs', 'maxBackoffMs'] as const;
+export const JOB_OPTIONS = [...RETRY_OPTIONS, 'type', 'delayMs', 'runAt', 'dedupId', 'dedupMs'] as const;
 
 const OPTION_NAMES = {
   call: new Set<string>(CALL_OPTIONS),
@@ -65,7 +66,10 @@ const OPTION_NAMES = {
   hold: new Set<string>([...CALL_OPTIONS, 'ttlMs', 'who']),
   campaign: new Set<string>([...CALL_OPTIONS, 'ttlMs']),
   queue: new Set<string>(RETRY_OPTIONS),
-  push: new Set<string>([...CALL_OPTIONS, ...RETRY_OPTIONS, 'type', 'delayMs', 'runAt']),
+  push: new Set<string>([...CALL_OPTIONS, ...JOB_OPTIONS, 'fence']),
+  fail: new Set<string>([...CALL_OPTIONS, 'retry']),
+  giveBack: new Set<string>([...CALL_OPTIONS, 'delayMs']),
+  listJobs: new Set<string>([...CALL_OPTIONS, 'status', 'after']),
   work: new Set<string>(['concurrency', 'signal', 'jobTimeoutMs', 'onError', 'ttlMs', 'who']),
   watch: new Set<string>([...CALL_OPTIONS, 'from', 'filter', 'previous', 'progress']),
   cache: new Set<string>([...CALL_OPTIONS, 'confirmMs', 'onError']),
@@ -95,7 +99,9 @@ export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: objec
   checkIsObject(options, kind);
   // These have no fields of their own, so they would pass as empty options.
   if (isSignal(options) || 'getTime' in options || 'then' in options)
-    throw invalidArgument(`options are an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not a signal, date or promise`);
+    throw invalidArgument(
+      `options are an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not a signal, date or promise`,
+    );
   for (const name of Object.keys(options)) {
     if (!OPTION_NAMES[kind].has(name)) {
       throw invalidArgument(`unknown option "${name}"; allowed: ${[...OPTION_NAMES[kind]].join(', ')}`);
@@ -131,7 +137,10 @@ export function checkNoUnknownFields(what: string, given: object, fields: readon
 }
 
 /** `connectionTimeoutMs` is the timeout that the program has given to `connect`, if any. */
-export function toTimeoutAndSignal(options: CallOptions, connectionTimeoutMs: number | undefined): TimeoutAndSignal {
+export function toTimeoutAndSignal(
+  options: CallOptions,
+  connectionTimeoutMs: number | undefined,
+): TimeoutAndSignal {
   checkIsObject(options, null);
   const { timeoutMs = connectionTimeoutMs, signal } = options;
   if (signal !== undefined && !isSignal(signal))
@@ -391,7 +400,8 @@ export function checkAmount(by: number | bigint): bigint {
 /** Throws if a method that has no options was given some. `usage` shows its parameters. */
 export function checkNoOptions(usage: string, options: unknown): void {
   // A number is allowed, because `map` and `forEach` pass an index.
-  if (options !== undefined && typeof options !== 'number') throw invalidArgument(`${usage} takes no further argument`);
+  if (options !== undefined && typeof options !== 'number')
+    throw invalidArgument(`${usage} takes no further argument`);
 }
 
 export function checkFunction(name: string, value: unknown): void {

@@ -86,7 +86,8 @@ export class Entry<Out = Uint8Array> {
     this.remainingMs = record.remainingMs;
     this.#codec = codec;
     if (this.#codec === IDENTITY_CODEC) this.value = codec.decode(this.valueBytes);
-    else Object.defineProperty(this, 'value', keysOnly ? { ...Entry.#VALUE, enumerable: false } : Entry.#VALUE);
+    else
+      Object.defineProperty(this, 'value', keysOnly ? { ...Entry.#VALUE, enumerable: false } : Entry.#VALUE);
   }
 
   /** Returns the value decoded as UTF-8 text. */

@@ -25,6 +25,13 @@ export interface SizeLimits {
   readonly maxValueBytes?: number | undefined;
 }
 
+export const VIEW: unique symbol = Symbol('view');
+
+/** A client, or what its `namespace` or `withCodec` has returned. */
+export interface Viewed<In, Out> {
+  readonly [VIEW]: KeyspaceView<In, Out>;
+}
+
 export class KeyspaceView<In, Out> {
   readonly #limits: () => SizeLimits;
   /** The key prefix of the namespace; undefined for the whole store. */
@@ -50,6 +57,18 @@ export class KeyspaceView<In, Out> {
     return new KeyspaceView(this.#limits, codec, this.#prefix);
   }
 
+  /** All views of a client share its function for the limits. */
+  hasSameClient(other: KeyspaceView<never, unknown> | undefined): boolean {
+    return other !== undefined && other.#limits === this.#limits;
+  }
+
+  /** Returns the view of another namespace or codec, for a part of a transaction. */
+  switchTo<NewIn, NewOut>(keys: Viewed<NewIn, NewOut>): KeyspaceView<NewIn, NewOut> {
+    if (this.hasSameClient(keys?.[VIEW])) return keys[VIEW];
+    const message = '"in" needs a namespace of the same client, such as db.namespace("users/")';
+    throw new QuorateError('INVALID_ARGUMENT', message);
+  }
+
   /** The prefix of the namespace as text; empty for the whole store. */
   get prefixText(): string {
     return this.#prefix === undefined ? '' : keyText(this.#prefix);
@@ -65,11 +84,6 @@ export class KeyspaceView<In, Out> {
 
   key(key: Key): Uint8Array {
     return keyBytes(key, this.#limits().maxKeyBytes, this.#prefix);
-  }
-
-  /** Returns the canonical text of a key, which is the same whether the key was given as a string or as bytes. */
-  name(key: Key): string {
-    return this.nameOf(this.key(key));
   }
 
   /** Returns the text of a stored key, without the namespace's prefix. */
@@ -91,7 +105,7 @@ export class KeyspaceView<In, Out> {
     if (this.#prefix?.length && typeof target === 'string' && parseWaitQueue(target)?.kind === 'queue')
       throw new QuorateError(
         'INVALID_ARGUMENT',
-        'the key of a job is outside of every namespace; use the client itself',
+        'the key of a job is outside of every namespace; use the client itself, or "in" with it',
       );
     return keyOrRangeToWire(target, this.#limits().maxKeyBytes, this.#prefix);
   }

@@ -121,7 +121,7 @@ export async function listQueues(
   options: ListOptions,
 ): Promise<ListPage<QueueSummary>> {
   return await listPage(context, names, 'queue', options, async (name, limits) => {
-    const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC, {});
+    const queue = new QueueStore(context, names.fullName('queue', name), IDENTITY_CODEC);
     return { name, ...(await queue.counts(limits())) };
   });
 }

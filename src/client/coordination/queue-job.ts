@@ -1,64 +1,77 @@
 /** The jobs of a queue as programs see them. */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import type { JobState, JobStatus } from '../../wire/keys/queue-keys.ts';
+import { checkBoolean, checkOptionNames } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
+import { jobIdOfKey } from '../arguments/job-ids.ts';
+import { checkDelay } from '../arguments/job-options.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { printAs } from '../arguments/print.ts';
-import type { Lease } from '../leases/lease.ts';
-import { namedError, withNameInError } from './named-errors.ts';
-import { reasonOf } from './queue-reason.ts';
-import type { QueueStore, StoredJob } from './queue-store.ts';
-import { WaitDeadline } from './wait-deadline.ts';
+import type { RequestSender } from '../requests/request-sender.ts';
+import type { AttemptEnd, Claim } from './queue-claim.ts';
 
 const RELEASED = 'the worker left the job without calling done(); to record a reason, call job.fail(error)';
 
-type WriteEnd = (limits: () => TimeoutAndSignal) => Promise<void>;
-
-/** What running and dead jobs have in common. */
 abstract class JobData<Out> {
-  /** Identifies the job in its queue. A later push has a higher id. */
-  readonly id: number;
+  /** Identifies the job in its queue: the revision of its push, such as `42`, or `42-1` for a further push in it. */
+  readonly id: string;
   /** The `type` that was given to `push`. */
   readonly type: string | undefined;
   /** The record of the payload, with `text()` and `json()`. */
   readonly entry: Entry<Out>;
+  /** The payload, decoded by the queue's codec; bytes without one. Throws VALUE_INVALID if decoding fails. */
+  declare readonly value: Out;
 
-  constructor({ id, state }: StoredJob, entry: Entry<Out>) {
-    this.id = id;
+  constructor(entry: Entry<Out>, state: JobState) {
+    this.id = jobIdOfKey(entry.key);
     this.type = state.type;
     this.entry = entry;
+    // `{ ...job }` would skip a getter of the class.
+    Object.defineProperty(this, 'value', { get: getPayload, enumerable: true });
   }
 
-  /** The payload, decoded by the queue's codec; bytes without one. Throws VALUE_INVALID if decoding fails. */
-  get value(): Out {
-    return this.entry.value;
+  /** Has the payload only in `entry`, so that a job whose payload cannot be decoded can still be logged. */
+  toJSON(): object {
+    const names = Object.keys(this).filter((name) => name !== 'value');
+    return Object.fromEntries(names.map((name) => [name, Reflect.get(this, name)]));
   }
 }
 
-/** A job that has no attempts left. */
-export class DeadJob<Out = Uint8Array> extends JobData<Out> {
+function getPayload(this: JobData<unknown>): unknown {
+  return this.entry.value;
+}
+
+/** A job as `queue.get` or `queue.list` has read it. */
+export class JobInfo<Out = Uint8Array> extends JobData<Out> {
+  readonly status: JobStatus;
+  /** The number of attempts that have failed. */
   readonly attempts: number;
-  /** Why the last attempt failed: the first 500 bytes of the error's message. */
-  readonly error: string;
+  /** The time until a delayed job may start. */
+  readonly startsInMs: number | undefined;
+  /** The message of the last failure, the messages of its causes, and its stack. Long ones are cut off. */
+  readonly error: string | undefined;
+  readonly cause: string | undefined;
+  readonly stack: string | undefined;
+  /** The time of the last failure, by the clock of its worker. */
+  readonly failedAt: Date | undefined;
 
-  /** Internal: programs call `queue.deadJobs` instead. */
-  constructor(job: StoredJob, entry: Entry<Out>) {
-    super(job, entry);
-    this.attempts = job.state.attempts;
-    this.error = job.state.error ?? '';
+  constructor(entry: Entry<Out>, state: JobState, status: JobStatus, { remainingMs }: Entry<unknown>) {
+    super(entry, state);
+    this.status = status;
+    this.attempts = state.attempts;
+    this.startsInMs = remainingMs;
+    this.error = state.error;
+    this.cause = state.cause;
+    this.stack = state.stack;
+    this.failedAt = state.failedAtMs === undefined ? undefined : new Date(state.failedAtMs);
   }
-}
-
-/** A job that a worker has claimed, and the lease of the claim. */
-export interface Claim<Out> {
-  readonly job: StoredJob;
-  readonly entry: Entry<Out>;
-  readonly lease: Lease;
 }
 
 /**
- * One attempt at a job. It ends with `done`, `fail` or `release`, or when its lease ends. Pass it as the `fence` option
- * to make a write conditional on still holding the job.
+ * One attempt at a job. Pass it as the `fence` option to make a write conditional on still holding the job.
+ *
+ * The first call of `done`, `fail` or `giveBack` decides how it ends; their `timeoutMs` and `signal` end only the wait
+ * for the cluster's answer. They reject with FENCED if this worker no longer holds the job.
  */
 export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposable {
   /** The number of this attempt; the first is 1. */
@@ -71,127 +84,84 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   readonly waitQueue: string;
   /** The fencing token: a revision that is higher than the tokens of all earlier attempts. */
   readonly token: number;
-  readonly #store: QueueStore<Out>;
-  readonly #job: StoredJob;
-  readonly #lease: Lease;
-  readonly #stopMonitoring: () => void;
-  #phase: 'held' | 'done' | 'failed' = 'held';
-  #requestedEnd: Promise<'done' | 'failed'> | undefined;
+  readonly #calls: RequestSender;
+  readonly #claim: Claim<Out>;
 
   static {
-    printAs(this, ({ id, type, attempt, maxAttempts, lastError, entry }) => ({
-      id,
-      type,
-      attempt,
-      maxAttempts,
-      lastError,
-      entry,
-    }));
+    printAs(this, ({ id, type, attempt, maxAttempts, lastError, entry }) => {
+      return { id, type, attempt, maxAttempts, lastError, entry };
+    });
   }
 
   /** Internal: programs call `work` or `take` instead. */
-  constructor(store: QueueStore<Out>, { job, entry, lease }: Claim<Out>) {
-    super(job, entry);
-    this.attempt = job.state.attempts;
-    this.maxAttempts = store.maxAttempts(job.state);
-    this.lastError = job.state.error;
-    this.waitQueue = store.key('taken', job.id);
-    this.token = job.revision;
-    this.#store = store;
-    this.#job = job;
-    this.#lease = lease;
-    lease.explainLoss = (reason) => namedError(store.prefix, reason, ` has lost job ${job.id}`);
-    this.#stopMonitoring = store.context.monitor.monitor(
-      { key: this.waitQueue, revision: this.token },
-      lease,
-    );
+  constructor(calls: RequestSender, claim: Claim<Out>) {
+    const { entry, state, maxAttempts, waitQueue, token } = claim.job;
+    super(entry, state);
+    this.attempt = state.attempts + 1;
+    this.maxAttempts = maxAttempts;
+    this.lastError = state.error;
+    this.waitQueue = waitQueue;
+    this.token = token;
+    this.#calls = calls;
+    this.#claim = claim;
   }
 
-  /**
-   * A signal that aborts, with a QuorateError as its reason, when another worker may get the job. It does not abort
-   * after the worker has ended the attempt itself.
-   */
+  /** Aborts, with a QuorateError as its reason, when another worker may get the job before this attempt has ended. */
   get lost(): AbortSignal {
-    return this.#lease.lost;
+    return this.#claim.lost;
   }
 
   /** The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the attempt has ended. */
   get remainingMs(): number {
-    return this.#lease.remainingMs;
+    return this.#claim.remainingMs;
   }
 
   /**
-   * Removes the job from the queue. Rejects with FENCED if this worker no longer holds it. To store a result and finish
-   * the job atomically, use a transaction:
+   * Removes the job from the queue. To store a result and finish the job atomically, use a transaction:
    * `db.txn({ do: [{ put, value, fence: job }, { delete: job.entry.key, fence: job }] })`.
    */
   async done(options: CallOptions = {}): Promise<void> {
-    await this.#end('done', options, (limits) => this.#store.complete(this.#job, limits()));
+    checkOptionNames('call', options);
+    await this.#end({ outcome: 'done' }, options);
   }
 
-  /**
-   * Ends the attempt as failed, and stores the message of `error`. The job is tried again after a delay, or is dead if
-   * this was its last attempt. Rejects with FENCED if this worker no longer holds it.
-   */
-  async fail(error: unknown, options: CallOptions = {}): Promise<void> {
-    await this.#end('failed', options, (limits) => this.#store.fail(this.#job, reasonOf(error), limits));
+  /** Stores `error`. The job is tried again after a delay, or is dead after its last attempt or with `retry: false`. */
+  async fail(error: unknown, options: CallOptions & { readonly retry?: boolean } = {}): Promise<void> {
+    checkOptionNames('fail', options);
+    const outcome = checkBoolean('retry', options.retry, true) ? 'failed' : 'dead';
+    await this.#end({ outcome, error }, options);
   }
 
-  /**
-   * Ends the attempt as failed, unless it has ended already. Never rejects: if the cluster is unreachable, the attempt
-   * fails when its lease expires.
-   */
+  /** Returns the job to its queue without using an attempt. It may start again after `delayMs`, or else at once. */
+  async giveBack(options: CallOptions & { readonly delayMs?: number } = {}): Promise<void> {
+    checkOptionNames('giveBack', options);
+    await this.#end({ outcome: 'givenBack', delayMs: checkDelay('delayMs', options.delayMs ?? 0) }, options);
+  }
+
+  /** Ends the attempt as failed, unless it has ended already. Never rejects. */
   async release(): Promise<void> {
-    if (this.#phase !== 'held') return;
-    try {
-      if (!this.lost.aborted) await this.fail(RELEASED);
-    } catch (error) {
-      if (!QuorateError.is(error)) throw error;
-    } finally {
-      this.#leave('failed');
-    }
+    if (this.#claim.outcome === undefined) await Promise.allSettled([this.fail(RELEASED)]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }
 
-  /** Internal: resolves when the last call that ends the attempt has settled, with the end that it asked for. */
-  get requestedEnd(): Promise<'done' | 'failed'> | undefined {
-    return this.#requestedEnd;
-  }
-
-  async #end(phase: 'done' | 'failed', options: CallOptions, write: WriteEnd): Promise<void> {
-    const ending = this.#writeEnd(phase, options, write);
-    this.#requestedEnd = Promise.allSettled([ending]).then(() => phase);
-    await ending;
-  }
-
-  async #writeEnd(phase: 'done' | 'failed', options: CallOptions, write: WriteEnd): Promise<void> {
-    checkOptionNames('call', options);
-    if (this.#phase === phase) return;
-    const { context, prefix, title } = this.#store;
-    const deadline = new WaitDeadline(context.calls, prefix, context.calls.limits(options));
-    // The write deletes the claim, which the monitor would report as a loss.
-    this.#stopMonitoring();
-    try {
-      const written = deadline.retry(() => write(() => deadline.limits()));
-      await withNameInError(prefix, written);
-    } catch (cause) {
-      if (!QuorateError.is(cause) || cause.code !== 'FENCED') throw cause;
-      const message = `attempt ${this.attempt} at job ${this.id} of ${title} has already ended, so this worker no longer holds the job`;
-      const error = new QuorateError('FENCED', message, { outcome: cause.outcome, details: cause.details });
-      this.#lease.abandon(error);
-      throw error;
+  async #end(end: AttemptEnd, options: CallOptions): Promise<void> {
+    const [claim, limits] = [this.#claim, this.#calls.limits(options)];
+    if ((claim.outcome ?? end.outcome) !== end.outcome)
+      throw new QuorateError('FENCED', `attempt ${this.attempt} at ${claim.title} has already ended`);
+    claim.end(end);
+    const leftMs = this.#calls.driver.countDown(limits);
+    while (!claim.isSettled) {
+      const code = limits.signal?.aborted === true ? 'ABORTED' : leftMs() > 0 ? null : 'TIMEOUT';
+      if (code !== null)
+        throw new QuorateError(code, `the end of ${claim.title} is not confirmed yet`, {
+          outcome: 'unknown',
+        });
+      await this.#calls.waitAtMost(claim.settled, { ...limits, timeoutMs: Math.max(1, leftMs()) });
     }
-    this.#leave(phase);
-  }
-
-  #leave(phase: 'done' | 'failed'): void {
-    if (this.#phase !== 'held') return;
-    this.#phase = phase;
-    this.#stopMonitoring();
-    // The worker does not wait for the revocation. A closing client does.
-    void this.#lease.end();
+    const error = await claim.settled;
+    if (error !== null) throw error;
   }
 }

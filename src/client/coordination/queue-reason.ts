@@ -1,26 +1,39 @@
-/** Turns what a handler has thrown into the text that is stored with its job. */
+/** Turns what a handler has thrown into the texts that are stored with its job. */
 import { encoder } from '../../wire/bytes/text-coders.ts';
 import { isError } from '../../wire/thrown.ts';
 import { describeValue } from '../arguments/checked-options.ts';
+import { type JobFailure, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
 
-/** Workers read the states of many jobs at once, so these must stay small. It counts the bytes in JSON. */
-const MAX_REASON_BYTES = 500;
-/** The inner errors of an AggregateError that a reason names. */
+/** The inner errors of an AggregateError, and the causes, that a failure names. */
 const MAX_INNER_ERRORS = 8;
 
 /** Never throws, because the attempt must be recorded as failed. */
-export function reasonOf(thrown: unknown): string {
-  let text: string;
+export function failureOf(thrown: unknown): JobFailure {
+  const failure: { error: string; cause?: string; stack?: string } = { error: 'an object' };
   try {
-    text = describe(thrown);
+    failure.error = cut(describe(thrown), MAX_TEXT_LENGTHS.error);
+    if (!isError(thrown)) return failure;
+    if (typeof thrown.stack === 'string') failure.stack = cut(thrown.stack, MAX_TEXT_LENGTHS.stack);
+    const causes: string[] = [];
+    for (let { cause } = thrown; cause !== undefined && causes.length < MAX_INNER_ERRORS; ) {
+      causes.push(describe(cause));
+      failure.cause = cut(causes.join(': '), MAX_TEXT_LENGTHS.cause);
+      cause = isError(cause) ? cause.cause : undefined;
+    }
   } catch {
-    text = describeValue(thrown);
+    // A getter has thrown, or an object is circular. The failure has the parts that were readable.
   }
+  return failure;
+}
+
+/** Counts the bytes in JSON, so that a failure fits into a note (ops/spec.ts). */
+function cut(text: string, maxBytes: number): string {
   let reason = '';
   let bytes = 0;
   for (const character of text) {
-    bytes += encoder.encode(JSON.stringify(character)).length - '""'.length;
-    if (bytes > MAX_REASON_BYTES) break;
+    const json = JSON.stringify(character);
+    bytes += (character <= '~' ? json : encoder.encode(json)).length - '""'.length;
+    if (bytes > maxBytes) break;
     reason += character;
   }
   return reason;

@@ -1,10 +1,18 @@
 /** Implements `queue.work`: claims jobs while it has room for them, and calls the program's handler for each. */
 import { QuorateError } from '../../wire/errors.ts';
-import { checkInteger, checkOptionNames, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
+import { MAX_CLAIMS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
+import { checkFunction, checkInteger, checkOptionNames } from '../arguments/checked-options.ts';
+import type { RetryOptions } from '../arguments/job-options.ts';
+import { isTransient } from '../engine/rules/retry-policy.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { throwIfRefused } from '../requests/responses.ts';
 import { type LockOptions, TTL_MS } from './lock-handle.ts';
-import type { Capacity, QueueClaimer } from './queue-claimer.ts';
-import { type Claim, Job } from './queue-job.ts';
+import { namedError } from './named-errors.ts';
+import type { Claim } from './queue-claim.ts';
+import { type ClaimsOwner, PAUSE_MS, QueueClaims } from './queue-claims.ts';
+import { Job } from './queue-job.ts';
 import type { QueueStore } from './queue-store.ts';
+import { WaitDeadline } from './wait-deadline.ts';
 
 export type JobHandler<Out = Uint8Array> = (job: Job<Out>) => unknown;
 
@@ -35,91 +43,262 @@ export interface WorkOptions<Out = Uint8Array> extends Pick<LockOptions, 'ttlMs'
    * Called with each error that the worker survives: that of a handler, or that of a request. `job` is undefined if the
    * worker was looking for jobs. If this function throws, the worker stops and `work` rejects.
    *
-   * @default none
+   * @default none, but the loss of a job is a warning of the process
    */
   readonly onError?: ((error: unknown, job: Job<Out> | undefined) => unknown) | undefined;
 }
 
-/** How long a worker waits before it looks again, after an error or while it makes room for a job that runs alone. */
-const PAUSE_MS = 1_000;
+type ClaimHandler<Out> = (job: Job<Out>, settled: Promise<unknown>) => unknown;
+
+const MIN_TTL_MS = 100;
+/** After starting handlers for this long, the worker lets their results and the renewal of its lease out. */
+const SLICE_MS = 20;
+/** How long and how often `#probe` follows a handler, and the gap in the event loop that counts as computing. */
+const PROBE_MS = 50;
+const PROBE_EVERY_MS = 5_000;
+const BLOCKED_MS = 100;
+/** A stopping worker waits for the cluster until both have passed. With `db.close`, that fits into `docker stop`. */
+const AFTER_STOP_MS = 5_000;
+const AFTER_LAST_HANDLER_MS = 2_000;
 
 export class QueueWorker<Out> {
+  /** The error of the last request, if it has failed. */
+  outage: QuorateError | undefined;
   readonly #store: QueueStore<Out>;
-  readonly #claimer: QueueClaimer<Out>;
-  readonly #handler: JobHandler<Out>;
+  readonly #calls: RequestSender;
+  readonly #handler: ClaimHandler<Out>;
   readonly #options: WorkOptions<Out>;
   readonly #concurrency: number;
-  readonly #running = new Set<Promise<void>>();
+  readonly #ttlMs: number;
+  readonly #owner: ClaimsOwner;
   readonly #stop = new AbortController();
+  readonly #giveUp = new AbortController();
+  /** The claims whose handlers run, and the attempts that have not been reported on. */
+  readonly #handling = new Set<Claim<Out>>();
+  readonly #attempts = new Set<Promise<void>>();
+  #nextProbe = { at: 0, forMs: PROBE_MS };
+  #stoppedAt = Infinity;
+  #cancelGiveUp: (() => void) | undefined;
   #failure: { readonly error: unknown } | null = null;
-  /** The time until which the worker waits for its jobs to end, so that the next one can run alone. */
-  #drainUntil: number | null = null;
-  #onJobEnded: () => void = () => {};
+  #wake: () => void = () => {};
 
   constructor(
     store: QueueStore<Out>,
-    claimer: QueueClaimer<Out>,
-    handler: JobHandler<Out>,
+    retry: RetryOptions,
+    handler: ClaimHandler<Out>,
     options: WorkOptions<Out>,
   ) {
     checkOptionNames('work', options);
-    const { concurrency = 1, jobTimeoutMs = 1, onError = handler, signal } = options;
-    if (typeof handler !== 'function' || typeof onError !== 'function')
-      throw new QuorateError('INVALID_ARGUMENT', 'the handler of work, and onError, must be functions');
-    checkInteger('jobTimeoutMs', jobTimeoutMs, 1);
-    store.context.calls.limits({ signal });
+    const { calls } = store.context;
+    const { concurrency = 1, ttlMs = TTL_MS, who = store.context.who } = options;
+    if (typeof who !== 'string') throw new QuorateError('INVALID_ARGUMENT', '"who" must be a string');
+    checkFunction('onError', options.onError ?? handler);
+    checkInteger('jobTimeoutMs', options.jobTimeoutMs ?? 1, 1);
+    calls.limits({ signal: options.signal });
     this.#store = store;
-    this.#claimer = claimer;
+    this.#calls = calls;
     this.#handler = handler;
     this.#options = options;
-    this.#concurrency = checkInteger('concurrency', concurrency, 1);
+    this.#concurrency = Math.min(checkInteger('concurrency', concurrency, 1), MAX_CLAIMS);
+    this.#ttlMs = checkInteger('ttlMs', ttlMs, MIN_TTL_MS);
+    const { signal } = this.#giveUp;
+    this.#owner = {
+      settings: { ...retry, who: who.slice(0, MAX_TEXT_LENGTHS.who) },
+      onChange: () => this.#wake(),
+      send: (operation) =>
+        this.#repeat(signal, async () => {
+          const response = await calls.driver.call({ kind: 'repeat', operation }, calls.limits({ signal }));
+          throwIfRefused(response);
+          return response;
+        }),
+    };
+  }
+
+  get isStopping(): boolean {
+    return this.#stop.signal.aborted;
+  }
+
+  stop(): void {
+    this.#stoppedAt = Math.min(this.#stoppedAt, this.#calls.driver.now());
+    this.#stop.abort();
+    this.#onStopOrHandlerEnd();
   }
 
   async run(): Promise<void> {
-    const { driver } = this.#store.context.calls;
-    const { signal } = this.#options;
-    if (signal?.aborted === true) return;
+    const { driver } = this.#calls;
+    const { signal } = this.#stop;
     const wasClosed = driver.isClosed;
-    const forget = driver.onAbort(signal, () => this.#stop.abort());
-    try {
-      while (!this.#stop.signal.aborted) await this.#startJobs();
-    } catch (error) {
-      const isClosing = !wasClosed && QuorateError.is(error) && error.code === 'CLOSED';
-      if (!isClosing) this.#stopWith(error);
+    if (this.#options.signal?.aborted === true) this.stop();
+    const forget = driver.onAbort(this.#options.signal, () => this.stop());
+    while (!signal.aborted) {
+      try {
+        const terms = { ttlMs: this.#ttlMs, signal };
+        const lease = await this.#repeat(signal, () => this.#store.context.leases.grantRenewed(terms));
+        await this.#useLease(new QueueClaims(this.#store, lease, this.#owner));
+      } catch (error) {
+        const named = QuorateError.is(error) ? namedError(this.#store.prefix, error) : undefined;
+        const code = named?.code ?? 'INTERNAL';
+        if (code === 'ABORTED' || (code === 'CLOSED' && !wasClosed)) this.stop();
+        else if (isTransient(error) || ['LEASE_NOT_FOUND', 'FENCED', 'TOO_MANY_LEASES'].includes(code))
+          this.#report(named);
+        else this.#stopWith(named ?? error);
+        if (code === 'TOO_MANY_LEASES') await this.#calls.pause(PAUSE_MS, { timeoutMs: PAUSE_MS, signal });
+      }
     }
     forget();
-    await Promise.all(this.#running);
+    await Promise.all(this.#attempts);
+    this.#cancelGiveUp?.();
     if (this.#failure !== null) throw this.#failure.error;
   }
 
-  /** Starts at least one job, or waits for a reason to try again. */
-  async #startJobs(): Promise<void> {
-    if (this.#running.size >= this.#concurrency) return await this.#nextJobEnd();
-    const { calls } = this.#store.context;
-    const { signal } = this.#stop;
-    const { ttlMs, who } = this.#options;
-    let claims: readonly Claim<Out>[] = [];
+  /** Sends a request until it has a response, and reports the errors that it outlasts. */
+  #repeat<T>(signal: AbortSignal, send: () => Promise<T>): Promise<T> {
+    return new WaitDeadline(this.#calls, this.#store.prefix, { signal }).repeat(async () => {
+      try {
+        const response = await send();
+        this.outage = undefined;
+        return response;
+      } catch (error) {
+        if (isTransient(error)) this.#report((this.outage = namedError(this.#store.prefix, error)));
+        throw error;
+      }
+    });
+  }
+
+  async #useLease(claims: QueueClaims<Out>): Promise<void> {
+    const { signal } = this.#giveUp;
+    const unstarted: Claim<Out>[] = [];
     try {
-      const capacity = (): Capacity => ({
-        free: this.#concurrency - this.#running.size,
-        isIdle: this.#running.size === 0 || calls.driver.now() >= (this.#drainUntil ?? Infinity),
-      });
-      claims = await this.#claimer.claim({ ttlMs, who, signal }, capacity, (error) => this.#report(error));
+      await this.#serve(claims, unstarted);
     } catch (error) {
-      if (signal.aborted) return;
-      // A scan fails with COMPACTED if a recovery comes between two of its pages.
-      if (!QuorateError.is(error) || !(error.retryable || error.code === 'COMPACTED')) throw error;
-      this.#report(error);
-      return await calls.pause(PAUSE_MS, { timeoutMs: PAUSE_MS, signal });
+      const reason = QuorateError.is(error) ? error : new QuorateError('INTERNAL', String(error));
+      claims.lease.abandon(signal.aborted ? signal.reason : reason);
+      if (claims.held.size > 1) this.#nextProbe = { at: 0, forMs: PAUSE_MS };
+      // This starts no handler now, and reports the loss of each job.
+      while (unstarted.length > 0) await this.#startHandlers(claims, unstarted);
+      throw error;
+    } finally {
+      await this.#calls.waitAtMost(claims.close(), { ...CLEANUP_LIMITS, signal });
     }
-    for (const claim of claims) this.#start(claim);
+  }
+
+  /** Returns when the worker has stopped and holds no job. Throws when the lease is lost. */
+  async #serve(claims: QueueClaims<Out>, unstarted: Claim<Out>[]): Promise<void> {
+    const { driver } = this.#calls;
     // Both waits around a job that runs alone are bounded, or one handler that hangs would stop the whole worker.
-    const aloneMs = Math.min(ttlMs ?? TTL_MS, MAX_TIMEOUT_MS);
-    this.#drainUntil = claims.length === 0 ? (this.#drainUntil ?? calls.driver.now() + aloneMs) : null;
-    if (claims.some(({ job: { state } }) => this.#claimer.mustRunAlone(state.attempts, state)))
-      await calls.waitAtMost(Promise.all(this.#running), { timeoutMs: aloneMs, signal });
-    else if (claims.length === 0 && this.#running.size > 0)
-      await calls.waitAtMost(this.#nextJobEnd(), { timeoutMs: Math.min(PAUSE_MS, aloneMs), signal });
+    let [drainUntil, aloneUntil] = [Infinity, 0];
+    for (;;) {
+      await this.#startHandlers(claims, unstarted);
+      const [now, isLost, isFree] = [driver.now(), claims.lease.lost.aborted, this.#handling.size === 0];
+      if (isFree) aloneUntil = 0;
+      const takesJobs = !isLost && !this.isStopping && unstarted.length === 0;
+      const room = takesJobs ? this.#concurrency - this.#handling.size : 0;
+      const askAt = room > 0 ? Math.max(claims.restUntil, aloneUntil) : Infinity;
+      // Ends are sent even if the lease counts as lost here, because the cluster may still have it.
+      if (claims.ends.length > 0 || askAt <= now || (this.isStopping && !isLost && claims.last.isIdle)) {
+        const mayRunAlone = isFree || now >= drainUntil;
+        const taken = await claims.exchange(now < aloneUntil ? 0 : room, { mayRunAlone });
+        unstarted.push(...taken);
+        drainUntil = claims.last.isBlocked ? Math.min(drainUntil, now + this.#ttlMs) : Infinity;
+        if (taken[0]?.job.state.runsAlone) aloneUntil = driver.now() + this.#ttlMs;
+      } else if (unstarted.length === 0) {
+        if (isLost) throw claims.lease.lost.reason;
+        if (this.isStopping && claims.held.size === 0) return;
+        await this.#nextChange(askAt - now);
+        // Attempts that end in the same turn share a write.
+        await driver.endOfTurn();
+      }
+    }
+  }
+
+  /** Starts one handler in each turn, for about `SLICE_MS`. Gives the jobs back that must not start. */
+  async #startHandlers(claims: QueueClaims<Out>, unstarted: Claim<Out>[]): Promise<void> {
+    const { driver } = this.#calls;
+    const beganAt = driver.now();
+    for (let claim = unstarted.shift(); claim !== undefined; claim = unstarted.shift()) {
+      if (this.isStopping || claims.lease.lost.aborted) claim.end({ outcome: 'givenBack', delayMs: 0 });
+      const attempt = this.#attempt(claim).finally(() => this.#attempts.delete(attempt));
+      this.#attempts.add(attempt);
+      await driver.endOfTurn();
+      const isProbeDue = beganAt >= this.#nextProbe.at && driver.now() - beganAt < BLOCKED_MS;
+      if (isProbeDue && unstarted.length > 0) await this.#probe(claim);
+      const busyMs = driver.now() - beganAt;
+      if (busyMs < SLICE_MS) continue;
+      while (claims.isRenewalDue && !claims.lease.lost.aborted && driver.now() < beganAt + 2 * busyMs)
+        await this.#calls.pause(1, CLEANUP_LIMITS);
+      return;
+    }
+  }
+
+  /**
+   * Lets a handler run ahead of the others, to see whether it computes after an `await`. If so, the next one runs ahead too.
+   * Started together, such handlers would resume from the same response, and block the renewal for the sum of their times.
+   */
+  async #probe(claim: Claim<Out>): Promise<void> {
+    if (!this.#handling.has(claim)) return;
+    const { driver } = this.#calls;
+    const until = driver.now() + this.#nextProbe.forMs;
+    for (let now = driver.now(); now < until && this.#handling.has(claim); now = driver.now()) {
+      await this.#nextChange(SLICE_MS);
+      if (driver.now() - now >= BLOCKED_MS) return;
+    }
+    this.#nextProbe = { at: driver.now() + PROBE_EVERY_MS, forMs: PROBE_MS };
+  }
+
+  async #nextChange(atMostMs: number): Promise<void> {
+    const cancel =
+      atMostMs === Infinity ? undefined : this.#calls.driver.schedule(atMostMs, () => this.#wake());
+    await new Promise<void>((resolve) => (this.#wake = resolve));
+    cancel?.();
+  }
+
+  /** Runs the handler unless the attempt has ended, and reports its errors. Never rejects. */
+  async #attempt(claim: Claim<Out>): Promise<void> {
+    const job = new Job(this.#calls, claim);
+    const errors = new Set<unknown>();
+    this.#handling.add(claim);
+    try {
+      if (claim.outcome === undefined) await this.#callHandler(job, claim);
+      // A handler that watches `job.lost` may have returned without finishing its work.
+      claim.end(claim.seenLoss ? { outcome: 'failed', error: claim.seenLoss } : { outcome: 'done' });
+    } catch (error) {
+      errors.add(error);
+      claim.end({ outcome: 'failed', error });
+    }
+    this.#handling.delete(claim);
+    this.#onStopOrHandlerEnd();
+    const loss = (await claim.settled) ?? (claim.outcome === 'failed' ? claim.seenLoss : undefined);
+    if (loss !== undefined && this.#options.onError === undefined) this.#calls.driver.warn(loss);
+    for (const error of loss === undefined ? errors : errors.add(loss)) this.#report(error, job);
+  }
+
+  async #callHandler(job: Job<Out>, claim: Claim<Out>): Promise<unknown> {
+    const { jobTimeoutMs } = this.#options;
+    if (jobTimeoutMs === undefined) return await this.#handler(job, claim.settled);
+    let hasReturned = false;
+    const handled = Promise.resolve(this.#handler(job, claim.settled)).then(() => (hasReturned = true));
+    await this.#calls.waitAtMost(handled, { timeoutMs: jobTimeoutMs, signal: undefined });
+    if (hasReturned) return undefined;
+    const error = new QuorateError('TIMEOUT', `${claim.title} did not finish within ${jobTimeoutMs} ms`);
+    claim.lose(error);
+    throw error;
+  }
+
+  #onStopOrHandlerEnd(): void {
+    this.#wake();
+    if (!this.isStopping || this.#handling.size > 0 || this.#cancelGiveUp !== undefined) return;
+    const { driver } = this.#calls;
+    const timeoutMs = Math.max(AFTER_LAST_HANDLER_MS, this.#stoppedAt + AFTER_STOP_MS - driver.now());
+    // Like a default timeout, this does not run while the last write waits behind a burst that the cluster serves.
+    const leftMs = driver.countDown({ ...this.#calls.limits({}), timeoutMs });
+    const check = (): void => {
+      if (leftMs() > 0) this.#cancelGiveUp = driver.schedule(leftMs(), check);
+      else
+        this.#giveUp.abort(
+          new QuorateError('TIMEOUT', 'the worker stopped while the cluster did not answer'),
+        );
+    };
+    check();
   }
 
   /** Does not wait for `onError`, so that a slow one holds up no job. */
@@ -130,67 +309,6 @@ export class QueueWorker<Out> {
 
   #stopWith(error: unknown): void {
     this.#failure ??= { error };
-    this.#stop.abort();
+    this.stop();
   }
-
-  #nextJobEnd(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#onJobEnded = resolve;
-    });
-  }
-
-  #start(claim: Claim<Out>): void {
-    const running = this.#attempt(claim)
-      .catch((error: unknown) => this.#stopWith(error))
-      .finally(() => {
-        this.#running.delete(running);
-        this.#onJobEnded();
-      });
-    this.#running.add(running);
-  }
-
-  /** Runs the handler and ends the attempt. */
-  async #attempt(claim: Claim<Out>): Promise<void> {
-    const job = new Job(this.#store, claim);
-    // The outcome is worth waiting for through a failover, because the job runs again without it.
-    const timeoutMs = Math.min(
-      Math.max(claim.lease.ttlMs, this.#store.context.calls.timeoutMs),
-      MAX_TIMEOUT_MS,
-    );
-    const errors: unknown[] = [];
-    await this.#callHandler(job, claim).catch((error: unknown) => errors.push(error));
-    // The handler may have called `fail` without awaiting it, or in vain. `done` would then delete a job that has failed.
-    const requestedEnd = await job.requestedEnd;
-    if (!hasEnded(job)) {
-      try {
-        if (errors.length > 0) await job.fail(errors[0], { timeoutMs });
-        else if (requestedEnd !== 'failed') await job.done({ timeoutMs });
-      } catch (error) {
-        errors.push(error);
-      }
-      await job.release();
-    }
-    for (const error of errors) this.#report(error, job);
-  }
-
-  async #callHandler(job: Job<Out>, { lease }: Claim<Out>): Promise<void> {
-    const { jobTimeoutMs } = this.#options;
-    let hasReturned = false;
-    const handled = (async () => {
-      await this.#handler.call(undefined, job);
-      hasReturned = true;
-    })();
-    if (jobTimeoutMs === undefined) return await handled;
-    await this.#store.context.calls.waitAtMost(handled, { timeoutMs: jobTimeoutMs, signal: undefined });
-    if (hasReturned) return;
-    const message = `job ${job.id} of ${this.#store.title} did not finish within ${jobTimeoutMs} ms`;
-    const error = new QuorateError('TIMEOUT', message);
-    lease.abandon(error);
-    throw error;
-  }
-}
-
-/** Whether the handler has ended the attempt itself, which revokes the lease without losing it. */
-function hasEnded(job: Job<unknown>): boolean {
-  return job.remainingMs === 0 && !job.lost.aborted;
 }

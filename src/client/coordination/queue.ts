@@ -1,25 +1,36 @@
+import { encoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { checkInteger, checkOptionNames } from '../arguments/checked-options.ts';
-import type { Codec } from '../arguments/codec.ts';
-import { type KeyspaceView, WHOLE_STORE } from '../arguments/keyspace-view.ts';
+import { JOB_STATUSES, type JobStatus } from '../../wire/keys/queue-keys.ts';
+import { checkFunction, checkOptionNames, type TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { withFenceInError } from '../arguments/fence.ts';
+import { toStoredJobId } from '../arguments/job-ids.ts';
+import {
+  checkRetryOptions,
+  PUSH_TARGET,
+  type PushOptions,
+  type PushTarget,
+  type RetryOptions,
+  toPush,
+} from '../arguments/job-options.ts';
+import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { Decoded, Value } from '../arguments/values.ts';
-import type { RequestSender } from '../requests/request-sender.ts';
+import { alreadyAbortedError } from '../engine/state/request-errors.ts';
+import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
+import { type PushResult, toPushResult, writeResponseOf } from '../requests/responses.ts';
 import type { CoordinationContext, LockOptions } from './lock-handle.ts';
 import { namedError, withNameInError } from './named-errors.ts';
-import { type Capacity, QueueClaimer } from './queue-claimer.ts';
-import { DeadJob, Job } from './queue-job.ts';
-import {
-  checkJobType,
-  checkRetryOptions,
-  delayOf,
-  type PushOptions,
-  type RetryOptions,
-} from './queue-options.ts';
+import type { Job, JobInfo } from './queue-job.ts';
 import { type QueueCounts, QueueStore } from './queue-store.ts';
 import { type JobHandler, QueueWorker, type WorkOptions } from './queue-worker.ts';
+import { WaitDeadline } from './wait-deadline.ts';
 
-const ONE_JOB: Capacity = { free: 1, isIdle: true };
+export interface ListJobsOptions extends CallOptions {
+  /** @default 'waiting' */
+  readonly status?: JobStatus | undefined;
+  /** @default none: the list begins with the first job, and not after the one with this id */
+  readonly after?: string | undefined;
+}
 
 /**
  * A work queue. Each job has one worker at a time, and stays until an attempt succeeds. After a failed attempt it waits
@@ -28,32 +39,38 @@ const ONE_JOB: Capacity = { free: 1, isIdle: true };
  */
 export class Queue<In = Value, Out = Decoded<In>> {
   readonly #calls: RequestSender;
-  readonly #payloads: KeyspaceView<In, Out>;
   readonly #store: QueueStore<Out>;
-  readonly #claimer: QueueClaimer<Out>;
+  readonly #target: PushTarget<In>;
 
   /** Internal: programs call `db.queue` instead. */
-  constructor(context: CoordinationContext, name: string, codec: Codec<In, Out>, options: RetryOptions) {
+  constructor(
+    context: CoordinationContext,
+    name: string,
+    view: KeyspaceView<In, Out>,
+    options: RetryOptions,
+  ) {
     checkOptionNames('queue', options);
     this.#calls = context.calls;
-    this.#payloads = WHOLE_STORE.withCodec(codec);
-    this.#store = new QueueStore(context, name, codec, checkRetryOptions(options));
-    this.#claimer = new QueueClaimer(this.#store);
+    this.#store = new QueueStore(context, name, view.codec);
+    const wallMs = (): number => context.calls.driver.instant()[1];
+    this.#target = { key: this.#store.prefixBytes, view, retry: checkRetryOptions(options), wallMs };
   }
 
-  /** Adds a job. Resolves when it is stored. */
-  async push(value: In, options: PushOptions = {}): Promise<{ readonly id: number }> {
+  get [PUSH_TARGET](): PushTarget<In> {
+    return this.#target;
+  }
+
+  /** Adds a job. Resolves when it is stored. In a transaction, use the step `push` or `tx.push` instead. */
+  async push(value: In, options: PushOptions = {}): Promise<PushResult> {
     checkOptionNames('push', options);
-    const state = { ...checkRetryOptions(options), type: checkJobType(options.type), attempts: 0 };
-    const delayMs = delayOf(options, this.#calls.driver.instant()[1]);
-    // Copy the bytes: a delayed job is sent only after a first request, and the caller may change them meanwhile.
-    const payload = new Uint8Array(this.#payloads.value(value));
-    return {
-      id: await withNameInError(
-        this.#store.prefix,
-        this.#store.add(payload, state, delayMs, this.#calls.deadline(options)),
-      ),
-    };
+    if (options.dedupId === undefined && this.#calls.driver.transactScope?.isInside() === true) {
+      const message =
+        'queue.push inside transact would add a job in each attempt; use tx.push(queue, value), or a dedupId';
+      throw new QuorateError('INVALID_ARGUMENT', message);
+    }
+    const push = toPush(this.#target, value, options);
+    const written = this.#calls.write(options, push).then((message) => writeResponseOf('queuePush', message));
+    return toPushResult(await this.#named(withFenceInError(push.fence, written)));
   }
 
   /**
@@ -62,50 +79,104 @@ export class Queue<In = Value, Out = Decoded<In>> {
    * outages, and rejects only with an error that trying again cannot mend, such as PERMISSION_DENIED.
    */
   async work(handler: JobHandler<Out>, options: WorkOptions<Out> = {}): Promise<void> {
-    await new QueueWorker(this.#store, this.#claimer, handler, options).run();
+    checkFunction('the handler of work', handler);
+    await new QueueWorker(this.#store, this.#target.retry, (job) => handler(job), options).run();
   }
 
   /** Claims the oldest job that may start. Waits until there is one, `signal` aborts, or a given `timeoutMs` ends. */
   async take(options: LockOptions = {}): Promise<Job<Out>> {
     checkOptionNames('hold', options);
-    for (;;) {
-      const [claim] = await this.#claimer.claim(options, () => ONE_JOB);
-      if (claim !== undefined) return new Job(this.#store, claim);
+    const { ttlMs, who, signal } = options;
+    const deadline = new WaitDeadline(this.#calls, this.#store.prefix, options);
+    let job: Job<Out> | undefined;
+    let onTaken: () => void;
+    const taken = new Promise<void>((resolve) => (onTaken = resolve));
+    // This worker stops at its first job, and lives until that has ended.
+    const handle = (first: Job<Out>, settled: Promise<unknown>): Promise<unknown> => {
+      job = first;
+      worker.stop();
+      onTaken();
+      return settled;
+    };
+    const worker: QueueWorker<Out> = new QueueWorker(this.#store, this.#target.retry, handle, {
+      ttlMs,
+      who,
+      signal,
+      onError: throwLeaseLimit,
+    });
+    const running = worker.run();
+    const outcome = Promise.race([taken, Promise.allSettled([running])]);
+    try {
+      while (!worker.isStopping) await this.#calls.waitAtMost(outcome, deadline.limits());
+      if (job !== undefined) return job;
+      if (signal?.aborted === true) throw alreadyAbortedError(signal);
+      await running;
+      throw new QuorateError('CLOSED', 'the client was closed');
+    } catch (error) {
+      worker.stop();
+      await this.#calls.waitAtMost(outcome, CLEANUP_LIMITS);
+      if (!QuorateError.is(error)) throw error;
+      throw namedError(this.#store.prefix, error.code === 'TIMEOUT' ? (worker.outage ?? error) : error);
     }
   }
 
   /** Returns the number of jobs in each state, all at one revision. */
   async counts(options: CallOptions = {}): Promise<QueueCounts> {
-    checkOptionNames('call', options);
-    return await withNameInError(this.#store.prefix, this.#store.counts(this.#calls.limits(options)));
+    return await this.#named(this.#store.counts(this.#limits(options)));
   }
 
-  /** Iterates over the jobs that have no attempts left, in the order of their ids. `timeoutMs` is for each request. */
-  async *deadJobs(options: CallOptions = {}): AsyncGenerator<DeadJob<Out>, void, undefined> {
-    checkOptionNames('call', options);
+  /** Returns the job with this id; undefined if it is done, cancelled or removed. */
+  async get(id: string, options: CallOptions = {}): Promise<JobInfo<Out> | undefined> {
+    return await this.#named(this.#store.get(toStoredJobId(id), this.#limits(options)));
+  }
+
+  /** Iterates over the jobs of one status, in the order of their pushes. `timeoutMs` is for each request. */
+  async *list(options: ListJobsOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
+    checkOptionNames('listJobs', options);
+    const { status = 'waiting', after = '0' } = options;
+    if (!JOB_STATUSES.includes(status))
+      throw new QuorateError('INVALID_ARGUMENT', `the status of a job is one of ${JOB_STATUSES.join(', ')}`);
     try {
-      for await (const [job, entry] of this.#store.dead(this.#calls.limits(options)))
-        yield new DeadJob(job, entry);
+      yield* this.#store.list(status, toStoredJobId(after), this.#calls.limits(options));
     } catch (error) {
       throw QuorateError.is(error) ? namedError(this.#store.prefix, error) : error;
     }
   }
 
+  /** Iterates over the jobs that have no attempts left. */
+  deadJobs(options: CallOptions = {}): AsyncGenerator<JobInfo<Out>, void, undefined> {
+    return this.list({ ...options, status: 'dead' });
+  }
+
+  /** Deletes a waiting or delayed job. Returns false if no such job has this id, for example because it is running. */
+  async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
+    const limits = this.#limits(options);
+    return await this.#named(this.#store.delete(toStoredJobId(id), ['waiting', 'delayed'], limits));
+  }
+
   /** Gives a dead job all its attempts again. Returns false if no dead job has this id. */
-  async retry(id: number, options: CallOptions = {}): Promise<boolean> {
-    checkOptionNames('call', options);
-    return await withNameInError(
-      this.#store.prefix,
-      this.#store.revive(checkInteger('the id of a job', id, 1), this.#calls.deadline(options)),
-    );
+  async retry(id: string, options: CallOptions = {}): Promise<boolean> {
+    const job = encoder.encode(toStoredJobId(id));
+    const sent = this.#calls.write(this.#limits(options), { type: 'queueRetry', key: this.#target.key, job });
+    return await this.#named(sent.then((message) => writeResponseOf('queueRetry', message).wasDead));
   }
 
   /** Deletes a dead job. Returns false if no dead job has this id. */
-  async remove(id: number, options: CallOptions = {}): Promise<boolean> {
-    checkOptionNames('call', options);
-    return await withNameInError(
-      this.#store.prefix,
-      this.#store.removeDead(checkInteger('the id of a job', id, 1), this.#calls.limits(options)),
-    );
+  async remove(id: string, options: CallOptions = {}): Promise<boolean> {
+    return await this.#named(this.#store.delete(toStoredJobId(id), ['dead'], this.#limits(options)));
   }
+
+  #limits(options: CallOptions): TimeoutAndSignal {
+    checkOptionNames('call', options);
+    return this.#calls.limits(options);
+  }
+
+  #named<T>(work: Promise<T>): Promise<T> {
+    return withNameInError(this.#store.prefix, work);
+  }
+}
+
+/** Like the other calls that wait, `take` does not outlast the limit on leases. */
+function throwLeaseLimit(error: unknown): void {
+  if (QuorateError.is(error) && error.code === 'TOO_MANY_LEASES') throw error;
 }

@@ -60,9 +60,9 @@ export class Semaphore {
         this.#context.store.txn({ do: [{ count: held }] }, limits),
       );
       let [holders] = results;
-      const until = (deletions: readonly unknown[]): boolean => (holders -= deletions.length) < this.#permits;
+      const until = (): boolean => (holders -= 1) < this.#permits;
       if (holders >= this.#permits)
-        await deadline.waitForChange({ in: held, from: revision + 1, filter: 'deletes', until }, lease.lost);
+        await deadline.waitForDeletions({ range: held, revision, until }, lease.lost);
       if (holders < this.#permits) return;
     }
   }

@@ -1,6 +1,4 @@
 /** The deadline and abort signal of a call that waits for other programs, such as `db.lock`. */
-import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
-import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeWaitQueue, parseWaitQueue, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
 import type { Lease } from '../leases/lease.ts';
@@ -8,9 +6,9 @@ import { type RequestSender, CLEANUP_LIMITS } from '../requests/request-sender.t
 import { type TimeoutAndSignal, MAX_TIMEOUT_MS } from '../arguments/checked-options.ts';
 import { isTransient, retryDelayMs } from '../engine/rules/retry-policy.ts';
 import { WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
-import type { Key } from '../arguments/keys.ts';
+import { keyText } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
-import { type Range, keyOrRangeToWire } from '../arguments/ranges.ts';
+import { type Range, toKeyRange } from '../arguments/ranges.ts';
 
 export interface WaitOptions extends CallOptions {
   /**
@@ -29,18 +27,20 @@ export interface WaitOptions extends CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Describes the change to wait for: in which keys, from which revision on, and of which type. */
-export interface KeyChangeFilter {
-  readonly in: Key | Range;
-  readonly from: number;
-  readonly filter: WatchFilter;
-  /** Gets the events of each revision, and returns whether the wait is over. By default the first change ends it. */
-  readonly until?: (events: readonly WireWatchEvent[]) => boolean;
-  /** The wait also ends after this many milliseconds. */
-  readonly atMostMs?: number;
-  /** The wait also ends if the watch reports no progress, as in an outage. */
-  readonly endsOnSilence?: boolean;
+/** The deletions to wait for: those in `range` after `revision`. */
+export interface AwaitedDeletions {
+  readonly range: Range;
+  readonly revision: number;
+  /** Called with each deleted key. Returns whether the wait is over. */
+  readonly until: (key: string) => boolean;
 }
+
+const DELETIONS = {
+  filter: 'deletes',
+  previous: false,
+  progressMs: WATCH_PROGRESS_MS,
+  prefersLeader: true,
+} as const;
 
 /** What has not happened when a wait times out. */
 const NOT_IN_TIME: Readonly<Record<WaitQueueKind, string>> = {
@@ -135,36 +135,26 @@ export class WaitDeadline {
   }
 
   /**
-   * Waits until one of the given keys changes. Also resolves without a change at the deadline, when the call is
-   * aborted, if revision `from` was compacted, or after a transient failure of the watch. The caller must then read the
+   * Waits until enough keys are deleted. Also resolves without that at the deadline, when the call is
+   * aborted, if the revision was compacted, or after a transient failure of the watch. The caller must then read the
    * keys again. Throws if `lost`, the signal that reports the loss of the caller's lease, aborts.
    */
-  async waitForChange(
-    { in: target, from, filter, until, atMostMs = Infinity, endsOnSilence = false }: KeyChangeFilter,
-    lost?: AbortSignal,
-  ): Promise<void> {
-    lost?.throwIfAborted();
+  async waitForDeletions({ range, revision, until }: AwaitedDeletions, lost: AbortSignal): Promise<void> {
+    lost.throwIfAborted();
     const { timeoutMs, signal } = this.limits();
     if (signal?.aborted === true) return;
     const { driver } = this.#calls;
-    const range = keyOrRangeToWire(target, undefined);
-    const terms = { range, from, filter, previous: false, progressMs: WATCH_PROGRESS_MS, prefersLeader: true };
+    const terms = { ...DELETIONS, range: toKeyRange(range, undefined), from: revision + 1 };
     const undo: (() => void)[] = [];
     try {
       await new Promise<void>((resolve, reject) => {
         const wake = (): void => resolve();
-        const awaitProgress = (): (() => void) | null =>
-          endsOnSilence ? driver.schedule(2 * WATCH_PROGRESS_MS, wake) : null;
-        let cancelSilence = awaitProgress();
-        undo.push(() => cancelSilence?.());
         const stream = driver.watch(terms, timeoutMs, (news) => {
-          if (news.type === 'ended' && news.error.code !== 'COMPACTED') reject(news.error);
-          else if (news.type === 'progress') {
-            cancelSilence?.();
-            cancelSilence = awaitProgress();
-          } else if (news.type === 'ended' || until?.(news.events) !== false) wake();
+          if (news.type === 'ended') return news.error.code === 'COMPACTED' ? wake() : reject(news.error);
+          for (const event of news.type === 'changes' ? news.events : [])
+            if (event.type === 'delete' && until(keyText(event.key))) wake();
         });
-        undo.push(() => stream.close(), driver.schedule(Math.min(timeoutMs, atMostMs), wake));
+        undo.push(() => stream.close(), driver.schedule(timeoutMs, wake));
         undo.push(driver.onAbort(signal, wake), driver.onAbort(lost, wake));
       });
     } catch (error) {
@@ -173,6 +163,6 @@ export class WaitDeadline {
     } finally {
       for (const each of undo) each();
     }
-    lost?.throwIfAborted();
+    lost.throwIfAborted();
   }
 }

@@ -12,7 +12,6 @@
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { waitQueuePrefix, toSequentialKey, type WaitQueueKind } from '../../wire/keys/wait-queue-keys.ts';
-import type { WireWatchEvent } from '../../wire/messages/watch-events.ts';
 import { keyBytes, keyText } from '../arguments/keys.ts';
 import type { Value } from '../arguments/values.ts';
 import type { AcquireAttempt, AcquiredLock, CoordinationContext } from './lock-handle.ts';
@@ -47,13 +46,12 @@ export async function enqueueAndWaitUntilFirst(
     const { entries, more } = seen.page;
     const keys = new Set(entries.map(({ key }) => key));
     const isDecided = (): boolean => !keys.has(own) || (!more && keys.size === 1);
-    const until = (events: readonly WireWatchEvent[]): boolean => {
-      for (const event of events) if (event.type === 'delete') keys.delete(keyText(event.key));
+    const until = (key: string): boolean => {
+      keys.delete(key);
       return more || isDecided();
     };
     const range = { start: entries.slice(1).at(-1)?.key ?? waitQueue, end };
-    if (!isDecided())
-      await deadline.waitForChange({ in: range, from: seen.revision + 1, filter: 'deletes', until }, lease.lost);
+    if (!isDecided()) await deadline.waitForDeletions({ range, revision: seen.revision, until }, lease.lost);
     if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'the place in the wait queue is gone');
     lease.lost.throwIfAborted();
     if (isDecided()) return { waitQueue, token, sequentialKey: own, lease };

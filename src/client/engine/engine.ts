@@ -134,7 +134,13 @@ export class Engine {
     return this.#phase !== 'running' || this.#requests.waiting.admits(timeoutMs, now, timeoutKind);
   }
 
-  submit(payload: RequestPayload, timeoutMs: Millis, now: Millis, receiver: ResultReceiver = null, timeoutKind: TimeoutKind = 'given'): number {
+  submit(
+    payload: RequestPayload,
+    timeoutMs: Millis,
+    now: Millis,
+    receiver: ResultReceiver = null,
+    timeoutKind: TimeoutKind = 'given',
+  ): number {
     this.#startIfLazy(timeoutMs);
     const id = this.#requests.submit(payload, timeoutMs, now, receiver, timeoutKind);
     this.#firstSubmitAt = Math.min(this.#firstSubmitAt, now);
@@ -219,7 +225,8 @@ export class Engine {
   drain(now: Millis): EngineOutput {
     this.#handleProcessPause(now);
     // A loop that makes very many calls takes seconds, in which none of them can be sent.
-    if (now - this.#firstSubmitAt >= PROCESS_PAUSE_MS) this.#requests.restartTimeouts(this.#firstSubmitAt, now);
+    if (now - this.#firstSubmitAt >= PROCESS_PAUSE_MS)
+      this.#requests.restartTimeouts(this.#firstSubmitAt, now);
     this.#firstSubmitAt = Infinity;
     this.#expireRequestsAndWatches(now);
     // A closed client requests no wake-up, because the timer would keep the process running.

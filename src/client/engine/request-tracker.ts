@@ -99,13 +99,21 @@ export class RequestTracker {
     return this.#open.size;
   }
 
-  submit(payload: RequestPayload, timeoutMs: Millis, now: Millis, receiver: ResultReceiver = null, timeoutKind: TimeoutKind = 'given'): number {
+  submit(
+    payload: RequestPayload,
+    timeoutMs: Millis,
+    now: Millis,
+    receiver: ResultReceiver = null,
+    timeoutKind: TimeoutKind = 'given',
+  ): number {
     const id = this.#ids.take(this.#open);
     const { waiting } = this;
     const isOwn = typeof receiver === 'function';
     if (
       !isOwn &&
-      !(bypassesOverloadCheck(payload) ? waiting.canAccept(payload) : waiting.admits(timeoutMs, now, timeoutKind))
+      !(bypassesOverloadCheck(payload)
+        ? waiting.canAccept(payload)
+        : waiting.admits(timeoutMs, now, timeoutKind))
     ) {
       this.#settled.push({ id, receiver, ok: false, error: failures.queueFullError() });
       return id;
@@ -120,7 +128,9 @@ export class RequestTracker {
 
   /** Restarts the default timeouts of the unsent requests that were submitted since this time. */
   restartTimeouts(since: Millis, now: Millis): void {
-    for (const request of this.#open.all(({ submittedAt, attempts }) => submittedAt >= since && attempts === 0)) {
+    for (const request of this.#open.all(
+      ({ submittedAt, attempts }) => submittedAt >= since && attempts === 0,
+    )) {
       if (request.timeoutKind === 'given') continue;
       request.deadline = now + request.leftBeforeWaitMs;
       this.#open.setTimer(request, request.deadline);

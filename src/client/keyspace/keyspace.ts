@@ -60,7 +60,7 @@ import { transact, type Transaction } from './transact.ts';
 import { type AnyTxn, toTxn } from './txn-encode.ts';
 import { copySteps, txnResult } from './txn-results.ts';
 import type { AnyTxnResult, StrictTxn, TxnSuccess, TxnResult, TxnStep } from './txn-types.ts';
-import { type KeyspaceView, WHOLE_STORE } from '../arguments/keyspace-view.ts';
+import { type KeyspaceView, VIEW, WHOLE_STORE } from '../arguments/keyspace-view.ts';
 import { type CacheOptions, NearCache } from '../watch/near-cache.ts';
 import type { WatchOptions } from '../watch/watch-options.ts';
 import { Watch } from '../watch/watch.ts';
@@ -85,6 +85,10 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   constructor(calls: RequestSender, view: KeyspaceView<In, Out>) {
     this.#calls = calls;
     this.#view = view;
+  }
+
+  get [VIEW](): KeyspaceView<In, Out> {
+    return this.#view;
   }
 
   /** Returns a view of the same keys whose values pass through a codec: `db.withCodec(json<Settings>())`. */
@@ -191,8 +195,13 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
       ...fenced,
     } as const;
     const operation = splitStep(this.#view.parts(target), (part) => ({ ...fields, target: part }));
-    const response = this.#calls.write(options, operation).then((written) =>
-      operation.type === 'txn' ? joinDeletions(writeResponseOf('txn', written)) : writeResponseOf('delete', written));
+    const response = this.#calls
+      .write(options, operation)
+      .then((written) =>
+        operation.type === 'txn'
+          ? joinDeletions(writeResponseOf('txn', written))
+          : writeResponseOf('delete', written),
+      );
     return toDeleteResult(await withFenceInError(fenced.fence, response), this.#view);
   }
 
@@ -255,7 +264,10 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   watch(target: Key | Range, options: WatchOptions = NO_OPTIONS): Watch<Out> {
     // Other errors are thrown in the loop, but a program that passes a listener has no loop.
     if (typeof options === 'function' || typeof arguments[2] === 'function')
-      throw new QuorateError('INVALID_ARGUMENT', 'watch takes no listener; use for await (const batch of db.watch(…))');
+      throw new QuorateError(
+        'INVALID_ARGUMENT',
+        'watch takes no listener; use for await (const batch of db.watch(…))',
+      );
     return new Watch(this.#calls, this.#view, target, options);
   }
 
@@ -314,23 +326,24 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     });
     // Validate `fence` before running the function, so that an invalid option fails at once.
     const checked = toFenceField(options, this.#view);
-    const { fence } = options;
-    const shown = fence === undefined ? {} : { fence };
-    const encoded = this.withCodec(IDENTITY_CODEC);
-    return await transact(body, maxAttempts, {
+    const scope = this.#calls.driver.transactScope;
+    const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(() => body(tx));
+    return await transact<In, Out, Result>(scoped, maxAttempts, {
       view: this.#view,
       turn,
       limits,
       read: async (keys, atRevision) => {
         const response = asReadResponse(
-          await this.#get(() => this.#encodeKeys(keys), { ...limits(), atRevision }),
+          await this.#get(() => checkKeyCount(keys), { ...limits(), atRevision }),
         );
-        return { revision: atRevision ?? response.revision, entries: this.#entriesOfResponse(response) };
+        return { revision: atRevision ?? response.revision, records: recordsOf(response) };
       },
       pause: async (maxMs) => await this.#calls.pause(maxMs * this.#calls.driver.random(), limits()),
       commit: async ({ when, do: writes }) => {
-        const fenced = writes.map((step) => ({ ...step, ...shown }));
-        const done = encoded.txn({ when, do: fenced }, limits());
+        const fenced = writes.map((step) => ({ ...step, ...checked }));
+        const done = this.#calls
+          .write(limits(), { type: 'txn', when, do: fenced, otherwise: [] })
+          .then((response) => writeResponseOf('txn', response));
         return (await withFenceInError(checked.fence, done)).succeeded;
       },
     });
@@ -344,9 +357,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
   }
 
   #encodeKeys(keys: readonly Key[]): readonly Uint8Array[] {
-    if (keys.length <= MAX_KEYS_IN_READ) return keys.map((key) => this.#view.key(key));
-    const message = `read too large: ${keys.length} keys, limit ${MAX_KEYS_IN_READ}`;
-    throw new QuorateError('REQUEST_TOO_LARGE', message);
+    return checkKeyCount(keys).map((key) => this.#view.key(key));
   }
 
   #entriesOfResponse(response: ResponseMessage): readonly (Entry<Out> | undefined)[] {
@@ -366,6 +377,12 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
       fetch: (query, minRevision) => this.#calls.startRead({ ...options, minRevision }, query, limits()),
     };
   }
+}
+
+function checkKeyCount<K>(keys: readonly K[]): readonly K[] {
+  if (keys.length <= MAX_KEYS_IN_READ) return keys;
+  const message = `read too large: ${keys.length} keys, limit ${MAX_KEYS_IN_READ}`;
+  throw new QuorateError('REQUEST_TOO_LARGE', message);
 }
 
 /** The part of a put operation that its options determine. */

@@ -14,24 +14,32 @@ import {
   toLifetimeFields,
   toTtlField,
   checkArray,
+  JOB_OPTIONS,
 } from '../arguments/checked-options.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { AttemptKeys, Turn } from './transaction-turns.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { keyText } from '../arguments/keys.ts';
+import { keyBytes, keyText } from '../arguments/keys.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CounterTtlOption, LeaseOptions, TtlOptions } from '../arguments/options.ts';
-import type { DeleteStep, IncrementStep, PutStep, TxnCompare } from './txn-types.ts';
 import type { Decoded, Value } from '../arguments/values.ts';
-import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import type { KeyspaceView, Viewed } from '../arguments/keyspace-view.ts';
+import {
+  type JobOptions,
+  type Pushable,
+  type PushOperation,
+  pushTargetOf,
+  toPush,
+} from '../arguments/job-options.ts';
+import type { Compare, KvRecord, Operation } from '../../wire/messages/client-protocol.ts';
 
 /**
  * Reads keys at `atRevision`, or at the current revision if it is undefined. Also returns the revision that was read.
  */
-type ReadAtRevision<Out> = (
-  keys: readonly Key[],
+type ReadAtRevision = (
+  keys: readonly Uint8Array[],
   atRevision: number | undefined,
-) => Promise<{ readonly revision: number; readonly entries: readonly (Entry<Out> | undefined)[] }>;
+) => Promise<{ readonly revision: number; readonly records: readonly (KvRecord | null)[] }>;
 
 /** The operations that `transact` needs from the client. All of them share the deadline of the call. */
 export interface TransactContext<In, Out> {
@@ -39,15 +47,15 @@ export interface TransactContext<In, Out> {
   readonly turn: Turn;
   /** Returns the remaining time and the signal of the call. Throws TIMEOUT after its deadline. */
   readonly limits: () => TimeoutAndSignal;
-  readonly read: ReadAtRevision<Out>;
+  readonly read: ReadAtRevision;
   /** Sends the transaction. Returns false if a comparison did not hold and nothing was written. */
   readonly commit: (txn: BufferedTxn) => Promise<boolean>;
   readonly pause: (maxMs: number) => Promise<void>;
 }
 
 export interface BufferedTxn {
-  readonly when: readonly TxnCompare[];
-  readonly do: readonly (PutStep | DeleteStep | IncrementStep)[];
+  readonly when: readonly Compare[];
+  readonly do: readonly Extract<Operation, { type: 'put' | 'delete' | 'increment' | 'queuePush' }>[];
 }
 
 /**
@@ -104,12 +112,12 @@ async function runBody<In, Out, Result>(
   body: TransactionBody<In, Out, Result>,
   { view, read }: TransactContext<In, Out>,
 ): Promise<FinishedRun<Result> | null> {
-  const tx = new Transaction(view, read);
+  const attempt = new Attempt(read);
   try {
-    return { result: await body(tx), txn: tx.end(), keys: tx.keys };
+    return { result: await body(new Transaction(view, attempt)), txn: attempt.end(), keys: attempt.keys };
   } catch (error) {
-    tx.end();
-    if (tx.isCompacted) return null;
+    attempt.end();
+    if (attempt.isCompacted) return null;
     throw error;
   }
 }
@@ -125,17 +133,25 @@ type BufferedWrite =
  */
 export class Transaction<In = Value, Out = Decoded<In>> {
   readonly #view: KeyspaceView<In, Out>;
-  readonly #readAt: ReadAtRevision<Out>;
-  readonly #read = new Map<string, number>();
-  readonly #writes = new Map<string, BufferedWrite>();
-  #snapshot: Promise<number> | null = null;
-  #isOver = false;
-  #isCompacted = false;
+  readonly #attempt: Attempt;
 
   /** Internal: programs call `transact` instead. */
-  constructor(view: KeyspaceView<In, Out>, readAt: ReadAtRevision<Out>) {
+  constructor(view: KeyspaceView<In, Out>, attempt: Attempt) {
     this.#view = view;
-    this.#readAt = readAt;
+    this.#attempt = attempt;
+  }
+
+  /** Returns the same transaction with the namespace and codec of `keys`, which is the client or a view of it. */
+  in<NewIn, NewOut>(keys: Viewed<NewIn, NewOut>): Transaction<NewIn, NewOut> {
+    return new Transaction(this.#view.switchTo(keys), this.#attempt);
+  }
+
+  /** Buffers a job, which is added to the queue if and when the transaction commits. */
+  push<Payload>(queue: Pushable<Payload>, value: NoInfer<Payload>, options: JobOptions = {}): void {
+    this.#attempt.checkOpen();
+    checkNoUnknownFields('a push in a transaction', options, JOB_OPTIONS);
+    const push = toPush(pushTargetOf(queue, this.#view), value, options);
+    this.#attempt.pushes.push({ ...push, value: new Uint8Array(push.value) });
   }
 
   /** Returns the record of a key at the transaction's snapshot revision, or the transaction's own write to the key. */
@@ -149,20 +165,20 @@ export class Transaction<In = Value, Out = Decoded<In>> {
    * Returns the records in the order of `keys`. A record from this transaction's own uncommitted put has revision 0.
    */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
-    this.#checkOpen();
+    this.#attempt.checkOpen();
     checkNoOptions('tx.getMany(keys)', arguments[1]);
-    const texts = checkArray('keys', keys).map((key) => this.#view.name(key));
-    const missing = [...new Set(texts.filter((text) => !this.#writes.has(text)))];
+    const texts = checkArray('keys', keys).map((key) => this.#storedName(key));
+    const missing = [...new Set(texts.filter((text) => !this.#attempt.writes.has(text)))];
     const found = new Map<string, Entry<Out> | undefined>();
     if (missing.length > 0) {
-      const entries = await this.#readAtSnapshot(missing);
+      const records = await this.#attempt.read(missing.map((text) => keyBytes(text, undefined)));
       missing.forEach((text, index) => {
-        found.set(text, entries[index]);
-        this.#read.set(text, entries[index]?.modRevision ?? 0);
+        found.set(text, this.#view.entryOrNone(records[index]));
+        this.#attempt.reads.set(text, records[index]?.modRevision ?? 0);
       });
     }
     return texts.map((text) => {
-      const write = this.#writes.get(text);
+      const write = this.#attempt.writes.get(text);
       return write === undefined || found.has(text) ? found.get(text) : this.#bufferedEntry(text, write);
     });
   }
@@ -173,12 +189,14 @@ export class Transaction<In = Value, Out = Decoded<In>> {
     toLifetimeFields(options);
     // Copy the value, because the caller may change it before the transaction is committed.
     const bytes = new Uint8Array(this.#view.value(value));
-    const earlier = this.#writes.get(this.#view.name(key));
+    const earlier = this.#attempt.writes.get(this.#storedName(key));
     this.#bufferWrite(key, { type: 'put', value: bytes, options: lifetimeAfter(earlier, options) });
   }
 
   delete(key: Key): void {
     checkNoOptions('tx.delete(key)', arguments[1]);
+    // This refuses the key of a job in a namespace.
+    this.#view.target(key);
     this.#bufferWrite(key, { type: 'delete' });
   }
 
@@ -188,7 +206,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
   increment(key: Key, by: number | bigint = 1, options: CounterTtlOption = {}): void {
     checkNoUnknownFields('an increment in a transaction', options, ['ttlMs']);
     const { ttlMs } = toTtlField(options);
-    const earlier = this.#writes.get(this.#view.name(key));
+    const earlier = this.#attempt.writes.get(this.#storedName(key));
     if (earlier !== undefined && earlier.type !== 'increment') throw setAndIncrementError(key);
     this.#bufferWrite(key, {
       type: 'increment',
@@ -199,11 +217,11 @@ export class Transaction<In = Value, Out = Decoded<In>> {
   }
 
   #bufferWrite(key: Key, write: BufferedWrite): void {
-    this.#checkOpen();
-    const text = this.#view.name(key);
-    if (write.type !== 'increment' && this.#writes.get(text)?.type === 'increment')
+    this.#attempt.checkOpen();
+    const text = this.#storedName(key);
+    if (write.type !== 'increment' && this.#attempt.writes.get(text)?.type === 'increment')
       throw setAndIncrementError(key);
-    this.#writes.set(text, write);
+    this.#attempt.writes.set(text, write);
   }
 
   #bufferedEntry(key: string, write: BufferedWrite): Entry<Out> | undefined {
@@ -214,7 +232,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
     const { lease, ttlMs } = toLifetimeFields(write.options);
     const unwritten = { createRevision: 0, modRevision: 0, version: 0 };
     const record = {
-      key: this.#view.key(key),
+      key: keyBytes(key, undefined),
       value: write.value,
       ...unwritten,
       ...(typeof ttlMs === 'number' && { remainingMs: ttlMs }),
@@ -222,15 +240,35 @@ export class Transaction<In = Value, Out = Decoded<In>> {
     return this.#view.entry({ ...record, lease: typeof lease === 'bigint' ? lease : 0n });
   }
 
+  #storedName(key: Key): string {
+    return keyText(this.#view.key(key));
+  }
+}
+
+/** What one run of the function has read and written, in all namespaces. Its keys include their prefixes. */
+class Attempt {
+  /** The `modRevision` of each key that was read. */
+  readonly reads = new Map<string, number>();
+  readonly writes = new Map<string, BufferedWrite>();
+  readonly pushes: PushOperation[] = [];
+  readonly #readAt: ReadAtRevision;
+  #snapshot: Promise<number> | null = null;
+  #isOver = false;
+  #isCompacted = false;
+
+  constructor(readAt: ReadAtRevision) {
+    this.#readAt = readAt;
+  }
+
   /** Reads keys from the cluster. The first read determines the snapshot revision, so other reads wait for it. */
-  async #readAtSnapshot(keys: readonly string[]): Promise<readonly (Entry<Out> | undefined)[]> {
+  async read(keys: readonly Uint8Array[]): Promise<readonly (KvRecord | null)[]> {
     if (this.#snapshot === null) {
       const first = this.#readAt(keys, undefined);
       this.#snapshot = first.then(({ revision }) => revision);
       // Avoid an unhandled rejection: the caller gets the same error from `first`.
       this.#snapshot.catch(() => {});
       try {
-        return (await first).entries;
+        return (await first).records;
       } catch (error) {
         // The first read failed, so let the next read determine the snapshot revision. The next read may succeed, for
         // example because it asks for fewer keys.
@@ -240,14 +278,14 @@ export class Transaction<In = Value, Out = Decoded<In>> {
     }
     const atRevision = await this.#snapshot;
     try {
-      return (await this.#readAt(keys, atRevision)).entries;
+      return (await this.#readAt(keys, atRevision)).records;
     } catch (error) {
       if (QuorateError.is(error) && error.code === 'COMPACTED') this.#isCompacted = true;
       throw error;
     }
   }
 
-  #checkOpen(): void {
+  checkOpen(): void {
     if (this.#isOver) throw new QuorateError('INVALID_ARGUMENT', 'this transaction has ended');
   }
 
@@ -259,12 +297,8 @@ export class Transaction<In = Value, Out = Decoded<In>> {
     return this.#isCompacted;
   }
 
-  /** Internal: the keys that the function has read and written. */
   get keys(): AttemptKeys {
-    const { prefixText } = this.#view;
-    const stored = (names: Iterable<string>): ReadonlySet<string> =>
-      new Set(Array.from(names, (name) => prefixText + name));
-    return { reads: stored(this.#read.keys()), writes: stored(this.#writes.keys()) };
+    return { reads: new Set(this.reads.keys()), writes: new Set(this.writes.keys()) };
   }
 
   /**
@@ -273,10 +307,17 @@ export class Transaction<In = Value, Out = Decoded<In>> {
    */
   end(): BufferedTxn | null {
     this.#isOver = true;
-    if (this.#writes.size === 0) return null;
+    if (this.writes.size === 0 && this.pushes.length === 0) return null;
     return {
-      when: [...this.#read].map(([key, modRevision]) => ({ key, modRevision })),
-      do: [...this.#writes].map(([key, write]) => toTxnStep(key, write)),
+      when: [...this.reads].map(([key, number]) => ({
+        target: { start: keyBytes(key, undefined), end: null },
+        operator: '=',
+        operand: { type: 'modRevision', number },
+      })),
+      do: [
+        ...Array.from(this.writes, ([key, write]) => toTxnStep(keyBytes(key, undefined), write)),
+        ...this.pushes,
+      ],
     };
   }
 }
@@ -293,14 +334,15 @@ function lifetimeAfter(
   return { ...given, ...(keepLease === true && leased), ...(keepsTtl === true && { ttlMs, keepTtl }) };
 }
 
-function toTxnStep(key: string, write: BufferedWrite): BufferedTxn['do'][number] {
+function toTxnStep(key: Uint8Array, write: BufferedWrite): BufferedTxn['do'][number] {
+  const plain = { conditions: [], returnPrevious: false };
   switch (write.type) {
     case 'put':
-      return { put: key, value: write.value, ...write.options };
+      return { type: 'put', key, value: write.value, ...plain, ...toLifetimeFields(write.options) };
     case 'delete':
-      return { delete: key };
+      return { type: 'delete', target: { start: key, end: null }, ...plain };
     case 'increment':
-      return { increment: key, by: write.by, ttlMs: write.ttlMs };
+      return { type: 'increment', key, by: write.by, ...toTtlField(write) };
   }
 }
 

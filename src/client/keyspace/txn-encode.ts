@@ -11,6 +11,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { REVISION_BOUNDS } from '../../wire/operations/revision-bounds.ts';
 import {
   DELETE_OPTIONS,
+  JOB_OPTIONS,
   PUT_OPTIONS,
   checkNoUnknownFields,
   toConditions,
@@ -30,8 +31,19 @@ import { visibleParts } from '../arguments/internal-keys.ts';
 import { countQuery } from '../requests/scan.ts';
 import { splitStep } from '../requests/split-steps.ts';
 import { queryAtRevision } from '../requests/read-queries-and-pages.ts';
-import type { CountStep, GetManyStep, GetStep, ScanStep, Txn, TxnCompare, TxnStep } from './txn-types.ts';
+import type {
+  CountStep,
+  GetManyStep,
+  GetStep,
+  KeyCompare,
+  KeyStep,
+  ScanStep,
+  Txn,
+  TxnCompare,
+  TxnStep,
+} from './txn-types.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { pushTargetOf, toPush } from '../arguments/job-options.ts';
 
 const TXN_FIELDS = ['when', 'do', 'otherwise'];
 const RANGE_FIELDS = ['prefix', 'start', 'end'];
@@ -48,11 +60,15 @@ const STEP_FIELDS: Readonly<Record<string, readonly string[]>> = {
   scan: ['limit', 'reverse', 'keysOnly', 'atRevision', ...REVISION_BOUNDS],
   count: [],
   txn: [],
+  push: ['value', 'fence', ...JOB_OPTIONS],
 };
 
 export type AnyTxn<In> = Txn<readonly TxnStep<In>[], readonly TxnStep<In>[], In>;
 
-export function toTxn<In>(txn: AnyTxn<In>, view: KeyspaceView<In, unknown>): TxnOperation {
+/** The parts of a transaction can have different codecs. `StrictTxn` has checked the types of their values. */
+type AnyView = KeyspaceView<unknown, unknown>;
+
+export function toTxn(txn: AnyTxn<unknown>, view: AnyView): TxnOperation {
   checkNoUnknownFields('a transaction', txn, TXN_FIELDS);
   return {
     type: 'txn',
@@ -62,23 +78,30 @@ export function toTxn<In>(txn: AnyTxn<In>, view: KeyspaceView<In, unknown>): Txn
   };
 }
 
-function toCompare<In>(compare: TxnCompare<In>, view: KeyspaceView<In, unknown>): Compare {
-  checkNoUnknownFields('a compare', compare, ['key', ...RANGE_FIELDS, ...OPERANDS, 'operator']);
+/** Returns the view that a step or compare names with `in`, or else that of its transaction. */
+export function viewOf(part: TxnStep<unknown> | TxnCompare<unknown>, outer: AnyView): AnyView {
+  return 'in' in part && part.in !== undefined ? outer.switchTo<unknown, unknown>(part.in) : outer;
+}
+
+function toCompare(compare: TxnCompare<unknown>, outer: AnyView): Compare {
+  checkNoUnknownFields('a compare', compare, ['key', ...RANGE_FIELDS, ...OPERANDS, 'operator', 'in']);
+  const view = viewOf(compare, outer);
   const operator = compare.operator ?? '=';
   if (!OPERATORS.has(operator)) throw invalidArgument('operator must be =, !=, < or >');
   return { target: toCompareTarget(compare, view), operator, operand: operandOf(compare, view) };
 }
 
-function toCompareTarget<In>(compare: TxnCompare<In>, view: KeyspaceView<In, unknown>): KeyRange {
+function toCompareTarget(compare: KeyCompare<unknown>, view: AnyView): KeyRange {
   const named = ['key', 'prefix', 'start'].filter((field) => field in compare);
   if (named.length !== 1) throw invalidArgument('a compare needs one of key, prefix, start');
-  if (Object.hasOwn(compare, 'end') && named[0] !== 'start') throw invalidArgument('a compare with end needs start');
+  if (Object.hasOwn(compare, 'end') && named[0] !== 'start')
+    throw invalidArgument('a compare with end needs start');
   if ('key' in compare) return { start: view.key(compare.key), end: null };
   if ('prefix' in compare) return view.range({ prefix: compare.prefix });
   return view.range({ start: compare.start, end: compare.end });
 }
 
-function operandOf<In>(compare: TxnCompare<In>, view: KeyspaceView<In, unknown>): Operand {
+function operandOf(compare: KeyCompare<unknown>, view: AnyView): Operand {
   if (OPERANDS.filter((operand) => operand in compare).length !== 1) {
     throw invalidArgument(`a compare needs one of ${OPERANDS.join(', ')}`);
   }
@@ -94,8 +117,17 @@ function operandOf<In>(compare: TxnCompare<In>, view: KeyspaceView<In, unknown>)
   return { type: 'lease', lease: checkInt64('lease', compare.lease) };
 }
 
-function toStep<In>(step: TxnStep<In>, view: KeyspaceView<In, unknown>): WireStep {
+function toStep(step: TxnStep<unknown>, outer: AnyView): WireStep {
   checkStepFields(step);
+  if ('push' in step)
+    return {
+      ...toPush(pushTargetOf<unknown>(step.push, outer), step.value, step),
+      ...toFenceField(step, outer),
+    };
+  return toKeyStep(step, viewOf(step, outer));
+}
+
+function toKeyStep(step: KeyStep<unknown>, view: AnyView): WireStep {
   if ('put' in step) {
     const value = view.value(step.value);
     return {
@@ -140,7 +172,8 @@ function toReadStep(
   step: GetStep | GetManyStep | ScanStep | CountStep,
   view: KeyspaceView<never, unknown>,
 ): WireStep {
-  if ('count' in step) return splitStep(visibleParts(view.range(step.count), view.hiddenIn(step.count)), countQuery);
+  if ('count' in step)
+    return splitStep(visibleParts(view.range(step.count), view.hiddenIn(step.count)), countQuery);
   const atRevision = checkAtRevision(step.atRevision);
   if ('scan' in step) {
     const parts = visibleParts(view.range(step.scan), view.hiddenIn(step.scan));
@@ -159,7 +192,11 @@ function checkStepFields(step: TxnStep<unknown>): void {
   if (verb === undefined || more.length > 0) {
     throw invalidArgument(`a step needs one of ${Object.keys(STEP_FIELDS).join(', ')}`);
   }
-  checkNoUnknownFields(`the ${verb} step`, step, [verb, ...(STEP_FIELDS[verb] ?? [])]);
+  checkNoUnknownFields(`the ${verb} step`, step, [
+    verb,
+    ...(STEP_FIELDS[verb] ?? []),
+    ...(verb === 'push' ? [] : ['in']),
+  ]);
 }
 
 function invalidArgument(message: string): QuorateError {

@@ -1,10 +1,17 @@
 /** Converts the response to a transaction into one SDK result for each step. */
 import type { StepResult, TxnResponse } from '../../wire/messages/client-protocol.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { toDeleteResult, unexpectedResponse, toIncrementResult, toPutResult } from '../requests/responses.ts';
+import {
+  toDeleteResult,
+  unexpectedResponse,
+  toIncrementResult,
+  toPushResult,
+  toPutResult,
+} from '../requests/responses.ts';
 import type { ScanPage, Txn, TxnResult, TxnStep, TxnStepResult } from './txn-types.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
 import { joinDeletions, joinScans } from '../requests/split-steps.ts';
+import { viewOf } from './txn-encode.ts';
 
 type AnyStep = TxnStep<unknown>;
 type UntypedSteps = readonly AnyStep[];
@@ -19,8 +26,8 @@ export function copySteps(txn: UntypedTxn): UntypedTxn {
 }
 
 function copyStep(step: AnyStep): AnyStep {
-  if ('txn' in step) return { txn: copySteps(step.txn) };
-  return 'getMany' in step ? { getMany: [...step.getMany] } : { ...step };
+  if ('txn' in step) return { ...step, txn: copySteps(step.txn) };
+  return 'getMany' in step ? { ...step, getMany: [...step.getMany] } : { ...step };
 }
 
 export function txnResult<Do extends UntypedSteps, Otherwise extends UntypedSteps, Out>(
@@ -31,7 +38,7 @@ export function txnResult<Do extends UntypedSteps, Otherwise extends UntypedStep
   const { succeeded, revision } = response;
   const steps: UntypedSteps = succeeded ? txn.do : (txn.otherwise ?? []);
   if (steps.length !== response.results.length) throw unexpectedResponse('txn');
-  const results = steps.map((step, index) => stepResult(step, response.results[index], view));
+  const results = steps.map((step, index) => stepResult(step, response.results[index], viewOf(step, view)));
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a mapped tuple; each place was checked above
   return { succeeded, revision, results } as unknown as TxnResult<Do, Otherwise, Out>;
 }
@@ -44,9 +51,11 @@ function stepResult<Out>(
   if (result?.type === 'put') return checkResultType('put' in step, toPutResult(result, view));
   if (result?.type === 'delete') return checkResultType('delete' in step, toDeleteResult(result, view));
   if (result?.type === 'increment') return checkResultType('increment' in step, toIncrementResult(result));
+  if (result?.type === 'queuePush') return checkResultType('push' in step, toPushResult(result));
   if (result?.type === 'txn' && 'txn' in step) return txnResult(step.txn, result, view);
   if (result?.type === 'txn' && 'delete' in step) return toDeleteResult(joinDeletions(result), view);
-  if (result?.type === 'txn') return stepResult(step, joinScans(result, 'scan' in step ? step.limit : undefined), view);
+  if (result?.type === 'txn')
+    return stepResult(step, joinScans(result, 'scan' in step ? step.limit : undefined), view);
   if (result?.type === 'get') return entriesOf(step, result.records, view);
   if (result?.type === 'scan') return toScanResult(step, result, result.more, view);
   if (result?.type === 'historical') {

@@ -11,8 +11,10 @@ import type {
   TtlOptions,
 } from '../arguments/options.ts';
 import type { Range, RangeBounds } from '../arguments/ranges.ts';
-import type { DeleteResult, IncrementResult, PutResult } from '../requests/responses.ts';
+import type { DeleteResult, IncrementResult, PushResult, PutResult } from '../requests/responses.ts';
 import type { Value } from '../arguments/values.ts';
+import type { JobOptions, Pushable } from '../arguments/job-options.ts';
+import type { Viewed } from '../arguments/keyspace-view.ts';
 
 /**
  * An atomic transaction. It executes the steps in `do` if all comparisons in `when` hold, and else those in
@@ -41,7 +43,9 @@ export interface Txn<
  * an absent key, all numeric fields count as 0, so `{ key, version: 0 }` tests for absence. A comparison of an absent
  * key's `value` is always false.
  */
-export type TxnCompare<In = Value> = ({ readonly key: Key } | RangeBounds) &
+export type TxnCompare<In = Value> = KeyCompare<In> | (KeyCompare<unknown> & Elsewhere);
+
+export type KeyCompare<In> = ({ readonly key: Key } | RangeBounds) &
   TxnOperand<In> & {
     /** @default '=' */
     readonly operator?: '=' | '!=' | '<' | '>' | undefined;
@@ -55,7 +59,20 @@ export type TxnOperand<In = Value> =
   | { readonly lease: bigint };
 
 /** One step of a transaction. Each step sees the effects of the steps before it. */
-export type TxnStep<In = Value> =
+export type TxnStep<In = Value> = KeyStep<In> | (KeyStep<unknown> & Elsewhere) | PushStep;
+
+interface Elsewhere {
+  /** The namespace and codec of this part of the transaction: the client, or a view of it. */
+  readonly in: Viewed<never, unknown>;
+}
+
+/** Adds a job to the queue, if the transaction commits. The value passes through the codec of the queue. */
+export interface PushStep extends JobOptions, FenceOptions {
+  readonly push: Pushable<never>;
+  readonly value: unknown;
+}
+
+export type KeyStep<In> =
   | PutStep<In>
   | DeleteStep
   | IncrementStep
@@ -140,15 +157,26 @@ export type StrictTxn<Do extends AnySteps, Otherwise extends AnySteps, In> = Txn
 type StrictSteps<Steps extends AnySteps> = { readonly [Index in keyof Steps]: StrictStep<Steps[Index]> };
 
 type StrictStep<Step> = Step extends unknown
-  ? { readonly [Field in Exclude<keyof Step, StepFields<keyof Step>>]: never }
+  ? { readonly [Field in Exclude<keyof Step, StepFields<keyof Step> | 'in'>]: never } & StrictValue<Step>
   : never;
+
+/** Requires the value that the step's own queue or namespace accepts. Steps of the general type are not checked. */
+type StrictValue<Step> = Step extends { readonly push: Pushable<infer In> }
+  ? WithValue<Step, In>
+  : Step extends { readonly put: Key; readonly in: Viewed<infer In, unknown> }
+    ? WithValue<Step, In>
+    : unknown;
+
+type WithValue<Step, In> = [In] extends [never]
+  ? unknown
+  : { readonly [Field in keyof Step]: Field extends 'value' ? In : unknown };
 
 /** The field names of the step type that has the key `Name`, such as `'put'`. */
 type StepFields<Name> = Name extends StepKind
-  ? keyof Extract<TxnStep, { readonly [Each in Name]: unknown }>
+  ? keyof Extract<KeyStep<Value> | PushStep, { readonly [Each in Name]: unknown }>
   : never;
 
-type StepKind = 'put' | 'delete' | 'increment' | 'get' | 'getMany' | 'scan' | 'count' | 'txn';
+type StepKind = 'put' | 'delete' | 'increment' | 'get' | 'getMany' | 'scan' | 'count' | 'txn' | 'push';
 
 /**
  * The result of a transaction. `succeeded` is true if the comparisons held and `do` was executed. `revision` is the
@@ -175,7 +203,13 @@ export type ResultsOf<Steps extends AnySteps, Out = Uint8Array> = {
   readonly [Index in keyof Steps]: ResultOf<Steps[Index], Out>;
 };
 
-type ResultOf<Step, Out> =
+type ResultOf<Step, Out> = Step extends PushStep
+  ? PushResult
+  : Step extends { readonly in: Viewed<infer In, infer Own> }
+    ? KeyResultOf<Step, [In] extends [never] ? Out : Own>
+    : KeyResultOf<Step, Out>;
+
+type KeyResultOf<Step, Out> =
   Step extends PutStep<unknown>
     ? PutResult<Out>
     : Step extends DeleteStep
@@ -204,6 +238,7 @@ export type TxnStepResult<Out = Uint8Array> =
   | PutResult<Out>
   | DeleteResult<Out>
   | IncrementResult
+  | PushResult
   | Entry<Out>
   | undefined
   | readonly (Entry<Out> | undefined)[]

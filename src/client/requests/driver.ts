@@ -11,7 +11,12 @@ import { alreadyAbortedError, queueFullError } from '../engine/state/request-err
 import type { ConnectionId } from '../engine/state/node-connection.ts';
 import type { WatchId, WatchUpdate, WatchParams } from '../engine/state/open-watch.ts';
 import type { OutgoingFrame } from '../engine/state/frame-batcher.ts';
-import { type PromiseCallbacks, type ResponseMessage, settleCallerPromise, type TimeoutKind } from '../engine/state/request.ts';
+import {
+  type PromiseCallbacks,
+  type ResponseMessage,
+  settleCallerPromise,
+  type TimeoutKind,
+} from '../engine/state/request.ts';
 import { CLEANUP_TIMEOUT_MS } from '../engine/rules/timeouts-and-limits.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { operationNameOf } from '../engine/rules/request-payload.ts';
@@ -23,6 +28,7 @@ import {
   type ClientCredentials,
   type ClientSocket,
   type TracedCall,
+  type TransactScope,
 } from './platform.ts';
 import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
 import { throwIfRefused } from './responses.ts';
@@ -123,6 +129,20 @@ export class EngineDriver {
     this.#platform.warn?.(warning);
   }
 
+  get transactScope(): TransactScope | undefined {
+    return this.#platform.transactScope;
+  }
+
+  /** Resolves at the end of the current event-loop turn. */
+  endOfTurn(): Promise<void> {
+    return new Promise((resolve) => this.#platform.endOfTurn(resolve));
+  }
+
+  /** Sends the new requests now, instead of at the end of the turn. */
+  flush(): void {
+    this.#drainEngine();
+  }
+
   status(): EngineStatus {
     return this.#engine.status();
   }
@@ -158,7 +178,13 @@ export class EngineDriver {
       return this.start(work, limits).response;
     this.#scheduleFlush();
     return new Promise<ResponseMessage>((resolve, reject) => {
-      this.#engine.submit(work, limits.timeoutMs, this.#platform.now(), { resolve, reject }, timeoutKindOf(limits));
+      this.#engine.submit(
+        work,
+        limits.timeoutMs,
+        this.#platform.now(),
+        { resolve, reject },
+        timeoutKindOf(limits),
+      );
     });
   }
 
@@ -173,11 +199,7 @@ export class EngineDriver {
     return { ...call, response: reported.then(response, response) };
   }
 
-  #begin(
-    work: RequestPayload,
-    limits: TimeoutAndSignal,
-    traced: TracedCall | null,
-  ): CancellableCall {
+  #begin(work: RequestPayload, limits: TimeoutAndSignal, traced: TracedCall | null): CancellableCall {
     const { timeoutMs, signal } = limits;
     if (signal?.aborted === true)
       return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };

@@ -25,6 +25,16 @@ export interface Platform {
   readonly warn?: (warning: QuorateError) => void;
   /** Reports SDK calls to tracing subscribers. Not available in browsers. */
   readonly trace?: CallTrace;
+  /** Not available in browsers. */
+  readonly transactScope?: TransactScope;
+}
+
+/** Follows the function of a `transact` through its asynchronous calls. */
+export interface TransactScope {
+  run<T>(body: () => T | Promise<T>): Promise<T>;
+  isInside(): boolean;
+  /** Calls `work` outside of the scope. */
+  exit<T>(work: () => T): T;
 }
 
 /** A reading of both clocks. The monotonic one stands still while the machine sleeps, and the other can be set back. */

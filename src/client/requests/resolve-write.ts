@@ -11,6 +11,8 @@ import {
   toDeleteResult,
   type DeleteResult,
   type IncrementResult,
+  toPushResult,
+  type PushResult,
   toPutResult,
   type PutResult,
   writeResponseOf,
@@ -19,7 +21,7 @@ import { WHOLE_STORE } from '../arguments/keyspace-view.ts';
 
 export type ResolvedWrite =
   /**
-   * The write was applied. For a put, delete or increment, `result` is what the call would have returned. For a
+   * The write was applied. For a put, delete, increment or push, `result` is what the call would have returned. For a
    * transaction, `result` says whether the comparisons held. For a lease grant, it has the lease id.
    */
   | {
@@ -34,6 +36,7 @@ export type ResolvedResult =
   | PutResult
   | DeleteResult
   | IncrementResult
+  | PushResult
   | { readonly succeeded: boolean }
   | { readonly lease: bigint };
 
@@ -76,6 +79,7 @@ function resultOf(response: OperationResponse): ResolvedResult | undefined {
   if (response.type === 'put') return toPutResult(response, WHOLE_STORE);
   if (response.type === 'delete') return toDeleteResult(response, WHOLE_STORE);
   if (response.type === 'increment') return toIncrementResult(response);
+  if (response.type === 'queuePush') return toPushResult(response);
   if (response.type === 'txn') return { succeeded: response.succeeded };
   return response.type === 'leaseGrant' ? withBigintJson({ lease: response.lease }) : undefined;
 }

@@ -6,6 +6,7 @@ import type { ResponseMessage, ReadResponse } from '../engine/state/request.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { withBigintJson } from '../arguments/bigint-json.ts';
 import type { KeyspaceView } from '../arguments/keyspace-view.ts';
+import { jobIdOf } from '../arguments/job-ids.ts';
 
 export interface PutResult<Out = Uint8Array> {
   /** The revision of this write. */
@@ -29,6 +30,12 @@ export interface IncrementResult {
   readonly revision: number;
   /** The milliseconds until the counter expires; undefined if it has no time to live. */
   readonly remainingMs: number | undefined;
+}
+
+export interface PushResult {
+  readonly id: string;
+  /** Whether an earlier push had the same `dedupId`. Then no job was added, and `id` is that of the earlier one. */
+  readonly isDuplicate: boolean;
 }
 
 export interface CompactResult {
@@ -132,6 +139,10 @@ export function toIncrementResult({
   remainingMs,
 }: Extract<OperationResponse, { type: 'increment' }>): IncrementResult {
   return withBigintJson({ value, revision, remainingMs });
+}
+
+export function toPushResult(response: Extract<OperationResponse, { type: 'queuePush' }>): PushResult {
+  return { id: jobIdOf(response), isDuplicate: response.isDuplicate };
 }
 
 export function toDeleteResult<Out>(

@@ -127,7 +127,11 @@ function remainingRange(range: KeyRange, key: Bytes, reverse: boolean): KeyRange
 }
 
 /** Like `remainingRange`, but jumps over the hidden range that `key` is in. Returns null if nothing remains. */
-function remainingVisibleRange({ range, hidden }: Pick<ScanPlan, 'range' | 'hidden'>, key: Bytes, reverse: boolean): KeyRange | null {
+function remainingVisibleRange(
+  { range, hidden }: Pick<ScanPlan, 'range' | 'hidden'>,
+  key: Bytes,
+  reverse: boolean,
+): KeyRange | null {
   const skipped = hidden.find((each) => isInRange(key, each));
   if (skipped === undefined) return remainingRange(range, key, reverse);
   if (reverse) return { start: range.start, end: skipped.start };

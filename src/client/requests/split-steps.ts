@@ -9,10 +9,15 @@ interface SplitStep<Step> {
   readonly otherwise: readonly [];
 }
 
-export function splitStep<Step>(parts: readonly KeyRange[], stepFor: (part: KeyRange) => Step): Step | SplitStep<Step> {
+export function splitStep<Step>(
+  parts: readonly KeyRange[],
+  stepFor: (part: KeyRange) => Step,
+): Step | SplitStep<Step> {
   const steps = parts.map(stepFor);
   const [only] = steps;
-  return only !== undefined && steps.length === 1 ? only : { type: 'txn', when: [], do: steps, otherwise: [] };
+  return only !== undefined && steps.length === 1
+    ? only
+    : { type: 'txn', when: [], do: steps, otherwise: [] };
 }
 
 export function joinDeletions({ results, revision }: TxnResponse): Extract<StepResult, { type: 'delete' }> {
@@ -32,5 +37,10 @@ export function joinScans({ results }: TxnResponse, limit = Infinity): Extract<S
   const pages = incomplete === -1 ? all : all.slice(0, incomplete + 1);
   const records = pages.flatMap((page) => page.records);
   const count = pages.reduce((sum, page) => sum + page.count, 0);
-  return { type: 'scan', records: records.slice(0, limit), count, more: incomplete !== -1 || records.length > limit };
+  return {
+    type: 'scan',
+    records: records.slice(0, limit),
+    count,
+    more: incomplete !== -1 || records.length > limit,
+  };
 }

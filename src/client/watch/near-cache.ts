@@ -1,7 +1,12 @@
 import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
-import { checkFunction, checkOptionNames, checkInteger } from '../arguments/checked-options.ts';
+import {
+  checkFunction,
+  checkOptionNames,
+  checkInteger,
+  type TimeoutAndSignal,
+} from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { WatchStatus } from '../engine/watch-tracker.ts';
 import { compareKeys } from '../arguments/keys.ts';

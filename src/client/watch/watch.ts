@@ -128,7 +128,12 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   async #startWatch(target: Key | Range, options: WatchOptions): Promise<StartedWatch> {
     const checked = checkWatchOptions(options);
     const limits = { ...this.#calls.limits(options), signal: this.#closed.signal };
-    const plan = { ...checked, range: this.#view.target(target), hidden: this.#view.hiddenIn(target), limits };
+    const plan = {
+      ...checked,
+      range: this.#view.target(target),
+      hidden: this.#view.hiddenIn(target),
+      limits,
+    };
     if (options.signal !== undefined) this.#closeOnAbort(options.signal);
     if (plan.from === 'snapshot') return await this.#beginSnapshot(plan);
     const { start } = plan.range;
@@ -178,7 +183,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
         const events = news.events
           .filter((event) => !isInAny(event.type === 'delete' ? event.key : event.record.key, plan.hidden))
           .map((event) => this.#toWatchEvent(event));
-        if (events.length > 0) return this.#queue.push({ batch: { type: 'changes', revision, events }, bytes });
+        if (events.length > 0)
+          return this.#queue.push({ batch: { type: 'changes', revision, events }, bytes });
         // The node does not take this watch for idle, and so reports no progress itself.
         this.#stream?.consumed(bytes);
         return this.#enqueue({ type: 'progress', watch: news.watch, revision }, plan);

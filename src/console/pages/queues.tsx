@@ -1,23 +1,23 @@
-/** Queues with the numbers of their jobs, and the dead jobs of one queue. */
+/** Queues with the numbers of their jobs. */
 import type { VNode } from 'preact';
-import { keyText } from '../../client/arguments/keys.ts';
-import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import { formatCount } from '../data/format.ts';
-import { Loaded, useFeedback } from '../parts/feedback.tsx';
+import { Loaded } from '../parts/feedback.tsx';
 import { useLive, useSession } from '../parts/live.ts';
 import { Pager, PrefixForm, Table } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
-import { Value } from '../parts/value.tsx';
 import { type Address, linkTo } from '../store/address.ts';
-import { firstOf } from '../store/key-listing.ts';
-import { textOf } from '../store/values.ts';
+import { QueueJobs } from './queue-jobs.tsx';
 
 const PAGE_QUEUES = 50;
-const JOBS_SHOWN = 30;
 
 export function QueuesPage({ params }: Pick<Address, 'params'>): VNode {
+  const { queue = '' } = params;
+  return queue === '' ? <QueueList params={params} /> : <QueueJobs queue={queue} params={params} />;
+}
+
+function QueueList({ params }: Pick<Address, 'params'>): VNode {
   const { db } = useSession();
-  const { prefix = '', after, queue } = params;
+  const { prefix = '', after } = params;
   const live = useLive((signal) => db.listQueues({ prefix, after, limit: PAGE_QUEUES, signal }), 'poll', [
     prefix,
     after ?? '',
@@ -38,7 +38,9 @@ export function QueuesPage({ params }: Pick<Address, 'params'>): VNode {
                 columns={{
                   Name: ({ name }) => (
                     <strong>
-                      <Name text={name} />
+                      <a href={linkTo('queues', { queue: name })}>
+                        <Name text={name} />
+                      </a>
                     </strong>
                   ),
                   Waiting: ({ waiting }) => formatCount(waiting),
@@ -48,7 +50,7 @@ export function QueuesPage({ params }: Pick<Address, 'params'>): VNode {
                     dead === 0 ? (
                       '0'
                     ) : (
-                      <a class="state bad" href={linkTo('queues', { prefix, after, queue: name })}>
+                      <a class="state bad" href={linkTo('queues', { queue: name, status: 'dead' })}>
                         {formatCount(dead)} dead ›
                       </a>
                     ),
@@ -62,79 +64,6 @@ export function QueuesPage({ params }: Pick<Address, 'params'>): VNode {
           )}
         </Loaded>
       </section>
-      {queue !== undefined && <DeadJobs name={queue} />}
     </>
-  );
-}
-
-function DeadJobs({ name }: { readonly name: string }): VNode {
-  const { db, rights } = useSession();
-  const { ask } = useFeedback();
-  const watch = { prefix: `${keyText(waitQueuePrefix('queue', name))}dead/` };
-  const live = useLive((signal) => firstOf(db.queue(name).deadJobs({ signal }), JOBS_SHOWN), { watch }, [
-    name,
-  ]);
-  const offer = (verb: 'Retry' | 'Remove', id: number, payload: Uint8Array): void =>
-    ask({
-      title: `${verb} job ${id}?`,
-      body: (
-        <>
-          <p>{verb === 'Retry' ? 'A worker will run it again.' : 'It will never run.'}</p>
-          <Value bytes={payload} />
-        </>
-      ),
-      verb,
-      isDestructive: verb === 'Remove',
-      act: async () => {
-        const queue = db.queue(name);
-        if (!(await (verb === 'Retry' ? queue.retry(id) : queue.remove(id))))
-          throw new Error('the job is no longer dead');
-        return verb === 'Retry' ? `Job ${id} waits for a worker.` : `Job ${id} was removed.`;
-      },
-    });
-  return (
-    <section>
-      <h2>
-        Dead jobs of <Name text={name} />
-      </h2>
-      <Loaded live={live}>
-        {({ items, more }) => (
-          <>
-            <Table
-              label="Dead jobs"
-              rows={items}
-              idOf={({ id }) => String(id)}
-              empty="This queue has no dead jobs."
-              columns={{
-                Job: ({ id, type }) => (
-                  <>
-                    {id} <Name text={type ?? ''} />
-                  </>
-                ),
-                Value: ({ value }) => <Name text={textOf(value) ?? '(binary)'} limit={100} />,
-                Attempts: ({ attempts }) => attempts,
-                'Last error': ({ error }) => <Name text={error} />,
-                Action: ({ id, value }) =>
-                  rights.mayWrite(watch.prefix) && (
-                    <span class="row end">
-                      <button type="button" onClick={() => offer('Retry', id, value)}>
-                        Retry
-                      </button>
-                      <button type="button" class="danger" onClick={() => offer('Remove', id, value)}>
-                        Remove
-                      </button>
-                    </span>
-                  ),
-              }}
-            />
-            {more && (
-              <p class="quiet">
-                These are the oldest {JOBS_SHOWN}. <code>quorate queue dead</code> lists all.
-              </p>
-            )}
-          </>
-        )}
-      </Loaded>
-    </section>
   );
 }

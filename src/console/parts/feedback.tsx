@@ -101,6 +101,8 @@ export interface Question {
   readonly title: ComponentChildren;
   readonly body: ComponentChildren;
   readonly verb: string;
+  /** The text of the button that does nothing, where `Cancel` could be misunderstood. */
+  readonly refusal?: string;
   readonly isDestructive?: boolean;
   /** Resolves with the sentence that reports the success. */
   readonly act: () => Promise<string>;
@@ -168,7 +170,7 @@ function Confirmation({
         <Problem error={error} />
         <div class="row end">
           <button type="button" autofocus onClick={() => dialog.current?.close()}>
-            {isRunning ? 'Close' : 'Cancel'}
+            {isRunning ? 'Close' : (question.refusal ?? 'Cancel')}
           </button>
           <button
             type="submit"

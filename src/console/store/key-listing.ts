@@ -40,7 +40,10 @@ export async function listFolder(
   let start = rangeBoundBytes(from.startsWith(prefix) ? from : prefix);
   for (let limit = PAGE_ITEMS + 1; ; ) {
     let count = 0;
-    for await (const { key } of store.scan({ start, end, includeInternal: true }, { ...options, limit, keysOnly: true })) {
+    for await (const { key } of store.scan(
+      { start, end, includeInternal: true },
+      { ...options, limit, keysOnly: true },
+    )) {
       count += 1;
       const slash = key.indexOf('/', prefix.length);
       const path = slash === -1 ? key : key.slice(0, slash + 1);

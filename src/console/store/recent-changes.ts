@@ -69,7 +69,10 @@ async function replay(
 ): Promise<readonly RecentChange[] | null> {
   let changes: readonly RecentChange[] = [];
   const writes = new Set<number>();
-  for await (const { revision, events } of db.watch({ prefix, includeInternal: true }, { from, progress: PROGRESS_MS, signal })) {
+  for await (const { revision, events } of db.watch(
+    { prefix, includeInternal: true },
+    { from, progress: PROGRESS_MS, signal },
+  )) {
     if (revision > last) break;
     if (events.length > 0 && writes.add(revision).size > REPLAYED_WRITES) return null;
     const added = events.slice(0, MAX_CHANGES).map(({ key, entry }): RecentChange => {

@@ -24,12 +24,19 @@ export const COST_US = {
   /** A list of access changes is applied, and its JSON is decoded or hashed. */
   accessChange: 10,
   accessByte: 1 / 16,
+  /** The JSON of a job's state is parsed, and written again. */
+  jobStateByte: 1 / 64,
 } as const;
 
 /** The least that a step costs, so that work without charges also uses up a budget. */
 export const MIN_STEP_US = 2;
 /** A loop over parts of unknown cost yields after this much work. */
 const FULL_STEP_US = 16;
+/**
+ * An entry pauses between two requests, or two jobs, after this much work. A full batch of small puts needs less, which
+ * matters because reads and new writes wait while an entry is partly applied.
+ */
+export const MAX_UNPAUSED_US = 8_192;
 /** What reading a record counts, in addition to its key and value. */
 const READ_RECORD_BYTES = 64;
 

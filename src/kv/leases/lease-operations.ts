@@ -13,13 +13,12 @@ import type {
   LeaseResult,
 } from '../contract/operation-and-query-types.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
-import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
+import { endKeys } from '../queues/ended-keys.ts';
+import type { QueueTables } from '../queues/stored-queue.ts';
 
 /** The part of the state that operations on leases use. */
-type LeaseTableState = StateWithTables<
-  LeaseTables & { readonly records: RecordTable; readonly leaseLimit: LeaseLimit }
->;
+type LeaseTableState = StateWithTables<LeaseTables & QueueTables & { readonly leaseLimit: LeaseLimit }>;
 type LeaseTables = { readonly leases: LeaseTable; readonly access: AccessTable };
 
 /**
@@ -123,10 +122,10 @@ function* expireLeases(
 
 /** Removes a lease and schedules the deletion of its keys, in key order and in one revision. Returns the key count. */
 function removeLease(state: LeaseTableState, { id, keys }: StoredLease): number {
-  const { records, leases } = state.tables;
+  const { leases } = state.tables;
   const { size } = keys;
   leases.remove(id);
-  if (size > 0) state.deferWork(records.removeKeys(keys.keys(ALL_KEYS, size), state.allocateRevision()));
+  if (size > 0) endKeys(state, keys.keys(ALL_KEYS, size));
   return size;
 }
 

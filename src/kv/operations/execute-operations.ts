@@ -49,15 +49,11 @@ import type { KvState } from '../state/state.ts';
 import { withSequentialSuffix } from './sequential-key.ts';
 import { performTxn } from './txn.ts';
 import type { Resumable } from '../entry/unfinished-entry.ts';
-import { COST_US } from '../cost/meter.ts';
+import { COST_US, MAX_UNPAUSED_US } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 import { responseBytes } from '../../ops/response-size.ts';
-
-/**
- * An entry pauses between two requests after this much work. A full batch of small puts needs less, which matters
- * because reads and new writes wait while an entry is partly applied.
- */
-const MAX_UNPAUSED_US = 8_192;
+import { endKeys } from '../queues/ended-keys.ts';
+import { QUEUE_HANDLERS } from './queue-operations.ts';
 
 /**
  * Executes the requests of a log entry in order, and yields between the steps of a long request. The state must not be
@@ -130,7 +126,6 @@ const HANDLERS: OperationHandlers<KvState, OpName> = {
   increment: executeIncrement,
   keyExpire: expireKeys,
   compact: executeCompact,
-  clusterTime: ({ revision, clusterTimeMs }) => ({ type: 'clusterTime', revision, timeMs: clusterTimeMs }),
   txn: (state, txn) => performTxn(state, txn, (step) => checkFenceAndWrite(state, step)),
   accessChange: executeAccessChange,
   logbookWrite: executeLogbookWrite,
@@ -138,6 +133,7 @@ const HANDLERS: OperationHandlers<KvState, OpName> = {
   ...LEASE_HANDLERS,
   ...IMPORT_HANDLERS,
   ...FENCE_HANDLERS,
+  ...QUEUE_HANDLERS,
 };
 
 function callOperationHandler<N extends OpName>(
@@ -236,7 +232,7 @@ function lifetimeOf(lease: bigint, deadlineMs: number | undefined): Lifetime {
 function expireKeys(state: KvState, { limit }: OperationOf<'keyExpire'>): HandlerResult<'keyExpire'> {
   const { records } = state.tables;
   const due = records.expiring.dueKeys(state.clusterTimeMs, limit);
-  if (due.length > 0) state.deferWork(records.removeKeys(due, state.allocateRevision()));
+  if (due.length > 0) endKeys(state, due);
   return { type: 'keyExpire', revision: state.revision, deleted: due.length };
 }
 

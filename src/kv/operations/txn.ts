@@ -3,7 +3,7 @@
  * which steps run. Then the steps run in order, and each step sees the changes of the earlier steps. If a step fails,
  * all changes are undone from history, and the store returns to its previous revision.
  */
-import { declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
+import { choosesKeys, declaredKeyAccessesOf, rangeOf } from '../../ops/touched-keys.ts';
 import { isRead } from '../../ops/index.ts';
 import type { KeyAccess } from '../../ops/spec.ts';
 import { runRead } from '../records/reads.ts';
@@ -30,8 +30,9 @@ import type { PageLimits } from '../contract/request.ts';
 import type { KvState } from '../state/state.ts';
 import { withSequentialSuffix } from './sequential-key.ts';
 import type { Resumable } from '../entry/unfinished-entry.ts';
-import { COST_US, type Meter } from '../cost/meter.ts';
+import { COST_US } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
+import type { KeyHistory } from '../history/history.ts';
 
 /**
  * Page limits for scans in a transaction. They are fixed, because a replicated result must not depend on a node's
@@ -50,22 +51,23 @@ type TxnStepOutcome = StepResult | { readonly type: 'failure'; readonly failure:
 type TxnFailure = Extract<Failure, { code: 'TXN_FAILED' }>;
 type TxnOutcome = TxnResponse | TxnFailure;
 
+const DUPLICATE_KEY: TxnStepOutcome = { type: 'failure', failure: { code: 'DUPLICATE_KEY' } };
+
 export function* performTxn(
   state: KvState,
   txn: TxnOperation,
   write: (operation: WriteOperation) => Resumable<WriteResponse | FailureResponse>,
 ): Generator<unknown, TxnResponse | FailureResponse> {
   const start = state.savepoint();
-  const changes = new DuplicateKeyDetector(state.meter, state.tables.records, start.next);
+  const changes = new DuplicateKeyDetector(state, start.next);
   const outcome = yield* runTxn(state.readView(), txn, {
     revision: () => state.revision,
     takeRest: () => state.takeDeferredWork(),
     perform: (planned) => {
       if (isRead(planned)) return runRead(state.readView(state.valueMode), planned, TXN_PAGE_LIMITS);
       const step = withSequentialSuffix(state, planned);
-      return changes.isDuplicate(step)
-        ? { type: 'failure', failure: { code: 'DUPLICATE_KEY' } }
-        : write(step);
+      if (choosesKeys(step)) return changes.checkAfter(() => write(step));
+      return changes.isDuplicate(step) ? DUPLICATE_KEY : write(step);
     },
   });
   if ('type' in outcome) return outcome;
@@ -219,13 +221,15 @@ function asStepFailure(failure: Failure): StepFailure {
  */
 class DuplicateKeyDetector {
   readonly #records: RecordTable;
+  readonly #history: KeyHistory;
   /** The number of the first history event that this transaction creates. */
   readonly #start: number;
   readonly #put: OrderedKeys;
 
-  constructor(meter: Meter, records: RecordTable, start: number) {
+  constructor({ meter, tables: { records, history } }: KvState, start: number) {
     this.#put = new OrderedKeys(meter);
     this.#records = records;
+    this.#history = history;
     this.#start = start;
   }
 
@@ -235,6 +239,20 @@ class DuplicateKeyDetector {
    */
   isDuplicate(step: WriteOperation): boolean {
     return declaredKeyAccessesOf(step).some((access) => this.#isDuplicateAccess(access));
+  }
+
+  /** Executes a step that chooses its own keys, and finds them in history. */
+  *checkAfter(write: () => Resumable<TxnStepOutcome>): Generator<unknown, TxnStepOutcome> {
+    const { events } = this.#history;
+    const first = events.next;
+    const work = write();
+    const outcome = 'next' in work ? yield* work : work;
+    for (let event = first; event < events.next; event += 1) {
+      const text = events.keyTextOf(event);
+      if (events.previous(event) >= this.#start || this.#put.has(text)) return DUPLICATE_KEY;
+      if (this.#records.find(text) !== undefined) this.#put.insert(text);
+    }
+    return outcome;
   }
 
   #isDuplicateAccess(access: KeyAccess): boolean {

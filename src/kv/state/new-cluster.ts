@@ -13,6 +13,7 @@
  *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  *   an import   that is still running is discarded, because its data is incomplete.
  */
+import { parseQueueKey } from '../../ops/queue-records.ts';
 import { invariant } from '../contract/assert.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
 import { runToCompletion } from '../entry/unfinished-entry.ts';
@@ -46,9 +47,6 @@ export interface DueCounts {
   readonly jobs: number;
 }
 
-/** The key of a delayed job has the cluster time of its start (client/coordination/queue-store.ts). */
-const DELAYED_JOB = /^~queue\/[^#]+#scheduled\/(\d{16})\/\d{16}$/u;
-
 export function resetStateForNewCluster(
   state: KvState,
   { revision, clusterId, ageMs }: NewClusterIdentity,
@@ -79,12 +77,10 @@ export function resetStateForNewCluster(
   return due;
 }
 
-/** Deletes the keys that are due, and counts the jobs that are. Workers start those. */
+/** Deletes the keys that are due, and counts the jobs that are. The first leader moves those. */
 function expireUntil({ tables: { records } }: KvState, clusterTimeMs: number, revision: Revision): DueCounts {
-  const keys = records.expiring.dueKeys(clusterTimeMs, records.expiring.size);
+  const due = records.expiring.dueKeys(clusterTimeMs, records.expiring.size);
+  const keys = due.filter((key) => parseQueueKey(key)?.folder !== 'delayed');
   for (const key of keys) records.remove(key, records.rowOf(key), revision);
-  let jobs = 0;
-  for (const key of records.eachKey({ start: '~queue/', end: '~queue0' }))
-    if (Number(DELAYED_JOB.exec(key)?.[1]) <= clusterTimeMs) jobs += 1;
-  return { keys: keys.length, jobs };
+  return { keys: keys.length, jobs: due.length - keys.length };
 }

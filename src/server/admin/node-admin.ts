@@ -7,6 +7,7 @@ import { type KvClient, LocalClient } from '../../api/local-client.ts';
 import type { AccessState } from '../../kv/access/access-state.ts';
 import type { Principal, Sender } from '../../kv/contract/principal.ts';
 import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
+import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Logbook, LogbookRecord } from '../../kv/logbook/logbook-table.ts';
@@ -39,6 +40,7 @@ import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { refusalOf } from '../status/phases.ts';
+import { queueMetrics } from '../status/queue-metrics.ts';
 
 /** The sender of a request. It has no address if a follower has passed the request on. */
 export type AdminCaller = Omit<ClientInfo, 'protocol'>;
@@ -61,6 +63,7 @@ interface AdminCore extends Pick<RunningCore, 'post' | 'meters'> {
   clientUsage(): readonly ClientUsage[];
   /** Returns null if this node does not know when the revision was created. */
   ageOf(revision: Revision): RevisionAge | null;
+  queueDepths(): QueueDepths;
 }
 
 /** What administration needs from the node. */
@@ -209,7 +212,9 @@ export class NodeAdmin {
     return this.node.events.consoleOrigins.isConsole(origin, host, isMember);
   }
 
-  metrics(): string {
+  metrics(caller: Sender): string {
+    const depths = this.node.hasState() ? this.node.core()?.queueDepths() : undefined;
+    const rules = this.node.access.state;
     const meters = this.node.core()?.meters ?? new NodeMetrics();
     const { descriptors, peers, etcd } = this.node.ports();
     return formatMetrics(
@@ -220,6 +225,7 @@ export class NodeAdmin {
         descriptors: descriptors?.stats ?? null,
         peers: peers?.traffic ?? [],
         grpc: etcd.traffic,
+        queues: depths === undefined || rules === null ? null : queueMetrics(depths, rules.rightsOf(caller)),
         lastDrillAt: this.drills.lastAt,
         lastBackupAt: this.lastBackup?.atMs ?? 0,
         archivedIndex: this.backupJobs.archivedIndex,

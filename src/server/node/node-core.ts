@@ -3,6 +3,7 @@
  * and loop, and turns results of disk operations into events.
  */
 import type { Principal } from '../../kv/contract/principal.ts';
+import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { DecisionLogger, LogWrite } from '../../raft/contract/io.ts';
 import { Raft } from '../../raft/raft.ts';
@@ -179,6 +180,10 @@ export class NodeCore implements RunningCore {
     if (period === null) return null;
     const nowMs = Math.max(this.raft.clusterTimeMs, this.machine.clusterTimeMs);
     return { minMs: nowMs - period.untilMs, maxMs: nowMs - period.fromMs };
+  }
+
+  queueDepths(): QueueDepths {
+    return this.machine.queueDepths(Math.max(this.raft.clusterTimeMs, this.machine.clusterTimeMs));
   }
 
   /** The last entry in the newest snapshot on disk; 0 without one. */

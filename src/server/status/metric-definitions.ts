@@ -113,6 +113,31 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     value: ({ status }) => tableSamples(status, ({ largest }) => largest?.count ?? 0),
   },
   {
+    name: 'quorate_queue_jobs',
+    type: 'gauge',
+    help: 'Jobs by queue and status (waiting, delayed, running, dead).',
+    value: ({ queues }) =>
+      (queues?.series ?? []).flatMap(({ queue, jobs }) =>
+        Object.entries(jobs).map(([status, value]) => ({ value, labels: { queue, status } })),
+      ),
+  },
+  {
+    name: 'quorate_queue_oldest_job_age_seconds',
+    type: 'gauge',
+    help: 'How long the oldest waiting job has waited for a worker, by queue; 0 if none waits. Delays do not count.',
+    value: ({ queues }) =>
+      (queues?.series ?? []).map(({ queue, oldestAgeMs }) => ({
+        value: oldestAgeMs / 1_000,
+        labels: { queue },
+      })),
+  },
+  {
+    name: 'quorate_queues_truncated',
+    type: 'gauge',
+    help: '1 if there are too many queues to count, so that the metrics of queues leave some out.',
+    value: ({ queues }) => (queues === null ? [] : toGaugeValue(queues.isTruncated)),
+  },
+  {
     name: 'quorate_request_seconds',
     type: 'histogram',
     help: 'Time from receiving a request to answering it, by kind (read, write).',

@@ -5,6 +5,7 @@ import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
 import type { ProcessStats } from '../runtime/metrics/process-stats.ts';
 import type { DescriptorStats } from '../maintenance/space/descriptor-monitor.ts';
 import type { NodeStatus } from '../../admin/status.ts';
+import type { QueueMetrics } from './queue-metrics.ts';
 
 export interface MetricSources {
   readonly status: NodeStatus;
@@ -13,6 +14,8 @@ export interface MetricSources {
   readonly descriptors: DescriptorStats | null;
   readonly peers: readonly PeerTraffic[];
   readonly grpc: GrpcTraffic;
+  /** Null until the node has loaded its state. */
+  readonly queues: QueueMetrics | null;
   /** When the last fault drill began, in milliseconds since 1970; 0 for never. */
   readonly lastDrillAt: number;
   /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */

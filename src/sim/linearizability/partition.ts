@@ -12,6 +12,7 @@ import type { KeySpan } from '../model/state.ts';
 import type { ClientOperation, History } from './history/history.ts';
 import { throwNotModelled } from './history/not-modelled.ts';
 import { attachedLeases, grantedBy } from './lease-ends.ts';
+import { QUEUE_ROWS } from '../model/queues.ts';
 
 export interface Partition {
   /** The sorted keys that the operations name singly. May be empty, for example for a scan of an unused range. */
@@ -68,7 +69,7 @@ function joinOverlapping(groups: UnionFind, used: readonly KeyUse[]): void {
 function spansOf(request: Operation | Query): readonly KeySpan[] {
   if (request.type === 'fenceSet') return [spanOfPrefix(request.prefix), spanOfPrefix(request.waitQueue)];
   if (request.type === 'fenceRemove') return [spanOfPrefix(request.prefix)];
-  if (request.type === 'leaseExpire' || request.type === 'clusterTime' || request.type in SESSION_ROWS)
+  if (request.type === 'leaseExpire' || request.type in QUEUE_ROWS || request.type in SESSION_ROWS)
     return throwNotModelled(request.type);
   return touchedKeysOf(request).map((touch) =>
     touch.isPrefix === true ? spanOfPrefix(touch.key) : spanOf(rangeOf(touch)),

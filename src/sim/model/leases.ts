@@ -2,8 +2,9 @@
 import type { KvRecord, LeaseOperation } from '../../kv/contract/operation-and-query-types.ts';
 import { idFromLogPosition } from './operation-model.ts';
 import type { OperationModels } from './operation-model.ts';
-import { NO_LEASE, withoutRecords } from './state.ts';
+import { NO_LEASE } from './state.ts';
 import type { ModelState } from './state.ts';
+import { withoutEndedRecords } from './queue-draft.ts';
 
 export const LEASE_ROWS: OperationModels<LeaseOperation['type']> = {
   leaseGrant: {
@@ -31,7 +32,7 @@ export const LEASE_ROWS: OperationModels<LeaseOperation['type']> = {
     step(before, { id }) {
       if (!before.leases.has(id)) return { code: 'LEASE_NOT_FOUND', lease: id };
       const state = withoutLease(before, id);
-      const deleted = before.records.size - state.records.size;
+      const deleted = recordsOfLease(before, id).length;
       return { state, response: { type: 'leaseRevoke', revision: state.revision, deleted } };
     },
     workload: [],
@@ -45,12 +46,13 @@ export const LEASE_ROWS: OperationModels<LeaseOperation['type']> = {
     step(before, { ids, term }, context) {
       let state = before;
       const expired: bigint[] = [];
+      let deleted = 0;
       for (const id of term === context.term ? ids : []) {
         if ((state.leases.get(id)?.deadlineMs ?? Infinity) > state.clusterTimeMs) continue;
+        deleted += recordsOfLease(state, id).length;
         state = withoutLease(state, id);
         expired.push(id);
       }
-      const deleted = before.records.size - state.records.size;
       return { state, response: { type: 'leaseExpire', revision: state.revision, expired, deleted } };
     },
     workload: [],
@@ -64,7 +66,7 @@ export function withLease(state: ModelState, id: bigint, ttlMs: number): ModelSt
 
 /** Removes the lease, and deletes its keys in one revision. */
 export function withoutLease(state: ModelState, id: bigint): ModelState {
-  return { ...withoutRecords(state, recordsOfLease(state, id)), leases: state.leases.without(id) };
+  return { ...withoutEndedRecords(state, recordsOfLease(state, id)), leases: state.leases.without(id) };
 }
 
 export function recordsOfLease(state: ModelState, id: bigint): readonly KvRecord[] {

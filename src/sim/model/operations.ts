@@ -40,6 +40,8 @@ import {
 } from './state.ts';
 import type { ModelState } from './state.ts';
 import { runTxn } from './txn.ts';
+import { withoutEndedRecords } from './queue-draft.ts';
+import { QUEUE_ROWS } from './queues.ts';
 
 const MODEL: OperationModels<OpName> = {
   // The rules have a check of their own, and change no key.
@@ -181,10 +183,7 @@ const MODEL: OperationModels<OpName> = {
         .filter(({ deadlineMs = Infinity }) => deadlineMs <= before.clusterTimeMs)
         .toSorted((a, b) => (a.deadlineMs ?? 0) - (b.deadlineMs ?? 0))
         .slice(0, limit);
-      const state = withoutRecords(
-        before,
-        all.filter((record) => due.includes(record)),
-      );
+      const state = withoutEndedRecords(before, due);
       return { state, response: { type: 'keyExpire', revision: state.revision, deleted: due.length } };
     },
     workload: [],
@@ -203,14 +202,7 @@ const MODEL: OperationModels<OpName> = {
     workload: [],
   },
 
-  clusterTime: {
-    step: (state) => ({
-      state,
-      response: { type: 'clusterTime', revision: state.revision, timeMs: state.clusterTimeMs },
-    }),
-    workload: [],
-  },
-
+  ...QUEUE_ROWS,
   ...LEASE_ROWS,
   ...IMPORT_ROWS,
   ...FENCE_ROWS,
@@ -220,8 +212,8 @@ const MODEL: OperationModels<OpName> = {
 /** Applies one operation, and returns the new state and the response. */
 export function step(state: ModelState, operation: Operation, context: StepContext): StepOutcome {
   const isOnLeases = operation.type in LEASE_ROWS && operation.type !== 'leaseLimitSet';
-  if (isImporting(state) && (isWrite(operation) || operation.type === 'txn' || isOnLeases))
-    return failureOutcome(state, { code: 'IMPORTING' });
+  const isOnKeys = isWrite(operation) || operation.type === 'txn' || operation.type in QUEUE_ROWS;
+  if (isImporting(state) && (isOnKeys || isOnLeases)) return failureOutcome(state, { code: 'IMPORTING' });
   const result = isWrite(operation)
     ? checkFenceAndApplyWrite(state, withSequentialKey(state, operation), context)
     : applyOperationModel(state, operation.type, operation, context);

@@ -76,6 +76,7 @@ function runStep(
     const response = run.context.oracle?.historical(step) ?? readHistorical(state, step);
     return 'code' in response ? response : { state, response };
   }
+  if (step.type === 'queuePush') return runPush(run, state, step);
   const write = withSequentialKey(state, step);
   const span = spanOf(targetOf(write));
   if (write.type === 'delete') {
@@ -87,6 +88,24 @@ function runStep(
     run.written.add(key);
   }
   return run.write(state, write, run.context);
+}
+
+/** The keys of a push are known only afterwards. */
+function runPush(
+  run: TxnRun,
+  state: ModelState,
+  push: WriteOperation,
+): StepOutcome<StepResult> | StepFailure {
+  const done = run.write(state, push, run.context);
+  if ('code' in done) return done;
+  let change = done.state.lastChange;
+  for (; change !== null && change !== state.lastChange; change = change.earlier) {
+    const { key, before, after } = change;
+    if (run.written.has(key) || (before === null && run.start.records.has(key)))
+      return { code: 'DUPLICATE_KEY' };
+    if (after !== null) run.written.add(key);
+  }
+  return done;
 }
 
 /** Returns the operation and, if it is a transaction, the steps of both branches at every depth. */

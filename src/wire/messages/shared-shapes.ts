@@ -300,6 +300,7 @@ const RESPONSE_FIELDS: { readonly [T in keyof ResponseFieldTypes]: Shape<Respons
   int64,
   ids: list(int64),
   bool,
+  values: list(bytes),
   record: nullable(kvRecord),
   records: list(kvRecord),
   results: list(stepResult),

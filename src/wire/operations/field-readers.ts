@@ -2,7 +2,8 @@
 import { MAX_TTL_MS } from '../../ops/expiry.ts';
 import { type FieldTypes, type Operation, type OpName, OPS } from '../../ops/index.ts';
 import type { Bytes, Condition } from '../../ops/records.ts';
-import type { OptionalFieldType } from '../../ops/spec.ts';
+import { isQueuePrefix, MAX_DELAY_MS, QUEUE_SUFFIX_BYTES } from '../../ops/queue-records.ts';
+import { JOB_OUTCOMES, MAX_NOTE_BYTES, type OptionalFieldType } from '../../ops/spec.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import {
   checkKeyLength,
@@ -22,6 +23,7 @@ import {
   FLAG_SEQUENTIAL,
   FLAG_TTL,
 } from './header.ts';
+import { toLatin1 } from './txn-check.ts';
 
 export const INVALID_FLAGS = 'invalid flags or conditions for this kind of operation';
 
@@ -82,6 +84,25 @@ class OperationFieldReader {
     const value = this.input.reader.bytes32();
     this.failure ??= checkValueSize(value, this.input.limits);
     return value;
+  }
+
+  note(name: string): Bytes {
+    const note = this.input.reader.key();
+    if (note.length > MAX_NOTE_BYTES) this.require(false, `${name} has more than ${MAX_NOTE_BYTES} bytes`);
+    return note;
+  }
+
+  delayMs(name: string): number {
+    const ms = this.count(name);
+    if (ms > MAX_DELAY_MS) this.require(false, `${name} must be at most 2^39`);
+    return ms;
+  }
+
+  /** Reads a byte, which is a position in `choices`. */
+  choice<T>(name: string, choices: readonly [T, ...T[]]): T {
+    const chosen = choices[this.input.reader.byte()];
+    if (chosen === undefined) this.require(false, `${name} has an unknown value`);
+    return chosen ?? choices[0];
   }
 
   count(name: string): number {
@@ -174,6 +195,20 @@ const READERS: {
   leases: listReader((from, input, ...field) => ({
     id: input.reader.int64(),
     ttlMs: ttlMs(from, input, ...field),
+  })),
+  bool: (from, _, name) => from.choice(name, [false, true]),
+  queue: (from) => {
+    const key = from.key(QUEUE_SUFFIX_BYTES);
+    from.require(isQueuePrefix(toLatin1(key)), 'a queue is ~queue/NAME#, with a name of 1 to 4096 bytes');
+    return key;
+  },
+  note: (from, _, name) => from.note(name),
+  delayMs: (from, _, name) => from.delayMs(name),
+  jobEnds: listReader((from) => ({
+    job: from.note('job'),
+    outcome: from.choice('outcome', JOB_OUTCOMES),
+    delayMs: from.delayMs('delayMs'),
+    failure: from.note('failure'),
   })),
   lease: (from, { reader }) => {
     const keeps = from.flag(FLAG_KEEP_LEASE);

@@ -2,6 +2,9 @@
  * Encodes the fields of an operation, by their types (ops/spec.ts). Numbers are big-endian.
  *
  *   key, fencedPrefix     2 bytes length, and the bytes. From 65,535 bytes on: ff ff, and a value
+ *   queue, note           like a key
+ *   bool                  1 byte: 0 or 1
+ *   jobEnds               2 bytes count. For each: a note, 1 byte position in `JOB_OUTCOMES`, a number and a note
  *   value                 4 bytes length, and the bytes
  *   valueOrKeep           a value. With flag 64 it is empty, and the stored value is kept
  *   target                a key. With flag 2 it begins a range, and the end of the range follows
@@ -17,7 +20,7 @@
  *   compares, steps       see txn-codec.ts
  */
 import { type FieldTypes, type Operation, SPECS } from '../../ops/index.ts';
-import type { OptionalFieldType } from '../../ops/spec.ts';
+import { JOB_OUTCOMES, type OptionalFieldType } from '../../ops/spec.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
 import {
   FLAG_FENCE,
@@ -89,6 +92,16 @@ const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<FieldValue<T>> } 
   leases: listWriter((to, { id, ttlMs }) => {
     to.int64(id);
     to.uint53(ttlMs);
+  }),
+  bool: (to, isSet) => to.byte(isSet ? 1 : 0),
+  queue: key,
+  note: key,
+  delayMs: count,
+  jobEnds: listWriter((to, { job, outcome, delayMs, failure }) => {
+    to.key(job);
+    to.byte(JOB_OUTCOMES.indexOf(outcome));
+    to.uint53(delayMs);
+    to.key(failure);
   }),
   lease: (to, lease = 0n) => {
     if (lease === 'keep') return FLAG_KEEP_LEASE;

@@ -107,7 +107,7 @@ test('a leader, an observer, a worker and a cache continue in the successor', SL
     ),
     observe(),
     db.queue('mails').work(({ id }) => {
-      seen.job = id;
+      seen.job = Number(id);
     }, options),
   ]);
   const recoverAndCheck = async (): Promise<void> => {

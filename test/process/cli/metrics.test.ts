@@ -2,6 +2,8 @@ import { expect, test } from 'vitest';
 
 import { METRICS } from '../../../src/server/status/metric-definitions.ts';
 import { startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { JOB_STATUSES } from '../../../src/ops/queue-records.ts';
 
 /** Returns the values of all lines by their names and labels. */
 async function scrape(client: string): Promise<ReadonlyMap<string, number>> {
@@ -55,4 +57,27 @@ test('a node reports its work to Prometheus', async () => {
   const page = await fetch(`http://${node?.client}/v1/log?after=2`, { headers: { 'quorate-request': '1' } });
   await page.arrayBuffer();
   expect((await scrape(node?.client ?? '')).get('quorate_log_archived_index')).toBe(2);
+});
+
+test('each node reports the jobs of a queue, and their age grows while nothing is written', async () => {
+  await using cluster = await startCluster();
+  const mails = (await cluster.connect()).queue('mails', { maxAttempts: 1 });
+  const pushedAt = performance.now();
+  await Promise.all([0, 0, 0, 0, 60_000].map((delayMs) => mails.push('hello', { delayMs })));
+  await (await mails.take()).fail(new Error('bounced'));
+  await mails.take({ ttlMs: 60_000 });
+  for (const { client } of cluster.nodes) {
+    const jobs = async (): Promise<unknown> => {
+      const metrics = await scrape(client);
+      return JOB_STATUSES.map((status) =>
+        metrics.get(`quorate_queue_jobs{queue="mails",status="${status}"}`),
+      );
+    };
+    await expect.poll(jobs, { timeout: 10_000 }).toEqual([2, 1, 1, 1]);
+    const seconds = await waitFor('an age of a second', async () => {
+      const age = (await scrape(client)).get('quorate_queue_oldest_job_age_seconds{queue="mails"}') ?? 0;
+      return age > 1 ? age : undefined;
+    });
+    expect(seconds).toBeLessThan((performance.now() - pushedAt) / 1_000 + 0.1);
+  }
 });

@@ -235,8 +235,8 @@ test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases
   const stuck = await db.lock('nightly', { who: 'worker-1' });
   const next = db.lock('nightly', { who: 'worker-2' });
   const mails = db.queue('mails', { maxAttempts: 1 });
-  await mails.push('{"to":"ada@example.org"}');
-  await (await mails.take()).fail(new Error('the mailbox is full'));
+  const { id } = await mails.push('{"to":"ada@example.org"}');
+  await (await mails.take()).fail(new Error('the mailbox is full', { cause: new Error('SMTP 552') }));
   const page = await open('locks', { ...PHONE, colorScheme: 'dark' });
   await reads(page, new RegExp(`worker-1${stuck.token}about .* ago.*worker-2`, 'u'));
   await look(page, 'phone-locks');
@@ -249,8 +249,13 @@ test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases
   await page.getByRole('link', { name: '1 dead' }).click();
   await reads(page, 'the mailbox is full');
   await look(page, 'phone-queues');
+  await page.getByRole('link', { name: id, exact: true }).click();
+  await reads(page, /Time.*\d:\d\d.*the mailbox is fullCause.*SMTP 552.*console\.test\.ts/su);
+  await look(page, 'phone-job');
+  await page.goBack();
+  await reads(page, 'Last error');
   await click(page, 'Retry');
-  await click(page, 'Retry', 'dialog');
+  await click(page, 'Retry job', 'dialog');
   await reads(page, 'This queue has no dead jobs');
   expect(await mails.counts()).toMatchObject({ waiting: 1, dead: 0 });
 
@@ -264,6 +269,40 @@ test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases
     await reads(page, text);
     await look(page, `phone-${text}`);
   }
+});
+
+test('a user lists waiting jobs, finds one by its id, and cancels only jobs that have not started', async () => {
+  const reports = db.queue('reports');
+  for (let number = 1; number <= 31; number += 1) await reports.push(`report ${number}.`, { type: 'pdf' });
+  const later = await reports.push('yearly report', { delayMs: 7_200_000 });
+  const page = await open('queues');
+  await page.getByRole('link', { name: 'reports' }).click();
+  await reads(page, 'report 30.');
+  await look(page, 'jobs');
+  await click(page, 'Cancel');
+  await look(page, 'cancel-job');
+  const started = await reports.take();
+  await click(page, 'Cancel job', 'dialog');
+  await reads(page, 'the job is no longer waiting', 'dialog');
+  await click(page, 'Leave it', 'dialog');
+  await started.done();
+
+  const last = await reports.push('last report');
+  await reads(page, /report 31\..*Next page/su);
+  await page.getByRole('link', { name: 'Next page' }).click();
+  await reads(page, 'last report');
+  await click(page, 'Cancel');
+  await click(page, 'Cancel job', 'dialog');
+  await reads(page, 'no further waiting jobs');
+  expect(await reports.get(last.id)).toBeUndefined();
+
+  await page.getByLabel('Id of a job').fill(later.id);
+  await click(page, 'Find');
+  await reads(page, /delayedStarts in[12] h.*yearly report/su);
+  await click(page, 'Cancel');
+  await click(page, 'Cancel job', 'dialog');
+  await reads(page, `This queue has no job ${later.id}`);
+  expect(await reports.counts()).toEqual({ waiting: 30, delayed: 0, running: 0, dead: 0 });
 });
 
 test('the page of a follower transfers the leadership, and downloads a valid backup', async () => {

@@ -22,7 +22,9 @@ export class LongRunningCalls {
   constructor(db: Database, name: string) {
     const app = db.namespace(`${name}/`);
     this.#app = app;
-    this.#start('work', () => app.queue('jobs').work((job) => this.#worked.add(Buffer.from(job.value).toString())));
+    this.#start('work', () =>
+      app.queue('jobs').work((job) => this.#worked.add(Buffer.from(job.value).toString())),
+    );
     this.#start('lead', () =>
       app.election('primary').lead(name, async ({ token }, signal) => {
         this.tokens.push(token);

@@ -48,7 +48,10 @@ test('long-running calls outlast a transfer, a switchover, restarts and an upgra
   await calls.expectToRunAfter('a rolling restart');
 
   await restartEach(cluster, (node) => node.use(next.main));
-  await waitFor('the next level', async () => (await cluster.node('n1').status()).level === '0.3' || undefined);
+  await waitFor(
+    'the next level',
+    async () => (await cluster.node('n1').status()).level === '0.3' || undefined,
+  );
   await calls.expectToRunAfter('an upgrade');
 
   for (const voters of ['a=1', 'b=1', 'a=1,b=1,c=1']) {
@@ -65,84 +68,92 @@ test('long-running calls outlast a transfer, a switchover, restarts and an upgra
   await calls.expectToRunAfter('a restart of all nodes');
 });
 
-test('long-running calls outlast the replacement of all members, and end with a restore', OPTIONS, async () => {
-  await using cluster = await startCluster();
-  const { backend } = cluster;
-  const calls = new LongRunningCalls(await cluster.connect(), 'app');
-  await calls.expectToRunAfter('the start');
+test(
+  'long-running calls outlast the replacement of all members, and end with a restore',
+  OPTIONS,
+  async () => {
+    await using cluster = await startCluster();
+    const { backend } = cluster;
+    const calls = new LongRunningCalls(await cluster.connect(), 'app');
+    await calls.expectToRunAfter('the start');
 
-  await restartEach(cluster, async (node) => {
-    await cluster.wipe(node);
-    await backend.move(node.id);
-  });
-  await calls.expectToRunAfter('new machines for all nodes');
+    await restartEach(cluster, async (node) => {
+      await cluster.wipe(node);
+      await backend.move(node.id);
+    });
+    await calls.expectToRunAfter('new machines for all nodes');
 
-  for (const [at, old] of cluster.nodes.entries()) {
-    const node = await backend.newcomer(`n${at + 4}`);
-    await operate(cluster, `member add ${node.id}`);
-    await node.start();
-    await operate(cluster, `member remove ${old.id}`);
-    await old.stop();
-    await calls.expectToRunAfter(`${node.id} in place of ${old.id}`);
-  }
-  expect(calls.tokens).toHaveLength(1);
+    for (const [at, old] of cluster.nodes.entries()) {
+      const node = await backend.newcomer(`n${at + 4}`);
+      await operate(cluster, `member add ${node.id}`);
+      await node.start();
+      await operate(cluster, `member remove ${old.id}`);
+      await old.stop();
+      await calls.expectToRunAfter(`${node.id} in place of ${old.id}`);
+    }
+    expect(calls.tokens).toHaveLength(1);
 
-  const nodes = cluster.alive;
-  const [file, restored] = [path.join(backend.folder, 'backup'), path.join(backend.folder, 'restored')];
-  const peers = nodes.map(({ id, peer }) => `${id}=${peer}`).join();
-  await operate(cluster, `snapshot save ${file}`);
-  await operate(cluster, `snapshot restore ${file} --dir ${restored} --cluster test --peers ${peers}`);
-  for (const node of nodes) {
-    await cluster.wipe(node);
-    await rename(path.join(restored, node.id), node.dataDir);
-  }
-  await Promise.all(nodes.map((node) => node.startWith(['--peers', peers])));
-  await calls.expectToEndWith('WRONG_CLUSTER');
-});
+    const nodes = cluster.alive;
+    const [file, restored] = [path.join(backend.folder, 'backup'), path.join(backend.folder, 'restored')];
+    const peers = nodes.map(({ id, peer }) => `${id}=${peer}`).join();
+    await operate(cluster, `snapshot save ${file}`);
+    await operate(cluster, `snapshot restore ${file} --dir ${restored} --cluster test --peers ${peers}`);
+    for (const node of nodes) {
+      await cluster.wipe(node);
+      await rename(path.join(restored, node.id), node.dataDir);
+    }
+    await Promise.all(nodes.map((node) => node.startWith(['--peers', peers])));
+    await calls.expectToEndWith('WRONG_CLUSTER');
+  },
+);
 
-test('long-running calls outlast changes of rules and credentials, until their own are withdrawn', OPTIONS, async () => {
-  await using cluster = await startCluster({ tls: true });
-  const certs = path.join(cluster.backend.folder, 'certs');
-  const run = (line: string, input = ''): Promise<string> => operate(cluster, line, input);
-  await run(`certs --dir ${certs} --clients app,bot,web`);
-  const accessToken = await run('access token add bot');
-  await run('access password web', 'secret');
-  // A token or password counts before the certificate.
-  const start = async (name: string, login = {}): Promise<LongRunningCalls> =>
-    new LongRunningCalls(await cluster.connect({ tls: path.join(certs, name), ...login }), name);
-  const app = await start('app');
-  const bot = await start('bot', { accessToken });
-  const web = await start('web', { user: 'web', password: 'secret' });
-  const expectAllToRunAfter = (step: string): Promise<unknown> =>
-    Promise.all([app, bot, web].map((calls) => calls.expectToRunAfter(step)));
-  await expectAllToRunAfter('the start');
+test(
+  'long-running calls outlast changes of rules and credentials, until their own are withdrawn',
+  OPTIONS,
+  async () => {
+    await using cluster = await startCluster({ tls: true });
+    const certs = path.join(cluster.backend.folder, 'certs');
+    const run = (line: string, input = ''): Promise<string> => operate(cluster, line, input);
+    await run(`certs --dir ${certs} --clients app,bot,web`);
+    const accessToken = await run('access token add bot');
+    await run('access password web', 'secret');
+    // A token or password counts before the certificate.
+    const start = async (name: string, login = {}): Promise<LongRunningCalls> =>
+      new LongRunningCalls(await cluster.connect({ tls: path.join(certs, name), ...login }), name);
+    const app = await start('app');
+    const bot = await start('bot', { accessToken });
+    const web = await start('web', { user: 'web', password: 'secret' });
+    const expectAllToRunAfter = (step: string): Promise<unknown> =>
+      Promise.all([app, bot, web].map((calls) => calls.expectToRunAfter(step)));
+    await expectAllToRunAfter('the start');
 
-  const rules = 'user app use app/*\nuser bot use bot/*\nuser web use web/*\nuser client all\n';
-  await run('access apply -', rules);
-  await expectAllToRunAfter('the first rules');
+    const rules = 'user app use app/*\nuser bot use bot/*\nuser web use web/*\nuser client all\n';
+    await run('access apply -', rules);
+    await expectAllToRunAfter('the first rules');
 
-  const serials = await run(`certs --dir ${certs} --serials app`);
-  await run(`certs --dir ${certs} --renew`);
-  await expectAllToRunAfter('a renewal of all certificates');
-  await run(`access revoke ${serials}`);
-  await expectAllToRunAfter('the revocation of the old certificate');
+    const serials = await run(`certs --dir ${certs} --serials app`);
+    await run(`certs --dir ${certs} --renew`);
+    await expectAllToRunAfter('a renewal of all certificates');
+    await run(`access revoke ${serials}`);
+    await expectAllToRunAfter('the revocation of the old certificate');
 
-  await run('access password web', 'secret');
-  await run('access token add bot');
-  await expectAllToRunAfter('a new hash of the password, and another token');
+    await run('access password web', 'secret');
+    await run('access token add bot');
+    await expectAllToRunAfter('a new hash of the password, and another token');
 
-  await replaceAuthority(cluster, ['app', 'bot', 'web', 'client']);
-  await expectAllToRunAfter('a new CA');
-  expect([app, bot, web].map(({ tokens }) => tokens.length)).toEqual([1, 1, 1]);
+    await replaceAuthority(cluster, ['app', 'bot', 'web', 'client']);
+    await expectAllToRunAfter('a new CA');
+    expect([app, bot, web].map(({ tokens }) => tokens.length)).toEqual([1, 1, 1]);
 
-  await cluster.node('n1').stop();
-  await run('access apply -', rules.replace('user app use app/*\n', ''));
-  await run('access token revoke bot');
-  await run('access password web', 'another');
-  await app.expectToEndWith('PERMISSION_DENIED');
-  await bot.expectToEndWith('UNAUTHENTICATED');
-  await web.expectToEndWith('UNAUTHENTICATED');
-});
+    await cluster.node('n1').stop();
+    await run('access apply -', rules.replace('user app use app/*\n', ''));
+    await run('access token revoke bot');
+    await run('access password web', 'another');
+    await app.expectToEndWith('PERMISSION_DENIED');
+    await bot.expectToEndWith('UNAUTHENTICATED');
+    await web.expectToEndWith('UNAUTHENTICATED');
+  },
+);
 
 /** All trust both CAs, then all get new certificates, and then all trust only the new CA. */
 async function replaceAuthority(cluster: Cluster, clients: readonly string[]): Promise<void> {

@@ -6,6 +6,7 @@ import { CLIENT } from './client.mjs';
 import { HISTORIES } from './histories.mjs';
 import { KV } from './kv.mjs';
 import { PLACEMENT } from './placement.mjs';
+import { QUEUES } from './queues.mjs';
 import { RAFT } from './raft.mjs';
 import { RECOVERY } from './recovery.mjs';
 import { SERVER } from './server.mjs';
@@ -17,6 +18,7 @@ export const BUGS = [
   ...HISTORIES,
   ...KV,
   ...PLACEMENT,
+  ...QUEUES,
   ...RAFT,
   ...RECOVERY,
   ...SERVER,

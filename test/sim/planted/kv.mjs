@@ -173,15 +173,11 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-operations.ts',
     find: 'return currentTokenOf(state, keyToLatin1(waitQueue)) === token;',
     replace: 'return (currentTokenOf(state, keyToLatin1(waitQueue)) ?? 0) >= token;',
-    finder: {
-      simulator: { minutes: 0.2, load: 'light', extras: 'never' },
-      invariant: 'a replaced token is refused',
-    },
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-fence-needs-no-token',
-    effect:
-      'Only writes with a token are checked, so any client can write under a fenced prefix.',
+    effect: 'Only writes with a token are checked, so any client can write under a fenced prefix.',
     file: 'src/kv/fences/fence-operations.ts',
     find: 'if (fence === undefined && state.tables.fences.size === 0) return null;',
     replace: 'if (fence === undefined) return null;',
@@ -204,11 +200,11 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
   },
   {
     name: 'kv-fenced-put-only-checked',
-    effect:
-      'A put with a valid token is acknowledged without being applied.',
+    effect: 'A put with a valid token is acknowledged without being applied.',
     file: 'src/kv/operations/execute-operations.ts',
     find: 'if (fenceFailure !== null) return failureResponse(state, fenceFailure);',
-    replace: "if (fenceFailure !== null) return failureResponse(state, fenceFailure); if (operation.type === 'put' && operation.fence !== undefined) return { type: 'put', revision: state.revision, previous: null };",
+    replace:
+      "if (fenceFailure !== null) return failureResponse(state, fenceFailure); if (operation.type === 'put' && operation.fence !== undefined) return { type: 'put', revision: state.revision, previous: null };",
     finder: {
       simulator: { minutes: 0.2, load: 'light', extras: 'never' },
       invariant: 'no update under a lock is lost',
@@ -216,8 +212,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
   },
   {
     name: 'kv-sequential-key-without-lease',
-    effect:
-      'A sequential key is not attached to its lease, so a holder that dies keeps the lock for ever.',
+    effect: 'A sequential key is not attached to its lease, so a holder that dies keeps the lock for ever.',
     file: 'src/kv/operations/sequential-key.ts',
     find: 'conditions: ABSENT };',
     replace: 'conditions: ABSENT, lease: undefined };',
@@ -267,7 +262,10 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/fences/fence-operations.ts',
     find: "return { type: 'fenceVerify', holds: current === query.token, current };",
     replace: "return { type: 'fenceVerify', holds: current !== null && current >= query.token, current };",
-    finder: { test: 'test/unit/kv/fences.test.ts' },
+    finder: {
+      simulator: { minutes: 0.2, load: 'light', extras: 'never' },
+      invariant: 'a replaced token is refused',
+    },
   },
   {
     name: 'kv-fences-end-with-restore',
@@ -315,10 +313,10 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'When a lease ends, each of its keys is deleted at a separate revision, so reads and watches see a part of them.',
     file: 'src/kv/leases/lease-operations.ts',
-    find: 'if (size > 0) state.deferWork(records.removeKeys(keys.keys(ALL_KEYS, size), state.allocateRevision()));',
+    find: 'if (size > 0) endKeys(state, keys.keys(ALL_KEYS, size));',
     replace: `for (const text of keys.keys(ALL_KEYS, size)) {
     state.startNewRevision();
-    Array.from(records.removeKeys(new Set([text]), state.allocateRevision()));
+    Array.from(state.tables.records.removeKeys(new Set([text]), state.allocateRevision()));
   }`,
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },

@@ -17,6 +17,7 @@ import type {
 import { type FieldTypes, isWrite, SPECS } from '../../../src/ops/index.ts';
 import type { OpSpec } from '../../../src/ops/spec.ts';
 import { bytes, count, int64, key } from './values.ts';
+import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
 
 const condition: Arbitrary<Condition> = fc.oneof(
   fc.constant<Condition>({ type: 'absent' }),
@@ -69,6 +70,8 @@ function txnOf<Step>(step: Arbitrary<Step>): Arbitrary<Txn<Step>> {
 export const ids = fc.array(int64, { maxLength: 4 });
 const ttlMs = fc.integer({ min: 100, max: 2 ** 40 });
 const keyTtlMs = fc.integer({ min: 1, max: 2 ** 40 });
+const delayMs = fc.integer({ min: 0, max: 2 ** 39 });
+const note = fc.uint8Array({ maxLength: 8 });
 const orOmitted = <T>(value: Arbitrary<T>): Arbitrary<T | undefined> =>
   fc.oneof(fc.constant(undefined), value);
 
@@ -90,6 +93,14 @@ const FIELDS: { readonly [T in keyof FieldTypes]: Arbitrary<FieldTypes[T] | unde
   secret: orOmitted(fc.bigInt({ min: 1n, max: 2n ** 63n - 1n })),
   ids,
   renewedIds: ids,
+  bool: fc.boolean(),
+  queue: fc.constantFrom('a', 'b/é').map((name) => new TextEncoder().encode(`~queue/${name}#`)),
+  note,
+  delayMs,
+  jobEnds: fc.array(
+    fc.record({ job: note, outcome: fc.constantFrom(...JOB_OUTCOMES), delayMs, failure: note }),
+    { maxLength: 2 },
+  ),
   keys: fc.array(key, { maxLength: 3 }),
   records: fc.array(
     fc.record({ key, value: bytes, createRevision: count, modRevision: count, version: count, lease: int64 }),

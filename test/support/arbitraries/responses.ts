@@ -84,6 +84,13 @@ const writeResponse: Arbitrary<WriteResponse> = fc.oneof(
   }),
   fc.record({ type: fc.constant('increment' as const), revision: count, value: int64 }),
   fc.record({ type: fc.constant('increment' as const), revision: count, value: int64, remainingMs: count }),
+  fc.record({
+    type: fc.constant('queuePush' as const),
+    revision: count,
+    pushRevision: count,
+    ordinal: count,
+    isDuplicate: fc.boolean(),
+  }),
 );
 
 function txnResponseOf(step: Arbitrary<StepResult>): Arbitrary<TxnResponse> {
@@ -127,7 +134,17 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
     ),
     revision: count,
   }),
-  fc.record({ type: fc.constant('clusterTime' as const), revision: count, timeMs: count }),
+  fc.record({
+    type: fc.constant('queueTake' as const),
+    revision: count,
+    token: count,
+    items: fc.array(kvRecord, { maxLength: 2 }),
+    states: fc.array(bytes, { maxLength: 2 }),
+    refused: fc.array(count, { maxLength: 2 }),
+    isIdle: fc.boolean(),
+    isBlocked: fc.boolean(),
+  }),
+  fc.record({ type: fc.constant('queueRetry' as const), revision: count, wasDead: fc.boolean() }),
   fc.record({ type: fc.constant('importAbort' as const), revision: count, wasRunning: fc.boolean() }),
   fc.record({ type: fc.constant('logbookWrite' as const), revision: count, isStored: fc.boolean() }),
   fc.record({ type: fc.constant('fenceRemove' as const), revision: count, removed: fc.boolean() }),

@@ -90,7 +90,10 @@ export class Follower implements WatchHistory {
   #begin(db: Database, from: number): ReturnType<Database['watch']> {
     this.notifications.push({ type: 'from', revision: from });
     const { filter, previous } = this;
-    return db.watch({ prefix: this.#prefix, includeInternal: true }, { from, filter, previous, progress: PROGRESS_MS });
+    return db.watch(
+      { prefix: this.#prefix, includeInternal: true },
+      { from, filter, previous, progress: PROGRESS_MS },
+    );
   }
 
   async #follow(db: Database): Promise<void> {

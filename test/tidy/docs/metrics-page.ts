@@ -1,9 +1,11 @@
 import { ETCD_METRICS, OWN_METRICS } from '../../../src/server/status/metric-definitions.ts';
 import { markdownTable } from './markdown-table.ts';
+import { MAX_COUNTED_QUEUES, OLDEST_JOB_CANDIDATES } from '../../../src/kv/queues/queue-depths.ts';
+import { MAX_NAMED_QUEUES, MAX_QUEUE_LABEL_LENGTH } from '../../../src/server/status/queue-metrics.ts';
 
 /** Generates docs/reference/metrics.md. Its text is here, and its table comes from the code. */
 export function metricsPage(): string {
-  return [ABOUT, tableOf(OWN_METRICS), ABOUT_ETCD, tableOf(ETCD_METRICS)].join('\n');
+  return [ABOUT, tableOf(OWN_METRICS), ABOUT_QUEUES, ABOUT_ETCD, tableOf(ETCD_METRICS)].join('\n');
 }
 
 function tableOf(metrics: typeof OWN_METRICS): string {
@@ -19,6 +21,18 @@ Every node provides metrics on its client port with \`GET /metrics\`, in the Pro
 with TLS answer only over HTTPS, to a client with a certificate, an access token or a password.
 
 Counters begin at 0 when a node starts, and when it continues from a fetched snapshot.
+`;
+
+const ABOUT_QUEUES = `## Queues
+
+Every node reports the queues in its own state, so use \`max by (queue, status)\` over the nodes, and not their sum. A queue without
+jobs and workers may have no series. Ages are in cluster time, and the oldest job is sought among the next ${OLDEST_JOB_CANDIDATES}.
+
+The right \`observe\` does not reveal the names of queues. A queue has its name in the label \`queue\` only if the caller may read its
+prefix: \`read "~queue/mails#"\` reveals the name \`mails\` and none of its jobs, and \`read ~queue/*\` all names and jobs.
+
+The first ${MAX_NAMED_QUEUES} such queues whose names have at most ${MAX_QUEUE_LABEL_LENGTH} printable characters get series of their own. All others share the series with \`queue=""\`,
+which have the sum of their jobs and their highest age. A node counts at most ${MAX_COUNTED_QUEUES.toLocaleString('en')} queues, in the order of their names.
 `;
 
 const ABOUT_ETCD = `## With etcd's names

@@ -92,8 +92,17 @@ test('a lock is listed and freed, and a dead job is listed and retried', async (
   expect(await quorate('locks')).toEqual({ code: 0, out: '', err: '' });
   const queue = db.queue('mails', { maxAttempts: 1 });
   const { id } = await queue.push('hello');
-  await (await queue.take()).fail(new Error('bounced'));
-  expect((await quorate('queue dead mails')).out).toBe(`${id}\t-\t1\tbounced\thello\n`);
+  await (await queue.take()).fail(new Error('bounced', { cause: 'SMTP 550' }));
+  const failedAt = (await queue.get(id))?.failedAt?.toISOString();
+  expect((await quorate('queue dead mails')).out).toBe(
+    `${id}\t-\t1\t${failedAt}\tbounced\tSMTP 550\thello\n`,
+  );
+  expect(JSON.parse((await quorate('queue dead mails --output json')).out)).toMatchObject({
+    failedAt,
+    cause: 'SMTP 550',
+    stack: expect.stringContaining('command-line.test.ts'),
+  });
+  expect((await quorate('queue remove mails all')).code).toBe(2);
   expect((await quorate('queue retry mails --all')).out).toBe('1\n');
   expect((await quorate('queue list')).out).toBe('mails\t1\t0\t0\t0\n');
   expect((await quorate(`queue remove mails ${id}`)).code).toBe(3);

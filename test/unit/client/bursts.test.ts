@@ -88,7 +88,9 @@ test('a burst fails one timeout after its last response, although later local re
 async function behindBurst(call: (db: Db) => Promise<unknown>, timeoutMs?: number): Promise<void> {
   await using store = await StoreNode.start();
   let now = 0;
-  await using db = await connectWithPlatform({ ...nodePlatform, now: () => now }, store.node.url, { timeoutMs });
+  await using db = await connectWithPlatform({ ...nodePlatform, now: () => now }, store.node.url, {
+    timeoutMs,
+  });
   const length = 8 * LIMITS.maxInFlight;
   store.responsesRead = (response) => {
     now += 8_000 / length;
@@ -114,6 +116,8 @@ test('calls that make several requests wait behind a burst too', async () => {
 });
 
 test('the timeout of a call, and that of connect, hold behind a burst', async () => {
-  await expect(behindBurst((db) => db.get('a', { timeoutMs: 5_000 }))).rejects.toMatchObject({ code: 'TIMEOUT' });
+  await expect(behindBurst((db) => db.get('a', { timeoutMs: 5_000 }))).rejects.toMatchObject({
+    code: 'TIMEOUT',
+  });
   await expect(behindBurst((db) => db.get('a'), 5_000)).rejects.toMatchObject({ code: 'TIMEOUT' });
 });

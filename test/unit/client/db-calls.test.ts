@@ -130,7 +130,7 @@ test('status returns the last known state of the cluster without a request', asy
 /** Calls a method as a program without types does. */
 function untyped(
   db: Db,
-  method: Exclude<keyof Db, 'leases' | 'fences' | 'sessions'>,
+  method: Exclude<keyof Db, 'leases' | 'fences' | 'sessions' | symbol>,
   ...args: readonly unknown[]
 ): unknown {
   return Reflect.apply(Reflect.get(db, method), db, args);
@@ -206,11 +206,23 @@ const MISTAKES: readonly (readonly [string, string, (db: Db) => unknown])[] = [
   ['a signal in place of options', 'INVALID_ARGUMENT', (db) => untyped(db, 'get', 'a', AbortSignal.abort())],
   ['a date in place of options', 'INVALID_ARGUMENT', (db) => untyped(db, 'put', 'a', 'x', new Date(0))],
   ['options of an election', 'INVALID_ARGUMENT', async (db) => untyped(db, 'election', 'a', { ttlMs: 500 })],
-  ['options of a semaphore', 'INVALID_ARGUMENT', async (db) => untyped(db, 'semaphore', 'a', 1, { ttlMs: 500 })],
+  [
+    'options of a semaphore',
+    'INVALID_ARGUMENT',
+    async (db) => untyped(db, 'semaphore', 'a', 1, { ttlMs: 500 }),
+  ],
   ['options of a namespace', 'INVALID_ARGUMENT', async (db) => untyped(db, 'namespace', 'a', { ttlMs: 500 })],
   ['a listener of a watch', 'INVALID_ARGUMENT', async (db) => untyped(db, 'watch', 'a', () => {})],
-  ['a compare of a key with an end', 'INVALID_ARGUMENT', (db) => untyped(db, 'txn', { when: [{ key: 'a', end: 'b', version: 0 }], do: [] })],
-  ['a condition of a deletion in transact', 'INVALID_ARGUMENT', (db) => db.transact((tx) => Reflect.apply(tx.delete.bind(tx), tx, ['a', { ifRevision: 2 }]))],
+  [
+    'a compare of a key with an end',
+    'INVALID_ARGUMENT',
+    (db) => untyped(db, 'txn', { when: [{ key: 'a', end: 'b', version: 0 }], do: [] }),
+  ],
+  [
+    'a condition of a deletion in transact',
+    'INVALID_ARGUMENT',
+    (db) => db.transact((tx) => Reflect.apply(tx.delete.bind(tx), tx, ['a', { ifRevision: 2 }])),
+  ],
   ['a limit of nothing', 'INVALID_ARGUMENT', (db) => firstOf(db.scan({ prefix: '' }, { limit: 0 }))],
 ];
 

@@ -269,7 +269,9 @@ test('the client limits the unanswered bytes on a connection, more strictly unti
 
 test('a full request queue refuses a request at once with OVERLOADED and retryAfterMs', () => {
   const bench = new EngineBench();
-  const ids = Array.from({ length: MAX_LARGE_WRITES + 1 }, () => bench.engine.submit(LARGE_WRITE, 5_000, bench.now));
+  const ids = Array.from({ length: MAX_LARGE_WRITES + 1 }, () =>
+    bench.engine.submit(LARGE_WRITE, 5_000, bench.now),
+  );
   bench.drain();
   expect(bench.settled.size).toBe(1);
   const last = ids.at(-1) ?? 0;
@@ -288,7 +290,8 @@ test('a request that exceeds the limit of the node is refused without sending it
 test('a full request queue still accepts deletions and renewals, and sends the renewals first', () => {
   const bench = new EngineBench();
   const first = bench.engine.submit(WRITE, 5_000, bench.now);
-  for (let count = 0; count <= MAX_LARGE_WRITES; count += 1) bench.engine.submit(LARGE_WRITE, 5_000, bench.now);
+  for (let count = 0; count <= MAX_LARGE_WRITES; count += 1)
+    bench.engine.submit(LARGE_WRITE, 5_000, bench.now);
   const free = bench.engine.submit(DELETE, 5_000, bench.now);
   const renew = bench.engine.submit(RENEWAL, 5_000, bench.now);
   bench.drain();
@@ -320,7 +323,8 @@ test('a renewal is sent at once while large writes are waiting for their respons
 
 test('a request queue that is too full even for deletions still accepts a renewal', () => {
   const bench = new EngineBench();
-  for (let count = 0; count < MAX_LARGE_WRITES; count += 1) bench.engine.submit(LARGE_WRITE, 5_000, bench.now);
+  for (let count = 0; count < MAX_LARGE_WRITES; count += 1)
+    bench.engine.submit(LARGE_WRITE, 5_000, bench.now);
   for (let count = 0; count < 2 ** 16; count += 1) bench.engine.submit(DELETE, 5_000, bench.now);
   const [rejected, renewal] = [DELETE, RENEWAL].map((work) => bench.engine.submit(work, 5_000, bench.now));
   bench.drain();

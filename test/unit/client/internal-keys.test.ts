@@ -5,7 +5,9 @@ import { StoreNode } from './store-node.ts';
 
 const ALL = { prefix: '' };
 const OWN = ['a', '~', '~home', '~lock', '~lock0', '~z', 'é'];
-const INTERNAL = ['election', 'lock', 'queue', 'semaphore'].flatMap((kind) => [1, 2, 3].map((at) => `~${kind}/x#${at}`));
+const INTERNAL = ['election', 'lock', 'queue', 'semaphore'].flatMap((kind) =>
+  [1, 2, 3].map((at) => `~${kind}/x#${at}`),
+);
 const EVERY = [...OWN, ...INTERNAL].toSorted();
 
 async function withKeys(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
@@ -36,8 +38,13 @@ test.each<[Range, readonly string[]]>([
     expect(await keysOf(await db.cache(range))).toEqual(keys);
     expect(await db.count(range)).toBe(keys.length);
     expect(await db.count(range, { atRevision: store.revision })).toBe(keys.length);
-    const [count, last] = (await db.txn({ do: [{ count: range }, { scan: range, reverse: true, limit: 2 }] })).results;
-    expect([count, await keysOf(last.entries), last.more]).toEqual([keys.length, keys.toReversed().slice(0, 2), true]);
+    const [count, last] = (await db.txn({ do: [{ count: range }, { scan: range, reverse: true, limit: 2 }] }))
+      .results;
+    expect([count, await keysOf(last.entries), last.more]).toEqual([
+      keys.length,
+      keys.toReversed().slice(0, 2),
+      true,
+    ]);
     const next = store.revision + 1;
     const { deleted, revision, previous } = await db.delete(range, { returnPrevious: true });
     expect([deleted, revision, await keysOf(previous)]).toEqual([keys.length, next, keys]);

@@ -67,6 +67,17 @@ test('a copy of an entry has its value, unless only keys were read', async () =>
   expect(keys.map((entry) => 'value' in copyOf(entry))).toEqual([false, false]);
 });
 
+test('a copy of a job has its payload, and a job with a bad payload can be logged', async () => {
+  await using store = await StoreNode.start();
+  await using db = await connect(store.node.url);
+  const queue = db.withCodec(json()).queue('jobs');
+  await queue.push(1);
+  const { id } = await db.queue('jobs').push('not JSON');
+  await using job = await queue.take();
+  expect(copyOf(job)).toMatchObject({ value: 1 });
+  expect(JSON.stringify(await queue.get(id))).toContain('not JSON');
+});
+
 test('a cache keeps the last good value of a key, and reports each bad one', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);

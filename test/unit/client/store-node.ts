@@ -65,7 +65,10 @@ export class StoreNode implements AsyncDisposable {
         store.asked.push(query);
         const rejection = checkQuery(query, DEFAULT_LIMITS);
         if (rejection !== null) return to.say(failed(id, rejection.code));
-        const result = store.#machine.query(query, { maxPageRecords: store.maxPageRecords, maxPageBytes: 1_000 });
+        const result = store.#machine.query(query, {
+          maxPageRecords: store.maxPageRecords,
+          maxPageBytes: 1_000,
+        });
         const facts = { term: 1, revision: store.revision, level: readLevelName(level), ageMs: 0 };
         store.responsesRead(() => to.say({ type: 'readResponse', id, ...facts, result }));
       },

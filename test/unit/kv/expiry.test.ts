@@ -40,7 +40,7 @@ function copyOf(machine: StateMachine): Store {
 }
 
 function jobAt(startMs: number): string {
-  return `~queue/q#scheduled/${String(startMs).padStart(16, '0')}/${'1'.repeat(16)}`;
+  return `~queue/q#delayed/${String(startMs).padStart(16, '0')}-00000`;
 }
 
 describe('a key with a time to live', () => {
@@ -142,7 +142,7 @@ describe('a key with a time to live', () => {
       id: 7n,
       ttlMs: 1_000,
     });
-    store.runAt(1_000, expiring(jobAt(6_000), 1e9), expiring(jobAt(6_001), 1e9));
+    store.runAt(1_000, expiring(jobAt(6_000), 5_000), expiring(jobAt(6_001), 5_001));
     expect(store.machine.beginNewCluster({ revision: 100, clusterId: 'ab', ageMs: 5_000 })).toEqual({
       keys: 1,
       jobs: 1,

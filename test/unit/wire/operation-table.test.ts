@@ -15,6 +15,6 @@ describe('the table of operations', () => {
 
   it('has the key of each write as its first field, where the SDK reads it to keep writes in order', () => {
     const writes = Object.values(SPECS).filter((spec) => 'touches' in spec);
-    for (const { request } of writes) expect(['key', 'target']).toContain(Object.values(request)[0]);
+    for (const { request } of writes) expect(['key', 'target', 'queue']).toContain(Object.values(request)[0]);
   });
 });

@@ -105,7 +105,26 @@ export const OPERATIONS: OneOfEach<Operation> = {
   importAbort: { type: 'importAbort' },
   keyExpire: { type: 'keyExpire', limit: 8_192 },
   leaseLimitSet: { type: 'leaseLimitSet', maxLeases: 400_000 },
-  clusterTime: { type: 'clusterTime' },
+  queuePush: {
+    type: 'queuePush',
+    key: text.encode('~queue/a#'),
+    value: text.encode('v'),
+    settings: text.encode('{}'),
+    delayMs: 5,
+    dedupId: text.encode('d'),
+    dedupMs: 6,
+  },
+  queueTake: {
+    type: 'queueTake',
+    key: text.encode('~queue/a#'),
+    lease: 7n,
+    number: 2,
+    worker: text.encode('{}'),
+    ends: [{ job: text.encode('j'), outcome: 'givenBack', delayMs: 5, failure: text.encode('f') }],
+    maxJobs: 4,
+    mayRunAlone: true,
+  },
+  queueRetry: { type: 'queueRetry', key: text.encode('~queue/a#'), job: text.encode('j') },
   resolve: { type: 'resolve', session: 2n ** 40n, sequence: 2 ** 33 },
 };
 

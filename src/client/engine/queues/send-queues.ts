@@ -12,7 +12,12 @@ import { QueueWaitEstimator } from './queue-wait-estimator.ts';
 import type { PendingRequest, TimeoutKind } from '../state/request.ts';
 import type { RetryBudget } from '../rules/retry-policy.ts';
 import { needsSequenceNumber } from '../sessions/session-writes.ts';
-import { type Millis, MAX_WAITING_BYTES, maxQueueWaitMs, WAITING_OVERHEAD_BYTES } from '../rules/timeouts-and-limits.ts';
+import {
+  type Millis,
+  MAX_WAITING_BYTES,
+  maxQueueWaitMs,
+  WAITING_OVERHEAD_BYTES,
+} from '../rules/timeouts-and-limits.ts';
 import { isKeepAliveRequest, needsLeader, type RequestPayload } from '../rules/request-payload.ts';
 import { REVISION_READ } from '../state/rollback-detector.ts';
 

@@ -22,7 +22,6 @@ import type { LeaderView } from '../../runtime/core/leader-view.ts';
 import type { LoopPorts } from '../../runtime/core/loop-types.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import { AT_ONCE, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
-import { stepsBesideJobMoves } from './job-moves.ts';
 
 /**
  * How often the decision to refuse writes or transfer leadership is reviewed while a node is short of space. It matches
@@ -224,11 +223,11 @@ export class ShortageTracker {
 /**
  * Whether the operation may increase the amount of stored data: it writes a key, in any branch. A write that keeps
  * the size of a record, such as an increment, counts only if its key is missing. Operations on leases, sessions and
- * fenced prefixes do not count, because these are small and have their own limits. Nor do the moves of jobs (job-moves.ts).
+ * fenced prefixes do not count, because these are small and have their own limits. Nor do the moves of jobs (ops/queues.ts).
  */
 export function mayGrowStore(operation: Operation | TxnStep, exists: (key: Bytes) => boolean): boolean {
   if (operation.type === 'importBatch') return operation.records.length > 0;
-  return stepsBesideJobMoves(operation)
-    .flatMap(touchedKeysOf)
-    .some((touch) => touch.does === 'write' && !(touch.keepsSize && exists(touch.key)));
+  return touchedKeysOf(operation).some(
+    (touch) => touch.does === 'write' && !(touch.keepsSize && exists(touch.key)),
+  );
 }

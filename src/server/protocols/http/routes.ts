@@ -36,7 +36,11 @@ const RAW_HANDLERS: Readonly<Record<RawRouteName, (exchange: HttpExchange) => vo
   put: serveKey,
   increment: serveKey,
   delete: serveKey,
-  metrics: ({ response, admin }) => sendText(response, 200, admin.metrics(), CONTENT_TYPE),
+  metrics: async ({ response, admin, caller }) => {
+    // Counting the jobs of many queues takes milliseconds.
+    await admin.node.waitForLongStep(caller.principal);
+    sendText(response, 200, admin.metrics(caller), CONTENT_TYPE);
+  },
   access: sendAccess,
   snapshot: serveBackup,
   log: serveLog,

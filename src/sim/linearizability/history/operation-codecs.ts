@@ -44,6 +44,7 @@ import {
 } from './json-shape.ts';
 import type { JsonFields, JsonShape } from './json-shape.ts';
 import { throwNotModelled } from './not-modelled.ts';
+import { JOB_OUTCOMES, type JobEnd } from '../../../ops/spec.ts';
 
 export const unstated: JsonShape<number> = withDefault(number, UNSTATED);
 const optionalFlag = withDefault(flag, false);
@@ -160,6 +161,13 @@ const REQUEST_FIELDS: {
   records: list(stored),
   leases: list(record<FieldTypes['leases'][number]>({ id: bigint, ttlMs: number })),
   renewedIds: list(bigint),
+  bool: flag,
+  queue: bytes,
+  note: bytes,
+  delayMs: number,
+  jobEnds: list(
+    record<JobEnd>({ job: bytes, outcome: oneOf(...JOB_OUTCOMES), delayMs: number, failure: bytes }),
+  ),
   ttlMs: unstated,
   keyTtlMs: optional(number),
   keyTtlMsOrKeep: optional<number | 'keep'>({
@@ -193,7 +201,7 @@ function codecsForFields<T extends string>(
 
 /** Returns the cases that can be part of a transaction: the writes, and transactions. */
 function txnStepCodecs(cases: CodecsByOperation): CodecsByOperation {
-  const names = Object.entries(SPECS).filter(([, spec]) => spec.permission === 'keys');
+  const names = Object.entries(SPECS).filter(([name, spec]) => 'touches' in spec || name === 'txn');
   return Object.fromEntries(names.map(([name]) => [name, cases[name] ?? {}]));
 }
 
@@ -267,6 +275,7 @@ const RESPONSE_FIELDS: {
   int64: bigint,
   ids: list(bigint),
   bool: flag,
+  values: list(bytes),
   record: optionalRecord,
   records: withDefault(list(stored), []),
   results: list(stepResult),

@@ -1,30 +1,51 @@
 /** The invariants of a queue, judged by what its producer and its workers see. Times are the simulator's true time. */
+import type { Job } from '../../../client/coordination/queue-job.ts';
+import { ABANDONED_ERROR } from '../../../ops/queue-records.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 
 export const MAX_ATTEMPTS = 3;
 export const BACKOFF_MS = 150;
 
-/** What the invariants need to know of a job that a worker holds. */
-export interface Attempt {
-  readonly attempt: number;
-  readonly lost: AbortSignal;
-}
+const COUNTED = 'every attempt at a job is counted';
+const ONE_HOLDER = 'a job has one holder at a time';
+const ENDS_ONCE = 'a job ends once';
+const CANCELLED = 'a cancelled job does not run';
+/** The invariant that says which jobs may exist, by the way in which a job was pushed. */
+const EXISTENCE = {
+  alone: 'a queue has only the jobs that were pushed',
+  repeated: 'a repeated push adds no job',
+  transaction: 'a job exists exactly if its transaction committed',
+} as const;
+
+export type JobOrigin = keyof typeof EXISTENCE;
+type Attempt = Pick<Job, 'id' | 'attempt' | 'lastError' | 'lost'>;
+
+/** How a worker tries to end an attempt. `stored` is a fenced transaction that stores a result and deletes the job. */
+export type AttemptEnd =
+  | { readonly how: 'handled' | 'stored' | 'failed' | 'failedForGood' }
+  | { readonly how: 'givenBack'; readonly delayMs: number };
 
 /** What the store has of a job when the queue has become empty. */
 export interface JobEnd {
-  /** How often a worker has finished the job with a fenced transaction that stores a result. */
+  /** Whether the other write of the transaction that pushed the job is there. */
+  readonly hasReceipt: boolean;
+  /** How often a worker has stored a result. */
   readonly results: number;
   /** The attempts of a dead job; undefined if it is not dead. */
   readonly deadAfter: number | undefined;
 }
 
 interface TrackedJob {
-  isAcknowledged: boolean;
+  readonly origin: JobOrigin;
+  /** What the producer was told. */
+  push: 'unknown' | 'acknowledged' | 'refused';
+  cancel: 'none' | 'unknown' | 'acknowledged';
+  id: string | undefined;
   earliestMs: number;
-  attempts: number;
+  /** The newest attempt that has begun, and its end. */
+  last: { readonly held: Attempt; end?: AttemptEnd['how'] } | undefined;
   /** Whether a worker has tried to finish the job without storing a result. */
   wasHandled: boolean;
-  readonly holders: Set<Attempt>;
 }
 
 export class QueueInvariants {
@@ -44,67 +65,109 @@ export class QueueInvariants {
     this.counts.set(situation, (this.counts.get(situation) ?? 0) + 1);
   }
 
-  onPush(name: string, delayMs: number): void {
+  onPush(name: string, origin: JobOrigin, delayMs: number): void {
     const earliestMs = this.#now() + delayMs;
     this.#jobs.set(name, {
-      isAcknowledged: false,
+      origin,
+      push: 'unknown',
+      cancel: 'none',
+      id: undefined,
       earliestMs,
-      attempts: 0,
+      last: undefined,
       wasHandled: false,
-      holders: new Set(),
     });
   }
 
-  onAcknowledged(name: string): void {
-    this.#job(name).isAcknowledged = true;
+  onPushOutcome(name: string, outcome: TrackedJob['push']): void {
+    this.#job(name).push = outcome;
+  }
+
+  /** Called whenever a program learns the id of a job. */
+  onId(name: string, id: string): void {
+    const job = this.#job(name);
+    job.id ??= id;
+    if (job.id !== id) this.violated(EXISTENCE[job.origin], `${name} has the ids ${job.id} and ${id}`);
+  }
+
+  onCancel(name: string, outcome: TrackedJob['cancel']): void {
+    const job = this.#job(name);
+    job.cancel = outcome;
+    if (outcome === 'acknowledged' && isHeld(job)) this.violated(CANCELLED, `${name} is running`);
   }
 
   onStart(name: string, held: Attempt): void {
+    this.onId(name, held.id);
     const job = this.#job(name);
     const what = `attempt ${held.attempt} at ${name}`;
+    if (job.cancel === 'acknowledged') this.violated(CANCELLED, `${what} began`);
+    if (held.lost.aborted) this.violated(ONE_HOLDER, `${what} began after its claim was lost`);
+    if (isHeld(job)) this.violated(ONE_HOLDER, `${what} began before the last holder was told`);
+    // Only the end of a lease can use up an attempt that no handler has seen, or overrule the end that one asked for.
+    const wasAbandoned = held.lastError === ABANDONED_ERROR;
+    const expected = (job.last?.held.attempt ?? 0) + (job.last?.end === 'givenBack' ? 0 : 1);
+    if (held.attempt < expected || held.attempt > Math.min(MAX_ATTEMPTS, wasAbandoned ? Infinity : expected))
+      this.violated(COUNTED, `${what} began instead of attempt ${expected} of ${MAX_ATTEMPTS}`);
+    if (!wasAbandoned && (job.last?.end === 'handled' || job.last?.end === 'failedForGood'))
+      this.violated(ENDS_ONCE, `${what} began after the end ${job.last.end}`);
     if (this.#now() < job.earliestMs)
-      this.#violated('a job never starts early', `${what} began ${job.earliestMs - this.#now()} ms early`);
-    if ([...job.holders].some(({ lost }) => !lost.aborted))
-      this.#violated('a job has one holder at a time', `${what} began before the last holder was told`);
-    if (held.attempt <= job.attempts || held.attempt > MAX_ATTEMPTS)
-      this.#violated('every attempt at a job is counted', `${what} followed attempt ${job.attempts}`);
-    if (job.holders.size > 0) this.count('jobs taken over from a lost worker');
-    job.attempts = held.attempt;
-    job.holders.add(held);
+      this.violated('a job never starts early', `${what} began ${job.earliestMs - this.#now()} ms early`);
+    if (wasAbandoned) this.count('jobs taken over from a lost worker');
+    job.last = { held };
     job.earliestMs = this.#now() + backoffMs(held);
   }
 
-  /** Called just before the worker ends the attempt. */
-  onEnd(name: string, held: Attempt, how: 'handled' | 'stored' | 'failed'): void {
+  /** Called just before the worker ends the attempt. The cluster may accept that even if `lost` has aborted. */
+  onEnd(name: string, held: Attempt, end: AttemptEnd): void {
     const job = this.#job(name);
-    job.holders.delete(held);
-    job.wasHandled ||= how === 'handled';
-    if (!held.lost.aborted) job.earliestMs = this.#now() + backoffMs(held);
+    if (job.last?.held !== held) return;
+    const isLost = held.lost.aborted;
+    job.wasHandled ||= end.how === 'handled';
+    // `work` fails the attempt of a handler that returns after it has seen the loss.
+    job.last.end = isLost && end.how === 'handled' ? 'failed' : end.how;
+    if (!isLost) job.earliestMs = this.#now() + backoffMs(held);
+    if (end.how !== 'givenBack') return;
+    job.earliestMs = Math.min(job.earliestMs, this.#now() + end.delayMs);
+    this.count('jobs given back');
   }
 
-  checkEnd(name: string, { results, deadAfter }: JobEnd): void {
-    const { isAcknowledged, wasHandled } = this.#job(name);
-    const ends = results + (deadAfter === undefined ? 0 : 1);
+  checkEnd(name: string, { hasReceipt, results, deadAfter }: JobEnd): void {
+    const { origin, push, cancel, last, wasHandled } = this.#job(name);
+    const isDead = deadAfter !== undefined;
+    const hasExisted = last !== undefined || isDead || cancel !== 'none';
+    const facts = `${name}: its push is ${push}, and it has ${hasExisted ? '' : 'not '}appeared in the queue`;
+    if (hasExisted && push === 'refused') this.violated(EXISTENCE[origin], facts);
+    if (origin === 'transaction') {
+      if (hasExisted !== hasReceipt || (push === 'acknowledged' && !hasReceipt))
+        this.violated(
+          EXISTENCE.transaction,
+          `${facts}; the other write is ${hasReceipt ? 'there' : 'missing'}`,
+        );
+      this.count(hasReceipt ? 'jobs of committed transactions' : 'pushes of failed transactions');
+    }
+    if (!hasExisted && push !== 'acknowledged') return;
+    const ends = results + Number(isDead) + Number(cancel === 'acknowledged');
     if (ends > 1)
-      this.#violated('a job ends once', `${name} has ${results} results, and dead is ${deadAfter}`);
-    if (ends === 0 && isAcknowledged && !wasHandled)
-      this.#violated('each job is finished or dead', `${name} is lost`);
-    if (deadAfter !== undefined && deadAfter !== MAX_ATTEMPTS)
-      this.#violated('every attempt at a job is counted', `${name} is dead after ${deadAfter} attempts`);
-    this.count(deadAfter === undefined ? 'finished jobs' : 'dead jobs');
+      this.violated(ENDS_ONCE, `${name} has ${results} results; dead: ${isDead}; cancel: ${cancel}`);
+    if (ends === 0 && !wasHandled && cancel === 'none')
+      this.violated('each job is finished, cancelled or dead', `${name} is lost`);
+    if (isDead && last?.end === 'failedForGood' && deadAfter === last.held.attempt)
+      this.count('jobs failed for good');
+    else if (isDead && deadAfter !== MAX_ATTEMPTS)
+      this.violated(COUNTED, `${name} is dead after ${deadAfter} attempts`);
+    this.count(isDead ? 'dead jobs' : cancel === 'acknowledged' ? 'cancelled jobs' : 'finished jobs');
   }
 
-  checkNothingLeft(keys: number): void {
-    if (keys > 0) this.#violated('an empty queue leaves no keys', `${keys} are left`);
+  violated(invariant: string, detail: string): never {
+    throw new InvariantViolation(invariant, null, this.#now(), detail);
   }
 
   #job(name: string): TrackedJob {
-    return this.#jobs.get(name) ?? this.#violated('a queue has only the jobs that were pushed', name);
+    return this.#jobs.get(name) ?? this.violated(EXISTENCE.alone, `it has "${name}"`);
   }
+}
 
-  #violated(invariant: string, detail: string): never {
-    throw new InvariantViolation(invariant, null, this.#now(), detail);
-  }
+function isHeld({ last }: TrackedJob): boolean {
+  return last !== undefined && last.end === undefined && !last.held.lost.aborted;
 }
 
 function backoffMs({ attempt }: Attempt): number {

@@ -1,13 +1,12 @@
 /**
- * One run with the SDK's queue. Some jobs are delayed, some throw, and some kill their worker. Meanwhile workers die and
- * stall, nodes crash, sleep, are cut off and lose their directory, and the cluster is restored from a backup.
+ * One run with the SDK's queue. Some jobs are delayed, some throw, and some kill their worker. Meanwhile workers die, stop
+ * and stall, nodes crash, sleep, are cut off and lose their directory, and the cluster is restored from a backup.
  */
 import type { Job } from '../../../client/coordination/queue-job.ts';
 import { Db } from '../../../client/db.ts';
 import type { EngineDriver } from '../../../client/requests/driver.ts';
 import { STATE_LIMITS } from '../../../kv/cost/limits.ts';
 import type { Entry } from '../../../raft/index.ts';
-import { QuorateError } from '../../../wire/errors.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { ScenarioPlan } from '../../node/scenario.ts';
@@ -15,32 +14,37 @@ import { BackupRestorer } from '../faults/backup-restorer.ts';
 import { NOT_HEAVY } from '../plan/heavy-load.ts';
 import { OperatedRun } from '../../workload/operated-run.ts';
 import { simulatedDriver } from '../../workload/recording/simulated-client.ts';
-import { BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
+import { IdleWorkers } from './idle-workers.ts';
+import { DEDUP_MS, Producer, QUEUE, RECEIPTS } from './producer.ts';
+import { type AttemptEnd, BACKOFF_MS, MAX_ATTEMPTS, QueueInvariants } from './queue-invariants.ts';
 import { WorkerMachine } from './worker-machine.ts';
 
-const QUEUE = 'jobs';
 const RETRY = { maxAttempts: MAX_ATTEMPTS, backoffMs: BACKOFF_MS };
-const TYPES = ['plain', 'plain', 'stores', 'stores', 'stores', 'flaky', 'flaky', 'throws', 'kills'] as const;
 const WORKERS = 3;
 const FAULTS = 6;
+const NODE_FAULTS = ['crash', 'cut', 'sleep'] as const;
 const TTL_MS = 800;
 const CALL_MS = 3_000;
+/** How long the run waits for something that must happen once the faults have ended. */
+const PATIENCE_MS = DEDUP_MS + 18_000;
 
 interface Program {
   readonly machine: WorkerMachine;
   readonly driver: EngineDriver;
   readonly db: Db;
+  readonly stop: AbortController;
+  readonly kill: () => void;
 }
 
 export class QueueRun extends OperatedRun {
   readonly #invariants = new QueueInvariants(() => this.kernel.now());
   readonly #jobDraws = this.random.stream('jobs');
   readonly #workers = new Set<Program>();
+  readonly #programs: Program[] = [];
   /** The committed log of the first cluster. */
   readonly #log: Entry[] = [];
   #isRestored = false;
   #hasFaults = true;
-  #programs = 0;
 
   constructor(plan: ScenarioPlan) {
     super(plan, 'queue');
@@ -61,6 +65,15 @@ export class QueueRun extends OperatedRun {
     await Promise.all([this.#injectFaults(), this.#produce()]);
     await this.settle();
     await this.#checkEnds(this.#startProgram().db);
+    await new IdleWorkers({
+      invariants: this.#invariants,
+      draws: this.#jobDraws,
+      startProgram: () => this.#startProgram(),
+      injectFault: () => this.injectFault(this.draws.pick(NODE_FAULTS)),
+      pause: (ms) => this.operator.pause(ms),
+      eventually: (invariant, missing) => this.#eventually(invariant, missing),
+      fail: this.kernel.fail,
+    }).check();
   }
 
   async #injectFaults(): Promise<void> {
@@ -68,13 +81,11 @@ export class QueueRun extends OperatedRun {
     for (let fault = 0; fault < FAULTS; fault += 1) {
       await this.operator.pause(this.draws.pick([200, 500, 1_500]));
       const worker = this.draws.pick([...this.#workers]);
-      if (this.draws.chance(30)) this.#replace(worker);
+      if (this.draws.chance(45))
+        this.#replace(worker, this.draws.pick(['killed', 'killed', 'stopped'] as const));
       else worker.machine.stall(this.draws.between(100, 3 * TTL_MS));
       if (fault === restoredAt) await this.#restore();
-      else
-        await this.injectFault(
-          fault === emptiedAt ? 'empty' : this.draws.pick(['crash', 'cut', 'sleep'] as const),
-        );
+      else await this.injectFault(fault === emptiedAt ? 'empty' : this.draws.pick(NODE_FAULTS));
     }
     this.#hasFaults = false;
   }
@@ -107,41 +118,39 @@ export class QueueRun extends OperatedRun {
   }
 
   async #produce(): Promise<void> {
-    const draws = this.#jobDraws;
-    let [queue, isRestored] = [this.#startProgram().db.queue(QUEUE), false];
-    let number = 0;
+    const producer = new Producer(this.#invariants, this.#jobDraws);
+    let [{ db }, isRestored] = [this.#startProgram(), false];
     while (this.#hasFaults) {
-      number += 1;
-      if (isRestored !== this.#isRestored) [queue, isRestored] = [this.#startProgram().db.queue(QUEUE), true];
-      const [name, delayMs] = [`job ${number}`, draws.pick([0, 0, 0, 1, 40, 700, 4_000])];
-      this.#invariants.onPush(name, delayMs);
-      try {
-        await queue.push(name, { type: draws.pick(TYPES), delayMs });
-        this.#invariants.onAcknowledged(name);
-      } catch (error) {
-        if (!QuorateError.is(error)) throw error;
-      }
-      await this.operator.pause(draws.pick([0, 0, 20, 400]));
+      if (isRestored !== this.#isRestored) [{ db }, isRestored] = [this.#startProgram(), true];
+      await producer.step(db);
+      await this.operator.pause(this.#jobDraws.pick([0, 0, 20, 400]));
     }
   }
 
   #startProgram(): Program {
-    this.#programs += 1;
-    const host = `w${this.#programs}`;
+    const host = `w${this.#programs.length + 1}`;
     const [machine, draws] = [new WorkerMachine(host, this.kernel), this.random.stream(host)];
     const seeds = this.nodes.map(({ settings }) => formatEndpoint(settings.clientListen));
     const reach = { seeds, discover: true, sessions: draws.chance(70), sessionTtlMs: 60_000 };
     const driver = simulatedDriver(machine, this, draws, reach);
-    return { machine, driver, db: new Db(driver, CALL_MS, host) };
+    const kill = (): void => {
+      this.note(() => `${host} dies`);
+      machine.kill();
+      this.network.closeConnectionsOf(machine);
+    };
+    const program = { machine, driver, db: new Db(driver, CALL_MS, host), stop: new AbortController(), kill };
+    this.#programs.push(program);
+    return program;
   }
 
   #startWorker(): void {
     const worker = this.#startProgram();
     this.#workers.add(worker);
     const queue = worker.db.queue(QUEUE, RETRY);
+    const options = { ttlMs: TTL_MS, signal: worker.stop.signal };
     const loop = async (): Promise<void> => {
       for (;;) {
-        await using job = await queue.take({ ttlMs: TTL_MS });
+        await using job = await queue.take(options);
         const handled = this.#handle(worker, job).then(() => job.done());
         await Promise.allSettled([handled]);
       }
@@ -150,16 +159,14 @@ export class QueueRun extends OperatedRun {
     const working =
       concurrency === 0
         ? loop()
-        : queue.work((job) => this.#handle(worker, job), { concurrency, ttlMs: TTL_MS });
+        : queue.work((job) => this.#handle(worker, job), { ...options, concurrency });
     // Only a worker that was replaced may stop.
     working.catch((error: unknown) => this.#workers.has(worker) && this.kernel.fail(error));
   }
 
-  /** Kills a worker, and starts another one. */
-  #replace(worker: Program): void {
-    this.note(() => `${worker.machine.host} dies`);
-    worker.machine.kill();
-    this.network.closeConnectionsOf(worker.machine);
+  #replace(worker: Program, how: 'killed' | 'stopped'): void {
+    if (how === 'killed') worker.kill();
+    else worker.machine.run(() => worker.stop.abort());
     if (this.#workers.delete(worker)) this.#startWorker();
   }
 
@@ -175,15 +182,46 @@ export class QueueRun extends OperatedRun {
     }
     await new Promise<void>((resolve) => worker.driver.schedule(draws.pick([1, 20, 300]), resolve));
     if (job.type === 'kills') {
-      this.#replace(worker);
+      this.#replace(worker, 'killed');
       return await new Promise(() => {});
     }
-    const fails = job.type === 'throws' || (job.type === 'flaky' && draws.chance(50));
-    this.#invariants.onEnd(name, job, fails ? 'failed' : job.type === 'stores' ? 'stored' : 'handled');
-    if (fails) throw new Error(`${name} failed`);
-    if (job.type !== 'stores') return;
-    const result = { increment: `results/${name}`, fence: job };
-    await worker.db.txn({ do: [result, { delete: job.entry.key, fence: job }] });
+    const end = this.#drawEnd(job);
+    this.#invariants.onEnd(name, job, end);
+    switch (end.how) {
+      case 'handled':
+        return;
+      case 'failed':
+        throw new Error(`${name} failed`);
+      case 'failedForGood':
+        return await job.fail(`${name} is invalid`, { retry: false });
+      case 'givenBack':
+        return await job.giveBack({ delayMs: end.delayMs });
+      case 'stored':
+        return await this.#storeResult(worker.db, name, job);
+    }
+  }
+
+  #drawEnd({ type }: Job): AttemptEnd {
+    const draws = this.#jobDraws;
+    if (type === 'stores') return { how: 'stored' };
+    if (type === 'invalid') return { how: 'failedForGood' };
+    if (type === 'yields' && draws.chance(65)) return { how: 'givenBack', delayMs: draws.pick([0, 100]) };
+    return { how: type === 'throws' || (type === 'flaky' && draws.chance(50)) ? 'failed' : 'handled' };
+  }
+
+  /** Pushes a further job, stores a result and finishes the job, all in one transaction. */
+  async #storeResult(db: Db, name: string, job: Job): Promise<void> {
+    const next = `${name}, continued with token ${job.token}`;
+    this.#invariants.onPush(next, 'transaction', 0);
+    await db.txn({
+      do: [
+        { push: db.queue(QUEUE), value: next, fence: job },
+        { put: RECEIPTS + next, value: '' },
+        { increment: `results/${name}`, fence: job },
+        { delete: job.entry.key, fence: job },
+      ],
+    });
+    this.#invariants.onPushOutcome(next, 'acknowledged');
   }
 
   async #checkEnds(db: Db): Promise<void> {
@@ -199,13 +237,32 @@ export class QueueRun extends OperatedRun {
     );
     const dead = new Map<string, number>();
     for await (const { id, entry, attempts } of queue.deadJobs(patient)) {
+      this.#invariants.onId(entry.text(), id);
       dead.set(entry.text(), attempts);
       await queue.remove(id, patient);
     }
     for (const name of this.#invariants.names) {
-      const results = Number((await db.get(`results/${name}`, patient))?.text() ?? 0);
-      this.#invariants.checkEnd(name, { results, deadAfter: dead.get(name) });
+      const [receipt, stored] = await db.getMany([RECEIPTS + name, `results/${name}`], patient);
+      const results = Number(stored?.text() ?? 0);
+      this.#invariants.checkEnd(name, {
+        hasReceipt: receipt !== undefined,
+        results,
+        deadAfter: dead.get(name),
+      });
     }
-    this.#invariants.checkNothingLeft(await db.count({ prefix: '~queue/' }, patient));
+    this.#workers.clear();
+    for (const program of this.#programs) this.#replace(program, 'stopped');
+    await this.#eventually('an empty queue leaves no keys', async () => {
+      const keys = await db.count({ prefix: '~queue/' }, patient);
+      return keys === 0 ? null : `${keys} are left`;
+    });
+  }
+
+  async #eventually(invariant: string, missing: () => Promise<string | null>): Promise<void> {
+    const deadlineMs = this.kernel.now() + PATIENCE_MS;
+    for (let detail = await missing(); detail !== null; detail = await missing()) {
+      if (this.kernel.now() > deadlineMs) this.#invariants.violated(invariant, detail);
+      await this.operator.pause(250);
+    }
   }
 }

@@ -20,7 +20,7 @@ import { encodeOperation } from '../../../../src/wire/operations/operation-codec
 import { isReadOnly } from '../../../../src/wire/operations/txn-check.ts';
 import { FEATURE_LEVELS } from '../../../../src/wire/versions.ts';
 import { bytes, SCAN } from '../../../unit/kv/store.ts';
-import { EARLY_REVISION, ID, LARGEST_VALUE, type LargeStore, RANGE, times } from './stores.ts';
+import { EARLY_REVISION, ID, LARGEST_VALUE, type LargeStore, QUEUE, RANGE, times } from './stores.ts';
 
 const HIGHEST = Number.MAX_SAFE_INTEGER;
 const SMALL = bytes('1');
@@ -51,6 +51,11 @@ const FIELDS: {
   secret: () => [undefined],
   ids: () => [[ID]],
   renewedIds: () => [times(1_024, () => ID)],
+  bool: () => [true],
+  queue: () => [QUEUE],
+  note: () => [SMALL, bytes('')],
+  delayMs: () => [0],
+  jobEnds: () => [[]],
   fencedPrefix: () => [bytes('f/')],
   keys: (key) => [[], [key]],
   records: (key) =>

@@ -23,6 +23,7 @@ export const USER = 'user:app';
 /** The id of the lease, and of the import. */
 export const ID = 7n;
 export const RANGE = between('k/', 'k0');
+export const QUEUE = bytes('~queue/q#');
 /** At this revision only the first and the last key of the range exist. */
 export const EARLY_REVISION = 3;
 /** It leaves room for the rest of a request. */

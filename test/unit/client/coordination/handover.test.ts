@@ -73,17 +73,20 @@ test('a release reaches three waiting programs, however many there are', async (
   for (const waiter of waiters) await (await waiter).release();
 });
 
-test.each([1, 3, 6])('a program does not pass the holder when the %i before it leave at once', async (count) => {
-  await using store = await StoreNode.start();
-  await using db = await connect(store.node.url);
-  const holder = await lock(db);
-  const lease = await db.lease(HOLD);
-  for (let each = 0; each < count; each += 1) await db.put('~lock/a#', '', { sequential: true, lease });
-  const verified = lock(db).then((held) => db.verify(held));
-  await standing(db, '~', count + 2);
-  await lease.revoke();
-  // After two round trips, the program has acted on the deletions.
-  for (const _ of [1, 2]) expect((await db.verify(holder)).holds).toBe(true);
-  await holder.release();
-  expect((await verified).holds).toBe(true);
-});
+test.each([1, 3, 6])(
+  'a program does not pass the holder when the %i before it leave at once',
+  async (count) => {
+    await using store = await StoreNode.start();
+    await using db = await connect(store.node.url);
+    const holder = await lock(db);
+    const lease = await db.lease(HOLD);
+    for (let each = 0; each < count; each += 1) await db.put('~lock/a#', '', { sequential: true, lease });
+    const verified = lock(db).then((held) => db.verify(held));
+    await standing(db, '~', count + 2);
+    await lease.revoke();
+    // After two round trips, the program has acted on the deletions.
+    for (const _ of [1, 2]) expect((await db.verify(holder)).holds).toBe(true);
+    await holder.release();
+    expect((await verified).holds).toBe(true);
+  },
+);

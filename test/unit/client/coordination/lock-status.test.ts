@@ -64,7 +64,7 @@ test('semaphores and queue jobs record who holds them, and a client without a de
 
     await db.queue('mails').push('a mail');
     await db.queue('mails').take({ who: 'worker 7' });
-    expect(await texts(db, '~queue/mails#taken/')).toEqual(['worker 7']);
+    expect(await texts(db, '~queue/mails#worker/')).toEqual([expect.stringContaining('"who":"worker 7"')]);
 
     await using page = await connectWithPlatform(nodePlatform, store.node.url, {});
     await page.lock('jobs');

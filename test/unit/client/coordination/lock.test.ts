@@ -147,6 +147,19 @@ test('a lock request that is repeated after a lost response joins the queue only
   });
 });
 
+test('a waiting client whose lease was revoked returns the lock only with a token that is valid', async () => {
+  await withStore(async (db, store) => {
+    const held = await db.lock('jobs');
+    const waits = db.lock('jobs');
+    const [, sequentialKey = ''] = await standing(db, WAIT_QUEUE, 2);
+    // The client does not renew its lease for a long time, but it is notified at once that its key is gone.
+    store.apply({ type: 'leaseRevoke', id: (await db.get(sequentialKey))?.lease ?? 0n });
+    await held.release();
+    await using lock = await waits;
+    expect(await db.verify(lock)).toEqual({ holds: true, current: lock.token });
+  });
+});
+
 test('a client that loses its lease while it waits joins the queue again at the end', async () => {
   ignoreStalls();
   await withStore(async (db, store) => {
@@ -162,19 +175,6 @@ test('a client that loses its lease while it waits joins the queue again at the 
     const next = await patient;
     await next.release();
     expect((await unlucky).token).toBeGreaterThan(next.token);
-  });
-});
-
-test('a waiting client whose lease was revoked returns the lock only with a token that is valid', async () => {
-  await withStore(async (db, store) => {
-    const held = await db.lock('jobs');
-    const waits = db.lock('jobs');
-    const [, sequentialKey = ''] = await standing(db, WAIT_QUEUE, 2);
-    // The client does not renew its lease for a long time, but it is notified at once that its key is gone.
-    store.apply({ type: 'leaseRevoke', id: (await db.get(sequentialKey))?.lease ?? 0n });
-    await held.release();
-    await using lock = await waits;
-    expect(await db.verify(lock)).toEqual({ holds: true, current: lock.token });
   });
 });
 

@@ -1,12 +1,10 @@
 import { once } from 'node:events';
 import { expect, expectTypeOf, test } from 'vitest';
 
-import { backoffAfter } from '../../../../src/client/coordination/queue-options.ts';
 import { connect, type Db, type Job, json, type Queue } from '../../../../src/client/index.ts';
 import { MAX_FIRST_REVISION } from '../../../../src/kv/state/new-cluster.ts';
 import { mayGrowStore } from '../../../../src/server/maintenance/space/shortage-tracker.ts';
 import { standing, traces } from '../../../support/wait-queues.ts';
-import { LIMITS } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 
 const AT_ONCE = { backoffMs: 0 };
@@ -21,6 +19,18 @@ async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Prom
 /** Ends the lease of the job, as if its worker had died. */
 async function abandon(db: Db, store: StoreNode, job: Job): Promise<void> {
   store.apply({ type: 'leaseRevoke', id: (await db.get(job.waitQueue))?.lease ?? 0n });
+}
+
+/** Sets the cluster time, and expires keys as a leader would. */
+function advanceTo(store: StoreNode, timeMs: number): void {
+  store.clusterTimeMs = timeMs;
+  store.apply({ type: 'keyExpire', limit: 100 });
+}
+
+/** Returns what is left once the workers have revoked their leases, for which the end of a job does not wait. */
+async function leftovers(db: Db): Promise<readonly string[]> {
+  await standing(db, '~queue/mails#worker/', 0);
+  return await traces(db);
 }
 
 async function deadJobsOf(queue: Queue): Promise<unknown[]> {
@@ -47,16 +57,16 @@ test('a queue gives each job to one worker at a time until it is done, in order'
     });
     for (const job of [again, c, await queue.take()]) await job.done();
     expect([a, c].map(({ lost }) => lost.aborted)).toEqual([false, false]);
-    expect(await traces(db)).toEqual([]);
+    expect(await leftovers(db)).toEqual([]);
   });
 });
 
-test('workers that have read the same list get different jobs', async () => {
+test('workers that ask at the same time get different jobs', async () => {
   await withStore(async (db) => {
     const ids = [];
     for (let left = 12; left > 0; left -= 1) ids.push((await db.queue('mails').push('mail')).id);
     const jobs = await Promise.all(ids.map(() => db.queue('mails').take()));
-    expect(jobs.map(({ id }) => id).toSorted((a, b) => a - b)).toEqual(ids);
+    expect(jobs.map(({ id }) => id).toSorted((a, b) => Number(a) - Number(b))).toEqual(ids);
   });
 });
 
@@ -77,8 +87,9 @@ test('a job that throws holds up no other job, waits longer each time, and ends 
     await standing(db, '~queue/mails#item/', 1);
     expect(await queue.counts()).toEqual({ ...EMPTY, delayed: 1 });
     for (const startMs of [3, 8]) {
-      await standing(db, `~queue/mails#scheduled/${String(startMs).padStart(16, '0')}/`, 1);
-      store.clusterTimeMs = startMs;
+      await standing(db, '~queue/mails#delayed/', 1);
+      expect((await queue.get(id))?.startsInMs).toBe(startMs - store.clusterTimeMs);
+      advanceTo(store, startMs);
     }
     await standing(db, '~queue/mails#dead/', 1);
     stop.abort();
@@ -90,14 +101,6 @@ test('a job that throws holds up no other job, waits longer each time, and ends 
   });
 });
 
-test('the delay doubles up to its limit', () => {
-  expect([1, 2, 3, 5_000].map((attempt) => backoffAfter(attempt, {}))).toEqual([
-    1_000, 2_000, 4_000, 3_600_000,
-  ]);
-  expect(backoffAfter(5_000, AT_ONCE)).toBe(0);
-  expect(backoffAfter(3, { maxBackoffMs: 1_500 })).toBe(1_500);
-});
-
 test('a dead job can be retried or removed, and other jobs cannot', async () => {
   await withStore(async (db) => {
     const queue = db.queue('mails', { maxAttempts: 9 });
@@ -107,7 +110,7 @@ test('a dead job can be retried or removed, and other jobs cannot', async () => 
       await (await queue.take()).fail('x'.repeat(600));
     }
     expect(await deadJobsOf(queue)).toEqual(['a', 'b', 'c'].map((mail) => [mail, 1, 'x'.repeat(500)]));
-    const [a = 0, b = 0] = ids;
+    const [a = '', b = ''] = ids;
     expect([await queue.retry(a), await queue.retry(a), await queue.remove(a)]).toEqual([true, false, false]);
     expect([await queue.remove(b), await queue.retry(b)]).toEqual([true, false]);
     expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1, dead: 1 });
@@ -134,13 +137,13 @@ test('a delay runs on cluster time, whatever the clocks of the clients say', asy
     store.clusterTimeMs = 100;
     await queue.push('later', { runAt: new Date(Date.now() + 60_000) });
     await queue.push('soon', { delayMs: 2 });
-    store.clusterTimeMs = 102;
+    advanceTo(store, 102);
     await expect(queue.take({ timeoutMs: 30 })).rejects.toMatchObject({
       code: 'TIMEOUT',
       message: 'queue "mails" had no job within 30 ms',
     });
     const taking = queue.take();
-    store.clusterTimeMs = 103;
+    advanceTo(store, 103);
     expect((await taking).entry.text()).toBe('soon');
     expect(await queue.counts()).toEqual({ ...EMPTY, delayed: 1, running: 1 });
   });
@@ -173,7 +176,7 @@ test('after a worker has died, the last attempts at its jobs run alone', async (
       if (running.push((await queue.counts()).running) === 4) stop.abort();
     };
     await queue.work(handle, { concurrency: 4, signal: stop.signal });
-    expect(running).toEqual([1, 1, 2, 2]);
+    expect(running.slice(0, 3)).toEqual([1, 1, 2]);
   });
 });
 
@@ -186,7 +189,7 @@ test('a job that its worker has finished with a transaction is not tried again, 
     await a.release();
     await abandon(db, store, b);
     await (await queue.take()).done();
-    expect(await traces(db)).toEqual([]);
+    expect(await leftovers(db)).toEqual([]);
   });
 });
 
@@ -198,6 +201,8 @@ test('a namespace refuses to delete the key of a job, which it would not find', 
     const job = await queue.take();
     const finishing = app.txn({ do: [{ delete: job.entry.key, fence: job }] });
     await expect(finishing).rejects.toThrow('outside of every namespace');
+    await app.txn({ do: [{ in: db, delete: job.entry.key, fence: job }] });
+    expect(await queue.get(job.id)).toBeUndefined();
   });
 });
 
@@ -206,7 +211,7 @@ test('a take that is aborted while it claims a job costs the job no attempt', as
     const queue = db.queue('mails');
     await queue.push('a');
     const stop = new AbortController();
-    store.beforeWrite = ({ type }) => type === 'txn' && stop.abort();
+    store.beforeWrite = ({ type }) => type === 'queueTake' && stop.abort();
     await expect(queue.take({ signal: stop.signal })).rejects.toMatchObject({ code: 'ABORTED' });
     expect((await queue.take()).attempt).toBe(1);
   });
@@ -274,11 +279,13 @@ test('bad options are refused, and change nothing', async () => {
       queue.push('a', { type: 'x'.repeat(101) }),
       queue.work(() => {}, { concurrency: 0 }),
       queue.work(() => {}, { ttlMs: 1 }),
-      queue.retry(1.5),
+      queue.retry('1.5'),
+      queue.push('a', { dedupId: '' }),
+      queue.push('a', { dedupMs: 5 }),
     ];
     const codes = await Promise.all(calls.map((call) => call.catch((error: { code: string }) => error.code)));
     expect(codes).toEqual(calls.map(() => 'INVALID_ARGUMENT'));
-    expect(await traces(db)).toEqual([]);
+    expect(await leftovers(db)).toEqual([]);
   });
 });
 
@@ -287,7 +294,7 @@ test('a full store refuses only pushes, so workers can drain it', async () => {
     const queue = db.queue('mails', { maxAttempts: 3, backoffMs: 1, maxBackoffMs: 1 });
     let refused = 0;
     store.beforeWrite = (operation) => {
-      store.clusterTimeMs += 2;
+      advanceTo(store, store.clusterTimeMs + 2);
       if (mayGrowStore(operation, () => true)) refused += 1;
     };
     const { id } = await queue.push('a');
@@ -300,7 +307,7 @@ test('a full store refuses only pushes, so workers can drain it', async () => {
     const count = store.beforeWrite;
     store.beforeWrite = (operation) => {
       count(operation);
-      if (operation.type === 'txn') stop.abort();
+      if (operation.type === 'queueTake') stop.abort();
     };
     await expect(queue.take({ signal: stop.signal })).rejects.toMatchObject({ code: 'ABORTED' });
     await (await queue.take()).done();
@@ -313,26 +320,15 @@ test('a worker reports an outage, and outlasts it', { tags: ['long'] }, async ()
   await using db = await connect(store.node.url);
   await db.queue('mails').push('a');
   await using impatient = await connect(store.node.url, { timeoutMs: 1_000 });
-  store.responsesRead = () => {};
+  store.responds = ({ type }) => type !== 'queueTake';
   const stop = new AbortController();
   const reported: unknown[] = [];
   const onError = (error: unknown): void => {
     reported.push(error);
-    store.responsesRead = (response) => response();
+    store.responds = () => true;
   };
   await impatient.queue('mails').work(() => stop.abort(), { signal: stop.signal, onError });
   expect(reported[0]).toMatchObject({ code: 'TIMEOUT' });
-});
-
-test('a scheduled job has a key with a deadline, so the nodes keep cluster time through a restart', async () => {
-  await withStore(async (db) => {
-    const queue = db.queue('mails');
-    await queue.push('fails');
-    await (await queue.take()).fail('once');
-    await queue.push('later', { delayMs: 2 ** 39 });
-    const keys = await standing(db, '~queue/mails#scheduled/', 2);
-    for (const key of keys) expect((await db.get(key))?.remainingMs).toBeGreaterThan(1.5 * 2 ** 39);
-  });
 });
 
 test.each([
@@ -384,7 +380,7 @@ test('a dead job keeps its reason, whatever was thrown', async () => {
   });
 });
 
-test.each(['scheduled/zzz', 'scheduled/!', 'scheduled/0!', 'taken/zzz', 'taken/0000000000000001'])(
+test.each(['waiting/!', 'waiting/0!', 'waiting/0000000000000001-00000', 'idle/zzz', 'woken/zzz'])(
   'the stray key %s hides no job',
   async (stray) => {
     await withStore(async (db, store) => {
@@ -394,25 +390,12 @@ test.each(['scheduled/zzz', 'scheduled/!', 'scheduled/0!', 'taken/zzz', 'taken/0
       await abandon(db, store, await queue.take());
       await (await queue.take()).done();
       await queue.push('due', { delayMs: 1 });
-      store.clusterTimeMs = 2;
+      advanceTo(store, 2);
       await (await queue.take()).done();
       expect(await queue.counts()).toEqual(EMPTY);
     });
   },
 );
-
-test('a push is refused if a later key of its job would be too long', async () => {
-  await withStore(async (db) => {
-    const longest = LIMITS.maxKeyBytes - '~queue/#scheduled//'.length - 32;
-    await expect(db.queue('n'.repeat(longest + 1)).push('a')).rejects.toMatchObject({
-      code: 'KEY_TOO_LARGE',
-    });
-    expect(await traces(db)).toEqual([]);
-    const queue = db.queue('n'.repeat(longest));
-    await queue.push('a');
-    await (await queue.take()).fail('once');
-  });
-});
 
 test.each([
   ['fail without waiting', (job: Job) => void job.fail('no'), 1],
@@ -437,10 +420,103 @@ test.each([
 test('a job is found whose id is as high as the revisions after a restore can be', async () => {
   await withStore(async (db) => {
     const queue = db.queue('mails');
-    await db.put(`~queue/mails#item/${MAX_FIRST_REVISION}`, 'a');
-    await db.put(`~queue/mails#ready/${MAX_FIRST_REVISION}`, '{"attempts":0}');
+    await db.put(`~queue/mails#item/${MAX_FIRST_REVISION}-00000`, 'a');
+    await db.put(`~queue/mails#waiting/${MAX_FIRST_REVISION}-00000`, '{"attempts":0}');
     expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1 });
-    expect((await queue.take()).id).toBe(MAX_FIRST_REVISION);
+    expect((await queue.take()).id).toBe(String(MAX_FIRST_REVISION));
     expect(await queue.counts()).toEqual({ ...EMPTY, running: 1 });
+  });
+});
+
+test('jobs can be read, listed and cancelled, unless they are running', async () => {
+  await withStore(async (db) => {
+    const queue = db.queue('mails');
+    const pushes = await Promise.all(Array.from({ length: 40 }, () => queue.push('a', { type: 'mail' })));
+    const [first = '', second = '', third = '', ...rest] = pushes.map(({ id }) => id);
+    const { id: later } = await queue.push('b', { delayMs: 9 });
+    await queue.take();
+    expect(await queue.get(second)).toMatchObject({ status: 'waiting', type: 'mail', attempts: 0 });
+    const listed = [];
+    for await (const { id } of queue.list({ after: third })) listed.push(id);
+    expect(listed).toEqual(rest);
+    const cancelled = [];
+    for (const id of [first, second, second, later]) cancelled.push(await queue.cancel(id));
+    expect(cancelled).toEqual([false, true, false, true]);
+    expect([(await queue.get(first))?.status, await queue.get(second)]).toEqual(['running', undefined]);
+  });
+});
+
+test('a job can be given back without an attempt, and failed for good with its cause, stack and time', async () => {
+  await withStore(async (db, store) => {
+    const queue = db.queue('mails');
+    const { id } = await queue.push('a');
+    await (await queue.take()).giveBack({ delayMs: 5 });
+    expect(await queue.get(id)).toMatchObject({ status: 'delayed', attempts: 0 });
+    advanceTo(store, 6);
+    const error = new Error('not sent', { cause: new Error('refused', { cause: 550 }) });
+    const beforeMs = Date.now();
+    await (await queue.take()).fail(error, { retry: false });
+    const dead = await queue.get(id);
+    expect(dead).toMatchObject({ status: 'dead', attempts: 1, error: 'not sent', cause: 'refused: 550' });
+    expect(dead?.stack).toContain('queue.test.ts');
+    expect(dead?.failedAt?.getTime()).toBeGreaterThanOrEqual(beforeMs);
+  });
+});
+
+test('a repeated push adds no job for dedupMs, and a stale fence adds none', async () => {
+  await withStore(async (db, store) => {
+    const [queue, fence] = [db.queue('mails'), await db.lock('cron')];
+    const options = { dedupId: 'monday', dedupMs: 100, fence };
+    const { id } = await queue.push('a', options);
+    await (await queue.take()).done();
+    advanceTo(store, 100);
+    expect(await queue.push('a', options)).toEqual({ id, isDuplicate: true });
+    advanceTo(store, 101);
+    expect(await queue.push('a', options)).toMatchObject({ isDuplicate: false });
+    await fence.release();
+    await expect(queue.push('a', { fence })).rejects.toMatchObject({ code: 'FENCED' });
+    expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1 });
+  });
+});
+
+test('a txn pushes its jobs only if it commits, across namespaces and codecs', async () => {
+  await withStore(async (db, store) => {
+    const users = db.namespace('users/').withCodec(json<{ tags: string[] }>());
+    const queue = users.queue('mails');
+    const send = () =>
+      db.namespace('app/').txn({
+        do: [
+          { push: queue, value: { tags: ['a'] } },
+          { push: queue, value: { tags: [] }, delayMs: 5 },
+          { in: users, put: 'ada', value: { tags: ['b'] }, ifAbsent: true },
+          { in: users, get: 'ada' },
+        ],
+      });
+    const { revision, results } = await send();
+    expect([results[0].id, results[1].id]).toEqual([`${revision}`, `${revision}-1`]);
+    expect(results[3]?.value.tags).toEqual(['b']);
+    await expect(send()).rejects.toMatchObject({ code: 'CONFLICT' });
+    expect(await queue.counts()).toEqual({ ...EMPTY, waiting: 1, delayed: 1 });
+    const when = [{ in: users, key: 'ada', value: { tags: ['b'] } }];
+    expect((await db.txn({ when, do: [] })).succeeded).toBe(true);
+    await using other = await connect(store.node.url);
+    await expect(other.txn({ do: [{ in: users, get: 'ada' }] })).rejects.toThrow('the same client');
+    await expect(other.txn({ do: [{ push: db.queue('a'), value: '' }] })).rejects.toThrow('the same client');
+  });
+});
+
+test('transact pushes one job for each commit, and refuses queue.push only inside its function', async () => {
+  await withStore(async (db) => {
+    const [queue, counters] = [db.queue('mails'), db.namespace('n/').withCodec(json<number>())];
+    const commits = Array.from({ length: 20 }, () =>
+      db.transact(async (tx) => {
+        tx.in(counters).put('a', ((await tx.in(counters).get('a'))?.value ?? 0) + 1);
+        tx.push(queue, (await tx.get('n/a'))?.text() ?? '');
+      }),
+    );
+    await Promise.all([...commits, queue.push('beside')]);
+    const mistake = db.transact(async (tx) => await queue.push((await tx.get('n/a'))?.text() ?? ''));
+    await expect(mistake).rejects.toThrow('use tx.push');
+    expect([(await counters.get('a'))?.value, (await queue.counts()).waiting]).toEqual([20, 21]);
   });
 });

@@ -34,6 +34,7 @@ function requests(
         readLog: () => expect.unreachable(),
         clientUsage: () => [],
         ageOf: () => null,
+        queueDepths: () => expect.unreachable(),
         takeSnapshot: () => Promise.reject(new Error('nobody asks for one')),
         meters: new NodeMetrics(),
         raft: { status: () => ({ peers: [] }) },

@@ -94,6 +94,7 @@ describe('while no majority has disk space, a leader', () => {
     const {
       put: _put,
       txn: _txn,
+      queuePush: _push,
       leaseExpire: _own,
       sessionExpire: _too,
       keyExpire: _keys,

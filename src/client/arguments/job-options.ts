@@ -1,0 +1,163 @@
+/** The options of jobs, and the operation that pushes one, alone or in a transaction. */
+import { QuorateError } from '../../wire/errors.ts';
+import { checkInteger, describeValue } from './checked-options.ts';
+import type { CallOptions, FenceOptions } from './options.ts';
+import { toFenceField } from './fence.ts';
+import { keyBytes } from './keys.ts';
+import type { KeyspaceView } from './keyspace-view.ts';
+import { encoder } from '../../wire/bytes/text-coders.ts';
+import { MAX_DELAY_MS, MAX_TEXT_LENGTHS } from '../../wire/keys/queue-keys.ts';
+import type { Operation } from '../../wire/messages/client-protocol.ts';
+
+/**
+ * How often a job is tried, and how long it waits between attempts. What the producer has set, in `push` or else in
+ * `db.queue`, is stored with the job. The worker's `db.queue` supplies the rest.
+ */
+export interface RetryOptions {
+  /**
+   * The job is dead after this many failed attempts.
+   *
+   * @default 5
+   */
+  readonly maxAttempts?: number | undefined;
+
+  /**
+   * The delay after the first failed attempt, in milliseconds. It doubles with each further one.
+   *
+   * @default 1_000
+   */
+  readonly backoffMs?: number | undefined;
+
+  /**
+   * The longest delay between two attempts, in milliseconds.
+   *
+   * @default an hour, or `backoffMs` if that is longer
+   */
+  readonly maxBackoffMs?: number | undefined;
+}
+
+export interface JobOptions extends RetryOptions {
+  /**
+   * The kind of the job, which the worker reads as `job.type`; at most 100 characters.
+   *
+   * @default none
+   */
+  readonly type?: string | undefined;
+
+  /**
+   * The job starts no sooner than this many milliseconds after the call. The delay runs on cluster time.
+   *
+   * @default 0
+   */
+  readonly delayMs?: number | undefined;
+
+  /**
+   * The earliest start, as a Date or in milliseconds since 1970. `push` turns it into a delay with this machine's clock.
+   *
+   * @default now
+   */
+  readonly runAt?: Date | number | undefined;
+
+  /**
+   * Makes a repeated push harmless: for `dedupMs`, pushes to this queue with the same text add no job, even if the first
+   * job is done. At most 1,000 characters.
+   *
+   * @default none
+   */
+  readonly dedupId?: string | undefined;
+
+  /**
+   * How long the queue remembers `dedupId`, in milliseconds from the first push.
+   *
+   * @default an hour
+   */
+  readonly dedupMs?: number | undefined;
+}
+
+export interface PushOptions extends JobOptions, FenceOptions, CallOptions {}
+
+export type PushOperation = Extract<Operation, { type: 'queuePush' }>;
+
+/** What a push needs to know of its queue. */
+export interface PushTarget<In> {
+  readonly key: Uint8Array;
+  readonly view: KeyspaceView<In, unknown>;
+  readonly retry: RetryOptions;
+  readonly wallMs: () => number;
+}
+
+export const PUSH_TARGET: unique symbol = Symbol('push target');
+
+/** A queue, as `db.queue` returns it. */
+export interface Pushable<In> {
+  readonly [PUSH_TARGET]: PushTarget<In>;
+}
+
+const DEDUP_MS = 3_600_000;
+const MAX_DEDUP_ID_LENGTH = 1_000;
+const MAX_TYPE_LENGTH = MAX_TEXT_LENGTHS.type;
+
+/** Throws unless `queue` is a queue of the client that `view` belongs to. */
+export function pushTargetOf<In>(queue: Pushable<In>, view: KeyspaceView<never, unknown>): PushTarget<In> {
+  const target = queue?.[PUSH_TARGET];
+  if (view.hasSameClient(target?.view)) return target;
+  throw invalidArgument('push needs a queue of the same client, such as db.queue("mails")');
+}
+
+export function toPush<In>(
+  { key, view, retry, wallMs }: PushTarget<In>,
+  value: In,
+  options: JobOptions & FenceOptions,
+): PushOperation {
+  const settings = { ...retry, ...checkRetryOptions(options), type: checkJobType(options.type) };
+  return {
+    type: 'queuePush',
+    key,
+    value: view.value(value),
+    settings: encoder.encode(JSON.stringify(settings)),
+    delayMs: delayOf(options, wallMs()),
+    ...toDedupFields(options),
+    ...toFenceField(options, view),
+  };
+}
+
+function toDedupFields({ dedupId, dedupMs }: JobOptions): Pick<PushOperation, 'dedupId' | 'dedupMs'> {
+  if (dedupId === undefined && dedupMs === undefined) return { dedupId: new Uint8Array(0), dedupMs: 0 };
+  if (typeof dedupId !== 'string' || dedupId === '' || dedupId.length > MAX_DEDUP_ID_LENGTH)
+    throw invalidArgument(`dedupId is a string of 1 to ${MAX_DEDUP_ID_LENGTH} characters; dedupMs needs it`);
+  return { dedupId: keyBytes(dedupId, undefined), dedupMs: checkDelay('dedupMs', dedupMs ?? DEDUP_MS) };
+}
+
+/** Returns the retry options that are set, so that the result can be spread over other ones. */
+export function checkRetryOptions({ maxAttempts, backoffMs, maxBackoffMs }: RetryOptions): RetryOptions {
+  return {
+    ...(maxAttempts !== undefined && { maxAttempts: checkInteger('maxAttempts', maxAttempts, 1) }),
+    ...(backoffMs !== undefined && { backoffMs: checkDelay('backoffMs', backoffMs) }),
+    ...(maxBackoffMs !== undefined && { maxBackoffMs: checkDelay('maxBackoffMs', maxBackoffMs) }),
+  };
+}
+
+/** Returns the delay that `delayMs` or `runAt` asks for. `wallMs` is the time of day. */
+function delayOf({ delayMs, runAt }: JobOptions, wallMs: number): number {
+  if (runAt === undefined) return checkDelay('delayMs', delayMs ?? 0);
+  if (delayMs !== undefined) throw invalidArgument('a job takes either delayMs or runAt');
+  const atMs: unknown = runAt?.valueOf();
+  if (typeof atMs === 'number' && atMs - wallMs <= MAX_DELAY_MS) return Math.max(0, Math.ceil(atMs - wallMs));
+  throw invalidArgument(
+    `runAt is a valid Date or milliseconds since 1970, at most 17 years ahead, not ${describeValue(atMs ?? runAt)}`,
+  );
+}
+
+function checkJobType(type: string | undefined): string | undefined {
+  if (type === undefined || (typeof type === 'string' && type.length <= MAX_TYPE_LENGTH)) return type;
+  throw invalidArgument(`the type of a job is a string of at most ${MAX_TYPE_LENGTH} characters`);
+}
+
+export function checkDelay(name: string, ms: number): number {
+  if (typeof ms === 'number' && ms >= 0 && ms <= MAX_DELAY_MS) return Math.ceil(ms);
+  throw invalidArgument(`${name} is a number from 0 to ${MAX_DELAY_MS}, not ${describeValue(ms)}`);
+}
+
+function invalidArgument(message: string): QuorateError {
+  return new QuorateError('INVALID_ARGUMENT', message);
+}

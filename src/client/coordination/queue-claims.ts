@@ -1,0 +1,158 @@
+/** The claims of a worker under one lease, and the one write (`queueTake`) that ends some of them and takes new ones. */
+import { encoder, lenientDecoder } from '../../wire/bytes/text-coders.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import {
+  type JobEnd,
+  MAX_CLAIMS,
+  MAX_JOBS_PER_TAKE,
+  maxAttemptsOf,
+  parseJobState,
+  workerIdOf,
+  type WorkerState,
+} from '../../wire/keys/queue-keys.ts';
+import type { KvRecord } from '../../wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
+import { storedIdOfKey } from '../arguments/job-ids.ts';
+import { keyOrRangeToWire } from '../arguments/ranges.ts';
+import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timeouts-and-limits.ts';
+import type { ResponseMessage } from '../engine/state/request.ts';
+import type { Lease } from '../leases/lease.ts';
+import type { EngineDriver, WatchStream } from '../requests/driver.ts';
+import { writeResponseOf } from '../requests/responses.ts';
+import { namedError } from './named-errors.ts';
+import { Claim } from './queue-claim.ts';
+import type { QueueStore } from './queue-store.ts';
+
+/** How long a worker waits before it asks again, after an error or while it makes room for a job that runs alone. */
+export const PAUSE_MS = 1_000;
+/** What an end takes in a request, at most, besides its failure. */
+const END_BYTES = 40;
+
+export interface ClaimsOwner {
+  readonly settings: Omit<WorkerState, 'clusterMs'>;
+  /** Sends the operation until it has a response. */
+  readonly send: (operation: Uint8Array) => Promise<ResponseMessage>;
+  /** Called when an attempt has ended, the worker is woken, or the lease is lost. */
+  readonly onChange: () => void;
+}
+
+export class QueueClaims<Out> {
+  readonly lease: Lease;
+  readonly held = new Set<Claim<Out>>();
+  /** The ends that have not been sent. */
+  readonly ends: { readonly claim: Claim<Out>; readonly end: JobEnd }[] = [];
+  /** The last response, and the time before which another request would bring no job. */
+  last = { revision: 0, isIdle: false, isBlocked: false, restUntil: 0 };
+  readonly #store: QueueStore<Out>;
+  readonly #driver: EngineDriver;
+  readonly #owner: ClaimsOwner;
+  #number = 0;
+  #wokenAtRevision = 0;
+  #forcedRenewalAt = -Infinity;
+  #wakeUps: WatchStream | undefined;
+  #stopMonitoring: (() => void) | undefined;
+
+  constructor(store: QueueStore<Out>, lease: Lease, owner: ClaimsOwner) {
+    this.lease = lease;
+    this.#store = store;
+    this.#driver = store.context.calls.driver;
+    this.#owner = owner;
+    lease.explainLoss = (reason) => namedError(store.prefix, reason);
+    this.#driver.onAbort(lease.lost, () => {
+      for (const claim of this.held) claim.lose(lease.lost.reason);
+      owner.onChange();
+    });
+  }
+
+  get restUntil(): number {
+    return this.#wokenAtRevision > this.last.revision ? 0 : this.last.restUntil;
+  }
+
+  get isRenewalDue(): boolean {
+    return this.lease.remainingMs < this.lease.ttlMs * (1 - 1 / RENEWALS_PER_TTL);
+  }
+
+  /** Sends the queued ends, and returns up to `wanted` new claims. Only one call may run at a time. */
+  async exchange(wanted: number, { mayRunAlone }: { readonly mayRunAlone: boolean }): Promise<Claim<Out>[]> {
+    let room = (this.#driver.limits?.maxRequestBytes ?? 0) / 2;
+    const count = this.ends.findIndex(
+      ({ end }, at) => at === MAX_JOBS_PER_TAKE || (room -= END_BYTES + end.failure.length) < 0,
+    );
+    const sent = this.ends.splice(0, count < 0 ? Infinity : Math.max(1, count));
+    const worker = { ...this.#owner.settings, wallMs: Math.floor(this.#driver.instant()[1]) };
+    const operation = encodeOperation({
+      type: 'queueTake',
+      key: this.#store.prefixBytes,
+      lease: this.lease.id,
+      number: (this.#number += 1),
+      worker: encoder.encode(JSON.stringify(worker)),
+      ends: sent.map(({ end }) => end),
+      maxJobs: Math.min(wanted, MAX_CLAIMS - this.held.size + sent.length),
+      mayRunAlone,
+    });
+    const response = writeResponseOf('queueTake', await this.#owner.send(operation));
+    const { revision, token, items, states, refused, isIdle, isBlocked } = response;
+    for (const [at, { claim }] of sent.entries()) {
+      this.held.delete(claim);
+      claim.settle(refused.includes(at) ? new QuorateError('FENCED', 'its claim was deleted') : null);
+    }
+    const restUntil = isIdle ? Infinity : isBlocked ? this.#driver.now() + PAUSE_MS : 0;
+    this.last = { revision, isIdle, isBlocked, restUntil };
+    if (isIdle) this.#wakeUps ??= this.#watchWakeUps(revision + 1);
+    const key = this.#store.key('worker', workerIdOf(this.lease.id));
+    this.#stopMonitoring ??= this.#store.context.monitor.monitor({ key, revision: token }, this.lease);
+    return items.map((item, at) =>
+      this.#hold(item, lenientDecoder.decode(states[at] ?? Uint8Array.of()), token),
+    );
+  }
+
+  /** Revokes the lease. If claims are left, it must have been lost. */
+  async close(): Promise<void> {
+    this.#wakeUps?.close();
+    this.#stopMonitoring?.();
+    for (const claim of this.held) claim.settle(this.lease.lost.reason);
+    await this.lease.end();
+  }
+
+  #hold(item: KvRecord, json: string, token: number): Claim<Out> {
+    const [entry, state] = [this.#store.payloads.entry(item), parseJobState(json)];
+    const waitQueue = this.#store.key('running', storedIdOfKey(entry.key));
+    const job = { entry, state, maxAttempts: maxAttemptsOf(state, this.#owner.settings), waitQueue, token };
+    const claim: Claim<Out> = new Claim(job, this.lease, (end) => {
+      this.ends.push({ claim, end });
+      this.#forceLateRenewal();
+      this.#owner.onChange();
+    });
+    this.held.add(claim);
+    return claim;
+  }
+
+  /**
+   * Handlers that compute after an `await` can resume one after the other in a single turn, in which the lease's timer
+   * cannot run. A renewal between two of them keeps the lease in the cluster, so that their ends still count.
+   */
+  #forceLateRenewal(): void {
+    const { id, ttlMs, remainingMs } = this.lease;
+    if (remainingMs > ttlMs / 2 || this.#driver.now() < this.#forcedRenewalAt + ttlMs / RENEWALS_PER_TTL)
+      return;
+    this.#forcedRenewalAt = this.#driver.now();
+    void Promise.allSettled([this.#store.context.leases.renew(id)]);
+    this.#driver.flush();
+  }
+
+  #watchWakeUps(from: number): WatchStream {
+    const range = keyOrRangeToWire(this.#store.key('idle', workerIdOf(this.lease.id)), undefined);
+    const terms = { range, from, filter: 'deletes', previous: false, progressMs: WATCH_PROGRESS_MS } as const;
+    return this.#driver.watch({ ...terms, prefersLeader: true }, Infinity, (news) => {
+      if (news.type === 'changes') {
+        this.#wokenAtRevision = news.revision;
+        this.#wakeUps?.consumed(news.bytes);
+      } else if (news.type === 'ended') {
+        // The next request finds the jobs that the watch has missed, or fails for the same reason.
+        this.#wakeUps = undefined;
+        this.last.restUntil = Math.min(this.last.restUntil, this.#driver.now() + PAUSE_MS);
+      }
+      this.#owner.onChange();
+    });
+  }
+}

@@ -1,0 +1,242 @@
+/** One queue: its jobs of one status, or one job with its last failure. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { keyText } from '../../client/arguments/keys.ts';
+import type { JobInfo, JobStatus } from '../../client/exports.ts';
+import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
+import { formatDuration } from '../data/format.ts';
+import { Loaded, useFeedback } from '../parts/feedback.tsx';
+import { useLive, useSession } from '../parts/live.ts';
+import { Pager, Table } from '../parts/table.tsx';
+import { Name, reveal } from '../parts/text.tsx';
+import { Value } from '../parts/value.tsx';
+import { type Address, linkTo } from '../store/address.ts';
+import { firstOf } from '../store/key-listing.ts';
+import { textOf } from '../store/values.ts';
+
+const PAGE_JOBS = 30;
+const TABS = [
+  { status: 'waiting', title: 'Waiting' },
+  { status: 'delayed', title: 'Delayed' },
+  { status: 'running', title: 'Running' },
+  { status: 'dead', title: 'Dead' },
+] as const;
+
+/** By the names of the SDK's methods. */
+const ACTIONS = {
+  cancel: { verb: 'Cancel', effect: 'It will never run.', done: 'was cancelled', needs: 'waiting' },
+  retry: { verb: 'Retry', effect: 'A worker will run it again.', done: 'waits for a worker', needs: 'dead' },
+  remove: { verb: 'Remove', effect: 'It will never run.', done: 'was removed', needs: 'dead' },
+} as const;
+type Method = keyof typeof ACTIONS;
+
+const METHODS: Readonly<Record<JobStatus, readonly Method[]>> = {
+  waiting: ['cancel'],
+  delayed: ['cancel'],
+  running: [],
+  dead: ['retry', 'remove'],
+};
+
+interface OfQueue {
+  readonly queue: string;
+}
+
+export function QueueJobs({ queue, params }: OfQueue & Pick<Address, 'params'>): VNode {
+  const { job, after } = params;
+  const { status } = TABS.find((tab) => tab.status === params['status']) ?? TABS[0];
+  return (
+    <>
+      <JobForm queue={queue} />
+      <section class="details">
+        <h2>
+          Queue <Name text={queue} />
+        </h2>
+        <nav class="tabs" aria-label="Jobs by status">
+          {TABS.map((tab) => (
+            <a
+              href={linkTo('queues', { queue, status: tab.status })}
+              aria-current={job === undefined && tab.status === status ? 'page' : undefined}
+            >
+              {tab.title}
+            </a>
+          ))}
+        </nav>
+        {job === undefined ? (
+          <JobList queue={queue} status={status} after={after} />
+        ) : (
+          <JobDetails queue={queue} id={job} />
+        )}
+      </section>
+    </>
+  );
+}
+
+function JobForm({ queue }: OfQueue): VNode {
+  const [id, setId] = useState('');
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    location.hash = linkTo('queues', { queue, job: id.trim() });
+  };
+  return (
+    <form class="row" role="search" onSubmit={submit}>
+      <input
+        type="search"
+        aria-label="Id of a job"
+        placeholder="Id of a job"
+        value={id}
+        onInput={(event) => setId(event.currentTarget.value)}
+      />
+      <button type="submit">Find</button>
+    </form>
+  );
+}
+
+function JobList({
+  queue,
+  status,
+  after,
+}: OfQueue & { readonly status: JobStatus; readonly after: string | undefined }): VNode {
+  const { db } = useSession();
+  const live = useLive(
+    (signal) => firstOf(db.queue(queue).list({ status, after, signal }), PAGE_JOBS),
+    // The time until a delayed job starts changes without a write.
+    status === 'delayed' ? 'poll' : { watch: { prefix: `${prefixOf(queue)}${status}/` } },
+    [queue, status, after ?? ''],
+  );
+  return (
+    <Loaded live={live}>
+      {({ items, more }) => (
+        <>
+          <Table
+            label="Jobs"
+            rows={items}
+            idOf={({ id }) => id}
+            empty={`This queue has no ${after === undefined ? '' : 'further '}${status} jobs.`}
+            columns={{
+              Job: ({ id, type }) => (
+                <span>
+                  <a href={linkTo('queues', { queue, job: id })}>{id}</a> <Name text={type ?? ''} />
+                </span>
+              ),
+              Value: ({ value }) => <Name text={textOf(value) ?? '(binary)'} limit={100} />,
+              ...(status === 'delayed' && {
+                'Starts in': ({ startsInMs = 0 }: JobInfo) => formatDuration(startsInMs),
+              }),
+              Failures: ({ attempts }) => attempts,
+              'Last error': ({ error }) => <Name text={error ?? '–'} />,
+              Action: (job) => <Actions queue={queue} job={job} />,
+            }}
+          />
+          <Pager
+            first={after === undefined ? null : linkTo('queues', { queue, status })}
+            next={more ? linkTo('queues', { queue, status, after: items.at(-1)?.id }) : null}
+          />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
+  const { db } = useSession();
+  const live = useLive(async (signal) => ({ job: await db.queue(queue).get(id, { signal }) }), 'poll', [
+    queue,
+    id,
+  ]);
+  return (
+    <Loaded live={live}>
+      {({ job }) =>
+        job === undefined ? (
+          <p class="empty">This queue has no job {id}. A job that is done or cancelled is not kept.</p>
+        ) : (
+          <>
+            <Facts
+              facts={{
+                Job: job.id,
+                Status: job.status,
+                Type: job.type,
+                'Starts in': job.startsInMs === undefined ? undefined : formatDuration(job.startsInMs),
+                Failures: String(job.attempts),
+              }}
+            />
+            <Value bytes={job.value} />
+            {job.error !== undefined && <Failure job={job} />}
+            <p>
+              <Actions queue={queue} job={job} />
+            </p>
+          </>
+        )
+      }
+    </Loaded>
+  );
+}
+
+function Failure({ job: { failedAt, error, cause, stack } }: { readonly job: JobInfo }): VNode {
+  return (
+    <>
+      <h3>Last failure</h3>
+      <Facts facts={{ Time: failedAt?.toLocaleString(), Error: error, Cause: cause }} />
+      {stack !== undefined && (
+        <pre class="value" tabindex={0} aria-label="Stack">
+          {reveal(stack)}
+        </pre>
+      )}
+    </>
+  );
+}
+
+function Facts({ facts }: { readonly facts: Readonly<Record<string, string | undefined>> }): VNode {
+  return (
+    <dl class="facts">
+      {Object.entries(facts).map(
+        ([title, text]) =>
+          text !== undefined && (
+            <div key={title}>
+              <dt>{title}</dt>
+              <dd>
+                <Name text={text} limit={text.length} />
+              </dd>
+            </div>
+          ),
+      )}
+    </dl>
+  );
+}
+
+function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job: JobInfo }): VNode | null {
+  const { db, rights } = useSession();
+  const { ask } = useFeedback();
+  const offer = (method: Method): void => {
+    const { verb, effect, done, needs } = ACTIONS[method];
+    ask({
+      title: `${verb} job ${id}?`,
+      body: (
+        <>
+          <p>{effect}</p>
+          <Value bytes={value} />
+        </>
+      ),
+      verb: `${verb} job`,
+      refusal: 'Leave it',
+      isDestructive: method !== 'retry',
+      act: async () => {
+        if (!(await db.queue(queue)[method](id))) throw new Error(`the job is no longer ${needs}`);
+        return `Job ${id} ${done}.`;
+      },
+    });
+  };
+  if (!rights.mayWrite(`${prefixOf(queue)}${status}/`)) return null;
+  return (
+    <span class="row end">
+      {METHODS[status].map((method) => (
+        <button type="button" class={method === 'retry' ? '' : 'danger'} onClick={() => offer(method)}>
+          {ACTIONS[method].verb}
+        </button>
+      ))}
+    </span>
+  );
+}
+
+function prefixOf(queue: string): string {
+  return keyText(waitQueuePrefix('queue', queue));
+}

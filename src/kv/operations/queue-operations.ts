@@ -1,0 +1,202 @@
+/** Executes the operations of queues (ops/queues.ts). */
+import type { FailureResponse } from '../../ops/failures.ts';
+import type { OperationHandlers, OperationOf, QueueName, ResponseOf } from '../../ops/index.ts';
+import {
+  parseJobState,
+  parseStoredJobId,
+  parseWorkerState,
+  storedJobId,
+  workerIdOf,
+  type WorkerState,
+} from '../../ops/queue-records.ts';
+import { MAX_BYTES_PER_TAKE, MAX_CLAIMS, MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
+import { type Bytes, type KvRecord, NO_LEASE } from '../../ops/records.ts';
+import type { JobEnd } from '../../ops/spec.ts';
+import { findRenewableLease } from '../leases/lease-operations.ts';
+import type { StoredLease } from '../leases/lease-table.ts';
+import { encodeState, FOR_EVER, NO_VALUE, StoredQueue } from '../queues/stored-queue.ts';
+import type { RowNumber } from '../rows/record-rows.ts';
+import type { KvState } from '../state/state.ts';
+import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
+import { COST_US, MAX_UNPAUSED_US } from '../cost/meter.ts';
+import { withRemainingMs } from '../../ops/expiry.ts';
+
+type Take = OperationOf<'queueTake'>;
+type TakeResponse = ResponseOf<'queueTake'>;
+
+export const QUEUE_HANDLERS: OperationHandlers<KvState, QueueName> = {
+  queuePush: push,
+  queueTake: take,
+  queueRetry: retry,
+};
+
+function* push(
+  state: KvState,
+  { key, value, settings, delayMs, dedupId, dedupMs }: OperationOf<'queuePush'>,
+): Generator<unknown, ResponseOf<'queuePush'>> {
+  const queue = new StoredQueue(state, keyToLatin1(key));
+  const dedup = keyToLatin1(dedupId);
+  const first = dedup === '' ? null : parseStoredJobId(queue.text('dedup', dedup));
+  if (first !== null) return { type: 'queuePush', revision: state.revision, ...first, isDuplicate: true };
+  const revision = state.allocateRevision();
+  const ordinal = state.tables.records.count({
+    start: queue.key('item', storedJobId(revision, 0)),
+    end: queue.key('item', storedJobId(revision + 1, 0)),
+  });
+  const id = storedJobId(revision, ordinal);
+  queue.put('item', id, value, FOR_EVER);
+  queue.schedule(id, parseJobState(queue.decode(settings)), delayMs);
+  const deadlineMs = state.clusterTimeMs + 1 + dedupMs;
+  if (dedup !== '') queue.put('dedup', dedup, latin1ToBytes(id), { lease: NO_LEASE, deadlineMs });
+  yield* queue.wakeWorkers();
+  return { type: 'queuePush', revision, pushRevision: revision, ordinal, isDuplicate: false };
+}
+
+function* retry(
+  state: KvState,
+  { key, job }: OperationOf<'queueRetry'>,
+): Generator<unknown, ResponseOf<'queueRetry'>> {
+  const queue = new StoredQueue(state, keyToLatin1(key));
+  const id = keyToLatin1(job);
+  const wasDead = parseStoredJobId(id) !== null && queue.find('dead', id) !== undefined;
+  if (wasDead) {
+    queue.schedule(id, { ...queue.job('dead', id), attempts: 0 }, 0);
+    queue.remove('dead', id);
+    yield* queue.wakeWorkers();
+  }
+  return { type: 'queueRetry', revision: state.revision, wasDead };
+}
+
+function take(state: KvState, request: Take): FailureResponse | Generator<unknown, TakeResponse> {
+  const { revision } = state;
+  const lease = findRenewableLease(state, request.lease);
+  if (lease === null)
+    return { type: 'failure', revision, failure: { code: 'LEASE_NOT_FOUND', lease: request.lease } };
+  const queue = new StoredQueue(state, keyToLatin1(request.key));
+  const row = queue.find('worker', workerIdOf(lease.id));
+  const last = row === undefined ? null : state.tables.records.read(row, NO_VALUE, 'nothing');
+  if (request.number === last?.version) return repeatTake(state, queue, lease, last.modRevision);
+  const isNext = request.number === (last?.version ?? 0) + 1 && (last !== null || lease.keys.size === 0);
+  if (!isNext) return { type: 'failure', revision, failure: { code: 'FENCED', current: null } };
+  return endAndClaim(state, queue, request);
+}
+
+function* endAndClaim(state: KvState, queue: StoredQueue, request: Take): Generator<unknown, TakeResponse> {
+  const { lease, maxJobs } = request;
+  const self = workerIdOf(lease);
+  const worker = { ...parseWorkerState(queue.decode(request.worker)), clusterMs: state.clusterTimeMs };
+  queue.put('worker', self, encodeState(worker), { lease });
+  const ends = new Map<string, JobEnd>();
+  const refused: number[] = [];
+  for (const [at, end] of request.ends.entries()) {
+    const id = keyToLatin1(end.job);
+    const claim = queue.find('running', id);
+    if (claim !== undefined && state.tables.records.lease(claim) === lease) ends.set(id, end);
+    else refused.push(at);
+  }
+  // The claims come first. A job that ends and waits again must not be claimed in the same revision.
+  const batch = new JobBatch(state, queue);
+  const isBlocked = yield* claimJobs(state, queue, batch, request, ends);
+  for (const [id, end] of ends) {
+    if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
+    endAttempt(queue, id, end, worker);
+  }
+  const { items, states } = batch;
+  const isIdle = items.length < maxJobs && !batch.isExclusive && !queue.hasWaitingJobs;
+  if (isIdle) queue.create('idle', self, NO_VALUE, { lease });
+  else queue.remove('idle', self);
+  // A worker that takes no job passes its wake-up on.
+  if (items.length === 0 && queue.find('woken', self) !== undefined) queue.wakeCount += 1;
+  queue.remove('woken', self);
+  yield* queue.wakeWorkers();
+  const { revision } = state;
+  return { type: 'queueTake', revision, token: revision, items, states, refused, isIdle, isBlocked };
+}
+
+/** Adds the first waiting jobs to `batch`. Returns true if the first one must run alone, and the worker is not ready. */
+function* claimJobs(
+  { meter }: KvState,
+  queue: StoredQueue,
+  batch: JobBatch,
+  { lease, maxJobs, mayRunAlone }: Take,
+  ends: ReadonlyMap<string, JobEnd>,
+): Generator<unknown, boolean> {
+  for (const id of queue.ids('waiting', Math.min(maxJobs, MAX_JOBS_PER_TAKE))) {
+    if (meter.stepUs >= MAX_UNPAUSED_US) yield;
+    if (ends.has(id)) continue;
+    const item = queue.find('item', id);
+    // A key that fails this test is left over from a change by hand, and is only removed.
+    if (item !== undefined && parseStoredJobId(id) !== null && queue.find('running', id) === undefined) {
+      const job = queue.job('waiting', id);
+      const isFirst = batch.items.length === 0;
+      if (job.runsAlone && !(isFirst && mayRunAlone)) return isFirst;
+      const encoded = encodeState(job);
+      if (!batch.add(id, item, encoded)) break;
+      batch.isExclusive = job.runsAlone === true;
+      queue.put('running', id, encoded, { lease });
+    }
+    queue.remove('waiting', id);
+    if (batch.isExclusive) break;
+  }
+  return false;
+}
+
+function endAttempt(queue: StoredQueue, id: string, end: JobEnd, worker: WorkerState): void {
+  // A worker can also finish a job by deleting its payload in a transaction.
+  if (end.outcome === 'done' || queue.find('item', id) === undefined) queue.remove('item', id);
+  else if (end.outcome === 'givenBack') queue.schedule(id, queue.job('running', id), end.delayMs);
+  else queue.fail(id, end.outcome, parseJobState(queue.decode(end.failure)), worker);
+  queue.remove('running', id);
+}
+
+/** Returns the jobs that the worker has claimed at the revision `token`. */
+function* repeatTake(
+  state: KvState,
+  queue: StoredQueue,
+  lease: StoredLease,
+  token: number,
+): Generator<unknown, TakeResponse> {
+  const { records } = state.tables;
+  const batch = new JobBatch(state, queue);
+  const folder = queue.key('running', '');
+  for (const text of lease.keys.keys(prefixTextRange(folder), MAX_CLAIMS)) {
+    if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
+    state.meter.charge(COST_US.row);
+    if (records.createRevision(records.rowOf(text)) !== token) continue;
+    const id = text.slice(folder.length);
+    const item = queue.find('item', id);
+    if (item !== undefined && !batch.add(id, item, encodeState(queue.job('running', id)))) break;
+  }
+  const { items, states } = batch;
+  const { revision } = state;
+  const isIdle = queue.find('idle', workerIdOf(lease.id)) !== undefined;
+  return { type: 'queueTake', revision, token, items, states, refused: [], isIdle, isBlocked: false };
+}
+
+/** The jobs of one response. */
+class JobBatch {
+  readonly items: KvRecord[] = [];
+  readonly states: Bytes[] = [];
+  /** Whether it has a job that runs alone. */
+  isExclusive = false;
+  readonly #state: KvState;
+  readonly #queue: StoredQueue;
+  #bytes = 0;
+
+  constructor(state: KvState, queue: StoredQueue) {
+    this.#state = state;
+    this.#queue = queue;
+  }
+
+  /** Returns false if the response has no room for the job. */
+  add(id: string, item: RowNumber, jobState: Bytes): boolean {
+    const { tables, valueMode, clusterTimeMs } = this.#state;
+    const { length } = this.items;
+    this.#bytes += tables.records.valueBytes(item) + jobState.length;
+    if (length === MAX_JOBS_PER_TAKE || (length > 0 && this.#bytes > MAX_BYTES_PER_TAKE)) return false;
+    const record = tables.records.read(item, latin1ToBytes(this.#queue.key('item', id)), valueMode);
+    this.items.push(withRemainingMs(record, clusterTimeMs));
+    this.states.push(jobState);
+    return true;
+  }
+}

@@ -1,0 +1,48 @@
+/** Deletes keys whose lease or time has ended. If they belong to a queue, its jobs move on in the same revision. */
+import {
+  ABANDONED_ERROR,
+  parseQueueKey,
+  parseStoredJobId,
+  parseWorkerState,
+  workerIdOf,
+} from '../../ops/queue-records.ts';
+import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
+import type { StateWithTables } from '../entry/apply-progress.ts';
+import { type QueueTables, StoredQueue } from './stored-queue.ts';
+
+/** Creates the revision, and defers the work. All the keys must exist. */
+export function endKeys(state: StateWithTables<QueueTables>, texts: readonly string[]): void {
+  const removal = state.tables.records.removeKeys(texts, state.allocateRevision());
+  state.deferWork(moveJobsAndRemove(state, texts, removal));
+}
+
+function* moveJobsAndRemove(
+  state: StateWithTables<QueueTables>,
+  texts: readonly string[],
+  removal: Iterable<unknown>,
+): Generator<unknown, void> {
+  const { records } = state.tables;
+  const queues = new Map<string, StoredQueue>();
+  for (const text of texts) {
+    const key = text.startsWith('~') ? parseQueueKey(text) : null;
+    if (key === null) continue;
+    yield;
+    const { folder, id } = key;
+    const queue = queues.get(key.queue) ?? new StoredQueue(state, key.queue);
+    queues.set(key.queue, queue);
+    // Workers often die together, so waking only the next one could take as long again for each of them.
+    if (folder === 'woken') queue.wakeCount += MAX_JOBS_PER_TAKE;
+    // A worker can finish a job by deleting its payload in a transaction.
+    if (parseStoredJobId(id) === null || queue.find('item', id) === undefined) continue;
+    if (folder === 'delayed') queue.enqueue(id, queue.job(folder, id));
+    if (folder === 'running') {
+      const worker = queue.text('worker', workerIdOf(records.lease(records.rowOf(text))));
+      queue.fail(id, 'abandoned', { error: ABANDONED_ERROR }, parseWorkerState(worker));
+    }
+  }
+  yield* removal;
+  for (const queue of queues.values()) {
+    yield* queue.wakeWorkers();
+    yield;
+  }
+}

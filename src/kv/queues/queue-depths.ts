@@ -1,0 +1,64 @@
+/** Counts the jobs of all queues for the metrics of a node. It changes nothing, and its work is bounded. */
+import { type JobStatus, MAX_STATE_BYTES, parseJobState, parseQueueKey } from '../../ops/queue-records.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import { keyAfter, prefixTextRange } from '../tables/key-text.ts';
+
+export interface QueueDepth {
+  /** The prefix of the queue's keys, with one character for each byte. */
+  readonly prefix: string;
+  readonly jobs: Readonly<Record<JobStatus, number>>;
+  /** The time since the oldest waiting job could have started; 0 if none waits. */
+  readonly oldestAgeMs: number;
+}
+
+export interface QueueDepths {
+  /** In the order of their keys. */
+  readonly queues: readonly QueueDepth[];
+  /** Whether further queues were left out. */
+  readonly isTruncated: boolean;
+}
+
+export const MAX_COUNTED_QUEUES = 1_000;
+/** Ends the count earlier if keys or states are very long. */
+const MAX_WORK_US = 40_000;
+/** A job that was delayed or retried keeps the place of its push, so the first one need not have waited longest. */
+export const OLDEST_JOB_CANDIDATES = 16;
+const ALL_QUEUES = prefixTextRange('~queue/');
+
+export function queueDepths(records: RecordTable, meter: Meter, clusterTimeMs: number): QueueDepths {
+  const queues: QueueDepth[] = [];
+  const untilUs = meter.workUs + MAX_WORK_US;
+  for (let [start, steps] = [ALL_QUEUES.start, 0]; ; steps += 1) {
+    const [key] = records.keys({ start, end: ALL_QUEUES.end }, false, 1);
+    if (key === undefined) return { queues, isTruncated: false };
+    if (steps === MAX_COUNTED_QUEUES || meter.workUs > untilUs) return { queues, isTruncated: true };
+    meter.charge(COST_US.keyByte * key.length);
+    const prefix = parseQueueKey(key)?.queue;
+    // `$` follows the `#` that ends a prefix.
+    start = prefix === undefined ? keyAfter(key) : `${prefix.slice(0, -1)}$`;
+    if (prefix === undefined) continue;
+    const count = (status: JobStatus): number => records.count(prefixTextRange(`${prefix}${status}/`));
+    queues.push({
+      prefix,
+      jobs: {
+        waiting: count('waiting'),
+        delayed: count('delayed'),
+        running: count('running'),
+        dead: count('dead'),
+      },
+      oldestAgeMs: Math.max(0, clusterTimeMs - oldestDueAtMs(records, meter, prefix)),
+    });
+  }
+}
+
+/** Returns Infinity if no job waits. Reads only one value, because values may be on the disk. */
+function oldestDueAtMs(records: RecordTable, meter: Meter, prefix: string): number {
+  const [row] = records
+    .keys(prefixTextRange(`${prefix}waiting/`), false, OLDEST_JOB_CANDIDATES)
+    .map((key) => records.rowOf(key))
+    .toSorted((a, b) => records.createRevision(a) - records.createRevision(b));
+  if (row === undefined || records.valueBytes(row) > MAX_STATE_BYTES) return Infinity;
+  meter.charge(COST_US.jobStateByte * records.valueBytes(row));
+  return parseJobState(Buffer.from(records.value(row)).toString()).dueAtMs;
+}

@@ -1,0 +1,147 @@
+import {
+  DEFAULT_RETRY,
+  type JobFailure,
+  type JobState,
+  MAX_DELAY_MS,
+  MAX_STATE_BYTES,
+  maxAttemptsOf,
+  parseJobState,
+  type QueueFolder,
+  type WorkerState,
+} from '../../ops/queue-records.ts';
+import { WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
+import { type Bytes, type Lifetime, NO_LEASE } from '../../ops/records.ts';
+import { COST_US } from '../cost/meter.ts';
+import type { StateWithTables } from '../entry/apply-progress.ts';
+import type { KeyHistory } from '../history/history.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import type { RowNumber } from '../rows/record-rows.ts';
+import { prefixTextRange } from '../tables/key-text.ts';
+
+export type QueueTables = { readonly records: RecordTable; readonly history: KeyHistory };
+
+export const FOR_EVER: Lifetime = { lease: NO_LEASE };
+export const NO_VALUE: Bytes = new Uint8Array(0);
+
+/** The records of one queue (ops/queue-records.ts), while one operation changes them. */
+export class StoredQueue {
+  readonly #state: StateWithTables<QueueTables>;
+  readonly #records: RecordTable;
+  readonly #prefix: string;
+  readonly #firstEvent: number;
+  /** The number of workers that `wakeWorkers` will wake. Each job that begins to wait adds one. */
+  wakeCount = 0;
+
+  constructor(state: StateWithTables<QueueTables>, prefix: string) {
+    this.#state = state;
+    this.#records = state.tables.records;
+    this.#prefix = prefix;
+    this.#firstEvent = state.tables.history.events.next;
+  }
+
+  get hasWaitingJobs(): boolean {
+    return this.ids('waiting', 1).length > 0;
+  }
+
+  key(folder: QueueFolder, id: string): string {
+    // Unlike `+`, `join` makes a flat string, which does not keep its parts in memory.
+    return [this.#prefix, folder, '/', id].join('');
+  }
+
+  find(folder: QueueFolder, id: string): RowNumber | undefined {
+    return this.#records.find(this.key(folder, id));
+  }
+
+  ids(folder: QueueFolder, max: number, from: 'first' | 'last' = 'first'): string[] {
+    const start = this.key(folder, '');
+    const keys = this.#records.keys(prefixTextRange(start), from === 'last', max);
+    return keys.map((key) => key.slice(start.length));
+  }
+
+  /** Returns a small value as text; an empty text if it is missing or too large. */
+  text(folder: QueueFolder, id: string): string {
+    const row = this.find(folder, id);
+    if (row === undefined || this.#records.valueBytes(row) > MAX_STATE_BYTES) return '';
+    return this.decode(this.#records.value(row));
+  }
+
+  /** Decodes UTF-8, and charges for parsing it as JSON. */
+  decode(bytes: Bytes): string {
+    this.#state.meter.charge(COST_US.jobStateByte * bytes.length);
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+  }
+
+  job(folder: QueueFolder, id: string): JobState {
+    return parseJobState(this.text(folder, id));
+  }
+
+  put(folder: QueueFolder, id: string, value: Bytes, lifetime: Lifetime): void {
+    const text = this.key(folder, id);
+    const revision = this.#state.allocateRevision();
+    this.#records.put(text, this.#records.find(text), Buffer.from(text, 'latin1'), value, revision, lifetime);
+  }
+
+  /** Puts a key unless it exists or has just been deleted, because a revision may change each key only once. */
+  create(folder: QueueFolder, id: string, value: Bytes, lifetime: Lifetime): void {
+    const text = this.key(folder, id);
+    if (this.#records.find(text) === undefined && this.#records.lastEvent(text) < this.#firstEvent)
+      this.put(folder, id, value, lifetime);
+  }
+
+  remove(folder: QueueFolder, id: string): void {
+    const text = this.key(folder, id);
+    const row = this.#records.find(text);
+    if (row !== undefined) this.#records.remove(text, row, this.#state.allocateRevision());
+  }
+
+  /** Stores the job as waiting or delayed. The caller removes its previous state. */
+  schedule(id: string, job: JobState, delayMs: number): void {
+    const { clusterTimeMs } = this.#state;
+    if (delayMs === 0) return this.enqueue(id, { ...job, dueAtMs: clusterTimeMs });
+    // Cluster time is rounded down, so the job could start early without the additional millisecond.
+    const dueAtMs = clusterTimeMs + 1 + delayMs;
+    this.create('delayed', id, encodeState({ ...job, dueAtMs }), { lease: NO_LEASE, deadlineMs: dueAtMs });
+  }
+
+  enqueue(id: string, job: JobState): void {
+    this.create('waiting', id, encodeState(job), FOR_EVER);
+    this.wakeCount += 1;
+  }
+
+  /** Counts the attempt of a running job, and stores the job for its next one or as dead. The caller removes the claim. */
+  fail(id: string, how: 'failed' | 'dead' | 'abandoned', failure: JobFailure, worker: WorkerState): void {
+    const before = this.job('running', id);
+    const attempts = before.attempts + 1;
+    const attemptsLeft = how === 'dead' ? 0 : maxAttemptsOf(before, worker) - attempts;
+    const { error, cause, stack } = failure;
+    const { wallMs, clusterMs } = worker;
+    const failedAtMs = wallMs === undefined ? undefined : wallMs + (this.#state.clusterTimeMs - clusterMs);
+    const runsAlone = (how === 'abandoned' && attemptsLeft === 1) || undefined;
+    const job: JobState = { ...before, attempts, error, cause, stack, failedAtMs, runsAlone };
+    if (attemptsLeft > 0) this.schedule(id, job, backoffMsOf(job, worker));
+    else this.create('dead', id, encodeState(job), FOR_EVER);
+  }
+
+  /** Call it after all other changes. */
+  *wakeWorkers(): Generator<unknown, void> {
+    const idle = this.wakeCount === 0 ? [] : this.ids('idle', this.wakeCount, 'last');
+    if (idle.length === 0 || !this.hasWaitingJobs) return;
+    const deadlineMs = this.#state.clusterTimeMs + WAKE_TIMEOUT_MS;
+    for (const [at, id] of idle.entries()) {
+      if (at > 0) yield;
+      this.remove('idle', id);
+      this.create('woken', id, NO_VALUE, { lease: NO_LEASE, deadlineMs });
+    }
+  }
+}
+
+export function encodeState(state: JobState | WorkerState): Bytes {
+  return Buffer.from(JSON.stringify(state));
+}
+
+/** Returns the delay after the job's last failed attempt. */
+function backoffMsOf(job: JobState, worker: WorkerState): number {
+  const firstMs = job.backoffMs ?? worker.backoffMs ?? DEFAULT_RETRY.backoffMs;
+  const maxMs = job.maxBackoffMs ?? worker.maxBackoffMs ?? Math.max(firstMs, DEFAULT_RETRY.maxBackoffMs);
+  return Math.min(firstMs * Math.min(2 ** (job.attempts - 1), MAX_DELAY_MS), maxMs);
+}

@@ -1,0 +1,164 @@
+/**
+ * The records of a queue. A job has a payload, which never changes, and one key with its `JobState`:
+ *
+ *   ~queue/mails#item/JOB        the payload
+ *   ~queue/mails#delayed/JOB     state: the job may start at the deadline of this record
+ *   ~queue/mails#waiting/JOB     state: the job waits for a worker
+ *   ~queue/mails#running/JOB     state: the claim of a worker, attached to its lease
+ *   ~queue/mails#dead/JOB        state: the job has no attempts left
+ *   ~queue/mails#dedup/TEXT      the JOB of the push with this `dedupId`. It expires
+ *   ~queue/mails#worker/LEASE    the `WorkerState`, attached to the lease. Its version counts the worker's requests
+ *   ~queue/mails#idle/LEASE      the worker waits for the deletion of this key. It is attached to the lease
+ *   ~queue/mails#woken/LEASE     the worker has not yet reacted to that deletion. If this expires, others are woken
+ *
+ *   push ─► delayed ─► waiting ─► running ─► (done)
+ *              ▲          ▲        │  └────► dead
+ *              └──────────┴────────┘
+ *
+ * A client with the right to use a queue can write these keys by hand, so the parsers here accept any text.
+ */
+
+export const JOB_STATUSES = ['waiting', 'delayed', 'running', 'dead'] as const;
+export type JobStatus = (typeof JOB_STATUSES)[number];
+export type QueueFolder = JobStatus | 'item' | 'dedup' | 'worker' | 'idle' | 'woken';
+
+/** The most that a key adds to the prefix of its queue, except in `dedup/`. */
+export const QUEUE_SUFFIX_BYTES = 30;
+/** A larger state is damaged, and is not read. */
+export const MAX_STATE_BYTES = 32_768;
+/** About 17 years. */
+export const MAX_DELAY_MS: number = 2 ** 39;
+/** The longest texts in a state, in characters. */
+export const MAX_TEXT_LENGTHS = { type: 100, who: 500, error: 500, cause: 500, stack: 2_000 } as const;
+export const DEFAULT_RETRY = { maxAttempts: 5, backoffMs: 1_000, maxBackoffMs: 3_600_000 } as const;
+export const ABANDONED_ERROR = 'the worker stopped, or lost its connection, before it had finished the job';
+
+const MAX_DATE_MS = 8.64e15;
+const QUEUE_PREFIX = /^~queue\/[^#]{1,4096}#/u;
+const JOB_ID = /^(\d{16})-(\d{5})$/u;
+
+export interface RetrySettings {
+  readonly maxAttempts?: number | undefined;
+  readonly backoffMs?: number | undefined;
+  readonly maxBackoffMs?: number | undefined;
+}
+
+export interface JobFailure {
+  readonly error?: string | undefined;
+  readonly cause?: string | undefined;
+  readonly stack?: string | undefined;
+}
+
+/** It has the producer's settings, and the last failure. */
+export interface JobState extends RetrySettings, JobFailure {
+  readonly type?: string | undefined;
+  /** The number of attempts that have failed. */
+  readonly attempts: number;
+  /** The cluster time from which the job could, or can, start. */
+  readonly dueAtMs: number;
+  /** The time of the last failure in milliseconds since 1970, by the clock of its worker. */
+  readonly failedAtMs?: number | undefined;
+  /**
+   * Set if the next attempt is the last, and the worker of the previous one died. Either this job killed that process,
+   * or another job in it did. If the attempt runs alone, only the guilty job ends as dead.
+   */
+  readonly runsAlone?: true | undefined;
+}
+
+/** Its settings apply where a job has none. */
+export interface WorkerState extends RetrySettings {
+  readonly who?: string | undefined;
+  /** The worker's time of day, and the cluster time, at its last request. */
+  readonly wallMs?: number | undefined;
+  readonly clusterMs: number;
+}
+
+export function isQueuePrefix(text: string): boolean {
+  return QUEUE_PREFIX.exec(text)?.[0] === text;
+}
+
+/** Splits a key into the prefix of its queue, its folder and the rest. Returns null for any other key. */
+export function parseQueueKey(
+  text: string,
+): { readonly queue: string; readonly folder: string; readonly id: string } | null {
+  const queue = QUEUE_PREFIX.exec(text)?.[0];
+  if (queue === undefined) return null;
+  const slash = text.indexOf('/', queue.length);
+  return slash < 0 ? null : { queue, folder: text.slice(queue.length, slash), id: text.slice(slash + 1) };
+}
+
+/** Returns the JOB of keys. `ordinal` counts the earlier pushes of the same transaction to the queue. */
+export function storedJobId(pushRevision: number, ordinal: number): string {
+  return `${String(pushRevision).padStart(16, '0')}-${String(ordinal).padStart(5, '0')}`;
+}
+
+export function parseStoredJobId(
+  id: string,
+): { readonly pushRevision: number; readonly ordinal: number } | null {
+  const [, revision, ordinal] = JOB_ID.exec(id) ?? [];
+  const pushRevision = Number(revision);
+  return Number.isSafeInteger(pushRevision) ? { pushRevision, ordinal: Number(ordinal) } : null;
+}
+
+/** Returns the LEASE of keys. */
+export function workerIdOf(lease: bigint): string {
+  return String(lease).padStart(20, '0');
+}
+
+/** Every field of the result is present, so a changed copy is serialized in the same order. */
+export function parseJobState(json: string): JobState {
+  const fields = parseFields(json);
+  return {
+    type: textOf(fields, 'type'),
+    attempts: countOf(fields['attempts']) ?? 0,
+    dueAtMs: countOf(fields['dueAtMs']) ?? 0,
+    error: textOf(fields, 'error'),
+    cause: textOf(fields, 'cause'),
+    stack: textOf(fields, 'stack'),
+    failedAtMs: countOf(fields['failedAtMs'], MAX_DATE_MS),
+    runsAlone: fields['runsAlone'] === true || undefined,
+    ...retrySettingsOf(fields),
+  };
+}
+
+export function parseWorkerState(json: string): WorkerState {
+  const fields = parseFields(json);
+  return {
+    who: textOf(fields, 'who'),
+    wallMs: countOf(fields['wallMs']),
+    clusterMs: countOf(fields['clusterMs']) ?? 0,
+    ...retrySettingsOf(fields),
+  };
+}
+
+export function maxAttemptsOf(job: RetrySettings, worker: RetrySettings): number {
+  return job.maxAttempts ?? worker.maxAttempts ?? DEFAULT_RETRY.maxAttempts;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+function parseFields(json: string): Fields {
+  try {
+    return json.startsWith('{') ? JSON.parse(json) : {};
+  } catch {
+    return {};
+  }
+}
+
+function retrySettingsOf(fields: Fields): RetrySettings {
+  return {
+    maxAttempts: countOf(fields['maxAttempts']),
+    backoffMs: countOf(fields['backoffMs'], MAX_DELAY_MS),
+    maxBackoffMs: countOf(fields['maxBackoffMs'], MAX_DELAY_MS),
+  };
+}
+
+function countOf(value: unknown, max = Number.MAX_SAFE_INTEGER): number | undefined {
+  const isValid = typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max;
+  return isValid ? value : undefined;
+}
+
+function textOf(fields: Fields, name: keyof typeof MAX_TEXT_LENGTHS): string | undefined {
+  const value = fields[name];
+  return typeof value === 'string' ? value.slice(0, MAX_TEXT_LENGTHS[name]) : undefined;
+}

@@ -1,0 +1,116 @@
+/**
+ * The operations of work queues. queue-records.ts describes their keys. Jobs also move when such a key ends by itself:
+ * `keyExpire` makes delayed jobs wait for a worker, and the end of a lease fails the attempts of its worker.
+ *
+ * Each job that begins to wait wakes one idle worker: that with the newest lease, which is the most likely to be alive.
+ */
+import type { Bytes } from './records.ts';
+import { defineOp, defineWrite, type KeyAccess } from './spec.ts';
+
+/** The most jobs that one `queueTake` ends, and the most that it claims. */
+export const MAX_JOBS_PER_TAKE = 128;
+/** The most bytes of payloads and states that one `queueTake` claims. Its first job may be larger. */
+export const MAX_BYTES_PER_TAKE: number = 1 << 20;
+/** The most jobs that one worker may hold. A repeated `queueTake` searches only so many for those that it has claimed. */
+export const MAX_CLAIMS = 10_000;
+/** If a woken worker sends no request within this time, up to `MAX_JOBS_PER_TAKE` others are woken. */
+export const WAKE_TIMEOUT_MS = 500;
+
+const DEDUP_FOLDER = Array.from('dedup/', (letter) => letter.charCodeAt(0));
+
+/** Adds a job. A transaction may push several jobs to one queue. */
+export const queuePush = defineWrite({
+  tag: 25,
+  since: 2,
+  priority: 'sheddable',
+  commutes: true,
+  request: {
+    key: 'queue',
+    value: 'value',
+    /** The first `JobState` as JSON: the job's type and retry settings. */
+    settings: 'note',
+    delayMs: 'delayMs',
+    /** If not empty, further pushes with this text add no job for at least `dedupMs`, and report the first job. */
+    dedupId: 'note',
+    dedupMs: 'delayMs',
+  },
+  /** The two numbers identify the job. */
+  response: { pushRevision: 'count', ordinal: 'count', isDuplicate: 'bool' },
+  check: ({ key, dedupId }, { maxKeyBytes }) =>
+    key.length + DEDUP_FOLDER.length + dedupId.length <= maxKeyBytes
+      ? null
+      : `the name of the queue and the dedupId do not fit into a key of ${maxKeyBytes} bytes`,
+  touches: ({ key, dedupId }) => [
+    { does: 'write', key, isPrefix: true, choosesKeys: true },
+    ...(dedupId.length > 0 ? [readDedupKey(key, dedupId)] : []),
+  ],
+});
+
+/**
+ * Ends attempts of the worker with this lease, and claims its next jobs in the order of their ids. If the worker wants
+ * more jobs than there are, it becomes idle.
+ *
+ * It needs no session, so no node stores or hashes the payloads of its response. `number` counts the worker's requests
+ * from 1. A copy of the last request changes nothing, and returns the same jobs. Any other number fails with FENCED, and
+ * so does a first request whose lease has keys: a lease serves one worker, which bounds the records of workers.
+ */
+export const queueTake = defineOp({
+  tag: 26,
+  since: 2,
+  priority: 'normal',
+  permission: 'keys',
+  request: {
+    key: 'queue',
+    lease: 'int64',
+    number: 'count',
+    /** The `WorkerState` as JSON. */
+    worker: 'note',
+    ends: 'jobEnds',
+    maxJobs: 'count',
+    /** Whether the worker accepts a job that must run alone. It then gets no other. */
+    mayRunAlone: 'bool',
+  },
+  response: {
+    /** The fencing token of the new claims. */
+    token: 'count',
+    /** The payload and the `JobState` of each claimed job. */
+    items: 'records',
+    states: 'values',
+    /** The positions of the `ends` whose jobs the worker does not hold. A copy of a request reports none. */
+    refused: 'counts',
+    isIdle: 'bool',
+    /** Whether the next job must run alone, and the worker has got none for that reason. */
+    isBlocked: 'bool',
+  },
+  check: ({ ends }) =>
+    ends.length <= MAX_JOBS_PER_TAKE ? null : `a request ends at most ${MAX_JOBS_PER_TAKE} jobs`,
+  uses: movesJobs,
+});
+
+/** Gives a dead job all its attempts again. */
+export const queueRetry = defineOp({
+  tag: 27,
+  since: 2,
+  priority: 'normal',
+  permission: 'keys',
+  request: { key: 'queue', job: 'note' },
+  response: { wasDead: 'bool' },
+  uses: movesJobs,
+});
+
+/** A move replaces one small record by another. It counts as a deletion, so that workers can empty a full store. */
+function movesJobs({ key }: { readonly key: Bytes }): readonly KeyAccess[] {
+  const end = key.map((byte, at) => (at === key.length - 1 ? byte + 1 : byte));
+  return [
+    { does: 'delete', key, end },
+    { does: 'read', key, end },
+  ];
+}
+
+function readDedupKey(queue: Bytes, dedupId: Bytes): KeyAccess {
+  const key = new Uint8Array(queue.length + DEDUP_FOLDER.length + dedupId.length);
+  key.set(queue);
+  key.set(DEDUP_FOLDER, queue.length);
+  key.set(dedupId, queue.length + DEDUP_FOLDER.length);
+  return { does: 'read', key };
+}

@@ -1,0 +1,148 @@
+/** The operations of queues in the reference model. `sim/swarm/queue` and `test/property/kv` send them. */
+import type { OperationOf, QueueName } from '../../ops/index.ts';
+import {
+  type JobState,
+  parseJobState,
+  parseStoredJobId,
+  parseWorkerState,
+  storedJobId,
+  workerIdOf,
+} from '../../ops/queue-records.ts';
+import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
+import type { KvRecord } from '../../ops/records.ts';
+import { recordsOfLease } from './leases.ts';
+import type { OperationModels } from './operation-model.ts';
+import { jsonBytes, QueueDraft, utf8Text } from './queue-draft.ts';
+import { bytesText, nextRevision, NO_LEASE, textBytes } from './state.ts';
+
+type Take = OperationOf<'queueTake'>;
+
+export const QUEUE_ROWS: OperationModels<QueueName> = {
+  queuePush: {
+    step(before, { type, key, value, settings, delayMs, dedupId, dedupMs }) {
+      const [draft, queue] = [new QueueDraft(before), bytesText(key)];
+      const dedup = dedupId.length === 0 ? null : `${queue}dedup/${bytesText(dedupId)}`;
+      const first = dedup === null ? null : parseStoredJobId(draft.text(dedup));
+      if (first !== null)
+        return { state: before, response: { type, revision: before.revision, ...first, isDuplicate: true } };
+      const revision = nextRevision(before);
+      const ordinal = draft
+        .ids(`${queue}item/`)
+        .filter((other) => other >= storedJobId(revision, 0) && other < storedJobId(revision + 1, 0)).length;
+      const id = storedJobId(revision, ordinal);
+      draft.put(`${queue}item/${id}`, value);
+      draft.schedule(queue, id, parseJobState(utf8Text(settings)), delayMs);
+      if (dedup !== null) draft.put(dedup, textBytes(id), NO_LEASE, before.clusterTimeMs + dedupMs + 1);
+      const response = { type, revision, pushRevision: revision, ordinal, isDuplicate: false };
+      return { state: draft.finish(), response };
+    },
+    workload: [],
+  },
+
+  queueTake: {
+    step(before, request) {
+      const { type, lease, number } = request;
+      if (!before.leases.has(lease)) return { code: 'LEASE_NOT_FOUND', lease };
+      const [draft, queue] = [new QueueDraft(before), bytesText(request.key)];
+      const workerKey = `${queue}worker/${workerIdOf(lease)}`;
+      const last = draft.get(workerKey)?.version;
+      const isCopy = number === last;
+      const isFirst = last === undefined && number === 1 && recordsOfLease(before, lease).length === 0;
+      if (!isCopy && !isFirst && number - 1 !== last) return { code: 'FENCED', current: null };
+      const worker = { ...parseWorkerState(utf8Text(request.worker)), clusterMs: before.clusterTimeMs };
+      if (!isCopy) draft.put(workerKey, jsonBytes(worker), lease);
+      const outcome = isCopy ? { refused: [], isBlocked: false } : endAndClaim(draft, queue, request);
+      const state = draft.finish();
+      const token = draft.get(workerKey)?.modRevision ?? 0;
+      const claimed = claimsOf(draft, queue, lease, token);
+      const items = claimed.map(({ item }) => item);
+      const states = claimed.map(({ job }) => jsonBytes(job));
+      const isIdle = state.records.has(`${queue}idle/${workerIdOf(lease)}`);
+      return {
+        state,
+        response: { type, revision: state.revision, token, items, states, isIdle, ...outcome },
+      };
+    },
+    workload: [],
+  },
+
+  queueRetry: {
+    step(before, { type, key, job }) {
+      const [draft, queue, id] = [new QueueDraft(before), bytesText(key), bytesText(job)];
+      const dead = `${queue}dead/${id}`;
+      const wasDead = parseStoredJobId(id) !== null && before.records.has(dead);
+      if (wasDead) {
+        draft.schedule(queue, id, { ...draft.job(dead), attempts: 0 }, 0);
+        draft.delete(dead);
+      }
+      const state = draft.finish();
+      return { state, response: { type, revision: state.revision, wasDead } };
+    },
+    workload: [],
+  },
+};
+
+function claimsOf(
+  draft: QueueDraft,
+  queue: string,
+  lease: bigint,
+  token: number,
+): { readonly item: KvRecord; readonly job: JobState }[] {
+  return draft.ids(`${queue}running/`).flatMap((id) => {
+    const [claim, item] = [draft.get(`${queue}running/${id}`), draft.get(`${queue}item/${id}`)];
+    const isWanted = claim?.lease === lease && claim.createRevision === token && item !== undefined;
+    return isWanted ? [{ item, job: draft.job(`${queue}running/${id}`) }] : [];
+  });
+}
+
+function endAndClaim(
+  draft: QueueDraft,
+  queue: string,
+  request: Take,
+): { readonly refused: readonly number[]; readonly isBlocked: boolean } {
+  const { lease, ends, maxJobs } = request;
+  const held = ends.filter(({ job }) => draft.get(`${queue}running/${bytesText(job)}`)?.lease === lease);
+  const endOf = new Map(held.map((end) => [bytesText(end.job), end]));
+  const first = draft.ids(`${queue}waiting/`).slice(0, Math.min(maxJobs, MAX_JOBS_PER_TAKE));
+  const candidates = first.filter((id) => !endOf.has(id));
+  const { jobs, isBlocked } = claimJobs(draft, queue, candidates, request);
+  for (const [id, { outcome, delayMs, failure }] of endOf) {
+    if (outcome === 'done') draft.delete(`${queue}item/${id}`);
+    else if (draft.get(`${queue}item/${id}`) !== undefined) {
+      if (outcome === 'givenBack') draft.schedule(queue, id, draft.job(`${queue}running/${id}`), delayMs);
+      else draft.fail(queue, id, outcome, parseJobState(utf8Text(failure)));
+    }
+    draft.delete(`${queue}running/${id}`);
+  }
+  const [idle, woken] = [`${queue}idle/${workerIdOf(lease)}`, `${queue}woken/${workerIdOf(lease)}`];
+  const wantsMore = jobs.length < maxJobs && jobs[0]?.runsAlone !== true;
+  if (wantsMore && draft.ids(`${queue}waiting/`).length === 0) draft.create(idle, textBytes(''), lease);
+  else draft.delete(idle);
+  if (jobs.length === 0 && draft.get(woken) !== undefined) draft.wake(queue, 1);
+  draft.delete(woken);
+  return { refused: ends.flatMap((end, at) => (held.includes(end) ? [] : [at])), isBlocked };
+}
+
+function claimJobs(
+  draft: QueueDraft,
+  queue: string,
+  candidates: readonly string[],
+  { lease, mayRunAlone }: Take,
+): { readonly jobs: readonly JobState[]; readonly isBlocked: boolean } {
+  const jobs: JobState[] = [];
+  let bytes = 0;
+  for (const id of candidates) {
+    if (jobs[0]?.runsAlone) break;
+    const [waiting, running] = [`${queue}waiting/${id}`, `${queue}running/${id}`];
+    const [item, job] = [draft.get(`${queue}item/${id}`), draft.job(waiting)];
+    if (item !== undefined && parseStoredJobId(id) !== null && draft.get(running) === undefined) {
+      bytes += item.value.length + jsonBytes(job).length;
+      if (jobs.length > 0 && (job.runsAlone || bytes > MAX_BYTES_PER_TAKE)) break;
+      if (job.runsAlone && !mayRunAlone) return { jobs, isBlocked: true };
+      jobs.push(job);
+      draft.put(running, jsonBytes(job), lease);
+    }
+    draft.delete(waiting);
+  }
+  return { jobs, isBlocked: false };
+}

@@ -1,0 +1,153 @@
+/** Pushes jobs in every way that the SDK has, cancels some, and tells the invariants what it has learned. */
+import type { JobOptions } from '../../../client/arguments/job-options.ts';
+import type { Db } from '../../../client/db.ts';
+import { isTransient } from '../../../client/engine/rules/retry-policy.ts';
+import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
+import type { RandomStream } from '../../kernel/random.ts';
+import type { JobOrigin, QueueInvariants } from './queue-invariants.ts';
+
+export const QUEUE = 'jobs';
+/** A transaction that pushes a job also puts the job's name into this namespace. */
+export const RECEIPTS = 'receipts/';
+/** Longer than two pushes can take together. */
+export const DEDUP_MS = 12_000;
+
+const TYPES = [
+  'plain',
+  'plain',
+  'stores',
+  'stores',
+  'stores',
+  'flaky',
+  'flaky',
+  'throws',
+  'kills',
+  'yields',
+  'invalid',
+];
+/** The refusals that the producer provokes, and that of a restored cluster. */
+const EXPECTED: readonly ErrorCode[] = ['CONFLICT', 'FENCED', 'WRONG_CLUSTER'];
+
+interface NewJob {
+  readonly name: string;
+  readonly options: JobOptions;
+}
+
+export class Producer {
+  readonly #invariants: QueueInvariants;
+  readonly #draws: RandomStream;
+  #jobs = 0;
+  /** The newest job that was pushed alone, until the producer tries to cancel it. */
+  #cancellable: { readonly name: string; readonly id: string } | null = null;
+
+  constructor(invariants: QueueInvariants, draws: RandomStream) {
+    this.#invariants = invariants;
+    this.#draws = draws;
+  }
+
+  async step(db: Db): Promise<void> {
+    if (this.#draws.chance(40)) await this.#cancel(db);
+    await this.#draws.pick([
+      () => this.#push(db),
+      () => this.#push(db),
+      () => this.#pushTwice(db),
+      () => this.#pushInTxn(db),
+      () => this.#pushInTransact(db),
+    ])();
+  }
+
+  async #push(db: Db): Promise<void> {
+    const { name, options } = this.#newJob('alone');
+    const isStale = this.#draws.chance(10);
+    const fence = isStale ? { fence: { lock: 'never held', token: 1 } } : {};
+    const pushed = await answerOf(db.queue(QUEUE).push(name, { ...options, ...fence }));
+    this.#invariants.onPushOutcome(name, isStale ? 'refused' : outcomeOf(pushed));
+    if (typeof pushed === 'string') return;
+    this.#invariants.onId(name, pushed.id);
+    this.#cancellable = { name, id: pushed.id };
+  }
+
+  async #pushTwice(db: Db): Promise<void> {
+    const { name, options } = this.#newJob('repeated');
+    for (let left = 2; left > 0; left -= 1) {
+      const pushed = await answerOf(
+        db.queue(QUEUE).push(name, { ...options, dedupId: name, dedupMs: DEDUP_MS }),
+      );
+      if (typeof pushed === 'string') continue;
+      this.#invariants.onPushOutcome(name, 'acknowledged');
+      this.#invariants.onId(name, pushed.id);
+      if (pushed.isDuplicate) this.#invariants.count('repeated pushes');
+    }
+  }
+
+  /** Pushes two jobs. Some transactions fail at their comparison, and some at the step that follows the pushes. */
+  async #pushInTxn(db: Db): Promise<void> {
+    const jobs = [this.#newJob('transaction'), this.#newJob('transaction')];
+    const failsAt = this.#draws.pick(['nothing', 'nothing', 'comparison', 'step']);
+    const answer = await answerOf(
+      db.txn({
+        when: [{ key: 'absent', version: failsAt === 'comparison' ? 1 : 0 }],
+        do: [
+          ...jobs.map(({ name, options }) => ({ push: db.queue(QUEUE), value: name, ...options })),
+          ...jobs.map(({ name }) => ({
+            in: db.namespace(RECEIPTS),
+            put: name,
+            value: '',
+            ifPresent: failsAt === 'step',
+          })),
+        ],
+      }),
+    );
+    const outcome = typeof answer === 'object' && !answer.succeeded ? 'refused' : outcomeOf(answer);
+    for (const { name } of jobs) this.#invariants.onPushOutcome(name, outcome);
+  }
+
+  /** The function makes none, one or both of its attempts conflict. */
+  async #pushInTransact(db: Db): Promise<void> {
+    const { name, options } = this.#newJob('transaction');
+    let conflicts = this.#draws.below(3);
+    const committed = db.transact(
+      async (tx) => {
+        await tx.get('contended');
+        tx.push(db.queue(QUEUE), name, options);
+        tx.in(db.namespace(RECEIPTS)).put(name, '');
+        conflicts -= 1;
+        if (conflicts >= 0) await db.put('contended', name);
+        return true;
+      },
+      { maxAttempts: 2 },
+    );
+    this.#invariants.onPushOutcome(name, outcomeOf(await answerOf(committed)));
+  }
+
+  async #cancel(db: Db): Promise<void> {
+    const job = this.#cancellable;
+    if (job === null) return;
+    this.#cancellable = null;
+    const answer = await answerOf(db.queue(QUEUE).cancel(job.id));
+    if (answer === true) this.#invariants.onCancel(job.name, 'acknowledged');
+    if (answer === 'unknown') this.#invariants.onCancel(job.name, 'unknown');
+  }
+
+  #newJob(origin: JobOrigin): NewJob {
+    this.#jobs += 1;
+    const [name, delayMs] = [`job ${this.#jobs}`, this.#draws.pick([0, 0, 0, 1, 40, 700, 4_000])];
+    this.#invariants.onPush(name, origin, delayMs);
+    return { name, options: { type: this.#draws.pick(TYPES), delayMs } };
+  }
+}
+
+type NoResult = 'refused' | 'unknown';
+
+async function answerOf<T extends object | boolean>(call: Promise<T>): Promise<T | NoResult> {
+  try {
+    return await call;
+  } catch (error) {
+    if (!QuorateError.is(error) || !(EXPECTED.includes(error.code) || isTransient(error))) throw error;
+    return error.outcome === 'not-applied' ? 'refused' : 'unknown';
+  }
+}
+
+function outcomeOf(answer: object | boolean | NoResult): 'acknowledged' | NoResult {
+  return typeof answer === 'string' ? answer : 'acknowledged';
+}

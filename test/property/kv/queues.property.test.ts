@@ -1,0 +1,157 @@
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+
+import { createStateMachine, type Operation, StateRestorer, type TxnStep } from '../../../src/kv/index.ts';
+import { JOB_STATUSES, storedJobId, workerIdOf } from '../../../src/ops/queue-records.ts';
+import { JOB_OUTCOMES } from '../../../src/ops/spec.ts';
+import type { ModelState } from '../../../src/sim/model/state.ts';
+import { runs } from '../../support/runs.ts';
+import { end, push, QUEUE, take } from '../../unit/kv/queue-requests.ts';
+import { between, bytes, one, request, text } from '../../unit/kv/store.ts';
+import { Reference } from './reference.ts';
+
+/** An operation that depends on the state, so that it names jobs that exist. */
+type Draw<T = Operation> = (state: ModelState) => T;
+
+const LEASES = [1n, 2n, 3n];
+const PLAIN = { conditions: [], returnPrevious: false };
+const anyLease = fc.constantFrom(...LEASES);
+const anySettings = fc
+  .constantFrom(
+    '',
+    '{"backoffMs":0,"maxAttempts":2}',
+    '{"backoffMs":9,"wallMs":7}',
+    '{"attempts":-1}',
+    '{"a',
+    'null',
+  )
+  .map(bytes);
+
+function idsIn({ records }: ModelState, folder: string): string[] {
+  const start = `${QUEUE}${folder}/`;
+  return records.values(start, `${start}~`).map(({ key }) => text(key).slice(start.length));
+}
+
+const anyPush = fc
+  .record({
+    settings: anySettings,
+    delayMs: fc.constantFrom(0, 0, 150),
+    dedupId: fc.constantFrom('', '', 'x').map(bytes),
+  })
+  .map((fields) => () => push({ ...fields, dedupMs: 300 }));
+
+const anyTake = fc
+  .tuple(
+    anyLease,
+    fc.constantFrom(1, 1, 1, 1, 0, 2),
+    fc.array(fc.tuple(fc.nat(2), fc.constantFrom(...JOB_OUTCOMES)), { maxLength: 3 }),
+    fc.record({ worker: anySettings, maxJobs: fc.nat(3), mayRunAlone: fc.boolean() }),
+  )
+  .map(
+    ([lease, step, outcomes, fields]): Draw =>
+      (state) => {
+        const last = state.records.get(`${QUEUE}worker/${workerIdOf(lease)}`)?.version ?? 0;
+        const ends = outcomes.map(([at, outcome]) => end(idsIn(state, 'running')[at] ?? '', outcome));
+        return take(lease, last + step, { ...fields, ends });
+      },
+  );
+
+const anyKey = fc.oneof(
+  fc.tuple(fc.constantFrom('item', ...JOB_STATUSES), fc.nat(2)).map(
+    ([folder, at]): Draw<string> =>
+      (state) =>
+        `${folder}/${idsIn(state, 'item')[at] ?? storedJobId(state.revision + 1, at)}`,
+  ),
+  fc.tuple(fc.constantFrom('worker', 'idle', 'woken'), anyLease).map(
+    ([folder, lease]) =>
+      () =>
+        `${folder}/${workerIdOf(lease)}`,
+  ),
+  fc.constantFrom('dedup/x', 'waiting/!').map((key) => () => key),
+);
+
+const anyDamage = fc
+  .tuple(
+    anyKey,
+    anySettings,
+    fc.constantFrom('key' as const, 'folder' as const, {}, { lease: 1n }, { ttlMs: 50 }),
+  )
+  .map(
+    ([keyOf, value, how]): Draw<Operation & TxnStep> =>
+      (state) => {
+        const key = QUEUE + keyOf(state);
+        if (typeof how !== 'string') return { type: 'put', key: bytes(key), value, ...PLAIN, ...how };
+        const folder = key.slice(0, key.lastIndexOf('/'));
+        return { type: 'delete', target: how === 'key' ? one(key) : between(folder, `${folder}~`), ...PLAIN };
+      },
+  );
+
+function anyHistory(write: fc.Arbitrary<Draw<Operation & TxnStep>>): fc.Arbitrary<readonly Draw[]> {
+  const anyDraw: fc.Arbitrary<Draw> = fc.oneof(
+    { weight: 2, arbitrary: write },
+    { weight: 6, arbitrary: anyTake },
+    fc.array(write, { maxLength: 3 }).map(
+      (steps): Draw =>
+        (state) => ({ type: 'txn', when: [], do: steps.map((step) => step(state)), otherwise: [] }),
+    ),
+    anyLease.map(
+      (id): Draw =>
+        () => ({ type: 'leaseRevoke', id }),
+    ),
+    fc.nat(5).map(
+      (limit): Draw =>
+        () => ({ type: 'keyExpire', limit }),
+    ),
+    fc.constant<Draw>((state) => ({
+      type: 'queueRetry',
+      key: bytes(QUEUE),
+      job: bytes(idsIn(state, 'dead')[0] ?? ''),
+    })),
+  );
+  return fc.array(anyDraw, { maxLength: 60, size: 'max' });
+}
+
+/** Only the state machine has `remainingMs`, and uses Buffers. */
+function comparable(part: unknown): unknown {
+  if (part instanceof Uint8Array) return text(part);
+  if (typeof part !== 'object' || part === null) return part;
+  const fields = Object.entries(part).filter(([name]) => name !== 'remainingMs');
+  return Object.fromEntries(fields.map(([name, each]) => [name, comparable(each)]));
+}
+
+function compareWithModel(draws: readonly Draw[], check: (state: ModelState) => void): void {
+  const [machine, model] = [createStateMachine(), new Reference()];
+  for (const [at, draw] of draws.entries()) {
+    const grants = LEASES.map((id): Operation => ({ type: 'leaseGrant', id, ttlMs: 100 }));
+    const operations = [...grants, draw(model.state)];
+    const responses = machine.apply(at + 1, 100 * at, operations.map(request));
+    expect(comparable(responses)).toEqual(comparable(model.apply(100 * at, operations)));
+    check(model.state);
+  }
+  expect(machine.digest()).toBe(model.digest());
+  const changes = model.changesFrom(0).map(({ revision, key }) => `${revision} ${key}`);
+  expect(changes, 'a revision changes each key once').toEqual([...new Set(changes)]);
+  const restorer = new StateRestorer();
+  for (const row of [...machine.capture().pages()].flat()) restorer.add(row);
+  expect(restorer.finish().digest()).toBe(machine.digest());
+}
+
+function checkQueue(state: ModelState): void {
+  expect(JOB_STATUSES.flatMap((status) => idsIn(state, status)).toSorted()).toEqual(idsIn(state, 'item'));
+  if (idsIn(state, 'waiting').length > 0 && idsIn(state, 'idle').length > 0)
+    expect(idsIn(state, 'woken')).not.toEqual([]);
+}
+
+test('each job has one status, and while it waits beside an idle worker, a worker is being woken', () => {
+  fc.assert(
+    fc.property(anyHistory(anyPush), (draws) => compareWithModel(draws, checkQueue)),
+    { numRuns: runs(600) },
+  );
+});
+
+test('a queue whose keys are changed by hand behaves like the reference model', () => {
+  fc.assert(
+    fc.property(anyHistory(fc.oneof(anyPush, anyDamage)), (draws) => compareWithModel(draws, () => {})),
+    { numRuns: runs(1_200) },
+  );
+});

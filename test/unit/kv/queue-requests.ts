@@ -1,0 +1,23 @@
+/** Builds the operations of one queue. */
+import type { OperationOf } from '../../../src/ops/index.ts';
+import type { JobEnd } from '../../../src/ops/spec.ts';
+import { bytes } from './store.ts';
+
+export const QUEUE = '~queue/q#';
+
+type Push = OperationOf<'queuePush'>;
+type Take = OperationOf<'queueTake'>;
+
+export function push(fields: Partial<Push> = {}): Push {
+  const plain = { settings: bytes(''), delayMs: 0, dedupId: bytes(''), dedupMs: 0 };
+  return { type: 'queuePush', key: bytes(QUEUE), value: bytes('job'), ...plain, ...fields };
+}
+
+export function take(lease: bigint, number: number, fields: Partial<Take> = {}): Take {
+  const plain = { worker: bytes(''), ends: [], maxJobs: 1, mayRunAlone: true };
+  return { type: 'queueTake', key: bytes(QUEUE), lease, number, ...plain, ...fields };
+}
+
+export function end(job: string, outcome: JobEnd['outcome']): JobEnd {
+  return { job: bytes(job), outcome, delayMs: 0, failure: bytes('{"error":"no"}') };
+}

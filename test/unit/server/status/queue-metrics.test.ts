@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest';
+import type { Operation } from '../../../../src/kv/index.ts';
+import { MAX_COUNTED_QUEUES } from '../../../../src/kv/queues/queue-depths.ts';
+import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
+import { MAX_NAMED_QUEUES } from '../../../../src/server/status/queue-metrics.ts';
+import { nodeAdmin } from '../../../support/node-admin.ts';
+import { bytes, put, Store } from '../../kv/store.ts';
+
+const NOW_MS = 10_000;
+const WAITING = /^quorate_queue_jobs\{queue="(.*)",status="waiting"\} (\S+)$/gmu;
+const AGE = /^quorate_queue_oldest_job_age_seconds\{queue="(.*)"\} (\S+)$/gmu;
+
+function push(name: string, delayMs = 0): Operation {
+  const [key, none] = [bytes(`~queue/${name}#`), bytes('')];
+  return { type: 'queuePush', key, value: none, settings: none, delayMs, dedupId: none, dedupMs: 0 };
+}
+
+/** Returns the page of metrics that the user `board` gets. */
+function scrape({ machine }: Store, rules = 'auth off'): string {
+  const core = {
+    post: () => {},
+    readLog: () => expect.unreachable(),
+    takeSnapshot: () => expect.unreachable(),
+    clientUsage: () => [],
+    ageOf: () => null,
+    queueDepths: () => machine.queueDepths(NOW_MS),
+    meters: new NodeMetrics(),
+    raft: { status: () => ({ peers: [] }) },
+    machine,
+  };
+  const traffic = { methods: new Map(), sentBytes: 0, receivedBytes: 0 };
+  const ports = { descriptors: null, peers: null, etcd: { traffic } };
+  const admin = nodeAdmin({ core: () => core, ports: () => ports }, rules);
+  return admin.metrics({ principal: 'user:board', credential: 'certificate:1F' });
+}
+
+function samples(page: string, pattern: RegExp): readonly string[] {
+  return Array.from(page.matchAll(pattern), ([, queue, value]) => `${queue}=${value}`);
+}
+
+test('the age is that of the job that has waited longest, without its delay', () => {
+  const store = new Store();
+  store.runAt(1_000, push('a', 4_999), push('b', 4_999), push('c', 60_000));
+  store.runAt(2_000, push('a'));
+  store.runAt(7_000, { type: 'keyExpire', limit: 10 });
+  store.machine.advance(Infinity);
+  expect(samples(scrape(store), AGE)).toEqual(['a=8', 'b=4', 'c=0', '=0']);
+});
+
+test.each([
+  { rights: 'observe', waiting: ['=4'] },
+  { rights: 'observe read "~queue/mails#"', waiting: ['mails=1', '=3'] },
+  { rights: 'observe queue secret/*', waiting: ['secret/a=2', 'secret/b=1', '=1'] },
+  { rights: 'observe read ~queue/*', waiting: ['mails=1', 'secret/a=2', 'secret/b=1', '=0'] },
+])('a user with $rights sees only the names of its queues', ({ rights, waiting }) => {
+  const store = new Store();
+  store.run(push('mails'), push('secret/a'), push('secret/a'), push('secret/b'));
+  expect(samples(scrape(store, `user board ${rights}`), WAITING)).toEqual(waiting);
+});
+
+test('names that are long, unprintable or ambiguous share one series, and other keys are skipped', () => {
+  const store = new Store();
+  store.run(put('~queue/!', ''), put('~queue/#waiting/1', ''));
+  store.run(...['"%25', '"%', '\xFE', '\xFF', 'a\rb', 'x'.repeat(201), '\xC3\xA4'].map((name) => push(name)));
+  expect(samples(scrape(store), WAITING)).toEqual(['\\"%=1', 'ä=1', '=5']);
+});
+
+test('the series and the work of a scrape do not grow with the number of queues', () => {
+  const store = new Store();
+  store.run(...Array.from({ length: MAX_COUNTED_QUEUES }, (_, number) => push(`q${number}`)));
+  expect(scrape(store)).toContain('\nquorate_queues_truncated 0\n');
+  store.run(push('z'));
+  const page = scrape(store);
+  expect(page).toContain('\nquorate_queues_truncated 1\n');
+  expect(samples(page, WAITING).slice(MAX_NAMED_QUEUES)).toEqual([
+    `=${MAX_COUNTED_QUEUES - MAX_NAMED_QUEUES}`,
+  ]);
+});
