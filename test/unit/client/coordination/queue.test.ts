@@ -174,9 +174,11 @@ test('after a worker has died, the last attempts at its jobs run alone', async (
     const stop = new AbortController();
     const handle = async (): Promise<void> => {
       if (running.push((await queue.counts()).running) === 4) stop.abort();
+      else if (running.length === 3)
+        await new Promise((resolve) => stop.signal.addEventListener('abort', resolve));
     };
     await queue.work(handle, { concurrency: 4, signal: stop.signal });
-    expect(running.slice(0, 3)).toEqual([1, 1, 2]);
+    expect(running).toEqual([1, 1, 2, 2]);
   });
 });
 
