@@ -86,7 +86,8 @@ export interface PushTarget<In> {
   readonly wallMs: () => number;
 }
 
-export const PUSH_TARGET: unique symbol = Symbol('push target');
+/** Not a symbol, for the same reason as `VIEW`. */
+export const PUSH_TARGET = '~pushTarget';
 
 /** A queue, as `db.queue` returns it. */
 export interface Pushable<In> {

@@ -25,7 +25,8 @@ export interface SizeLimits {
   readonly maxValueBytes?: number | undefined;
 }
 
-export const VIEW: unique symbol = Symbol('view');
+/** Not a symbol, because the types of the packages `quorate` and `quorate-client` must be interchangeable. */
+export const VIEW = '~view';
 
 /** A client, or what its `namespace` or `withCodec` has returned. */
 export interface Viewed<In, Out> {
