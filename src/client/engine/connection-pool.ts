@@ -22,7 +22,7 @@ import {
   pingTimeoutError,
   replacedError,
 } from './state/request-errors.ts';
-import { type ConnectionId, NodeConnection } from './state/node-connection.ts';
+import { type ConnectionId, NodeConnection, type DialRequest } from './state/node-connection.ts';
 import { ReportedRevisions } from './state/nearness.ts';
 import type { FrameBatcher } from './state/frame-batcher.ts';
 import type { RandomFunction } from './rules/retry-policy.ts';
@@ -33,22 +33,7 @@ import {
   type Millis,
   SEED_WAIT_MS,
 } from './rules/timeouts-and-limits.ts';
-
-export interface ConnectionPoolOptions {
-  /** The addresses from the connection URL, as `host:port`. There must be at least one. */
-  readonly seeds: readonly string[];
-  /** Whether to connect to the members that the nodes report, in addition to the addresses in `seeds`. */
-  readonly discover: boolean;
-  readonly clusterId: string | null;
-  /** The name that this client sends to the nodes in its hello message. */
-  readonly clientName: string;
-}
-
-export interface DialRequest {
-  readonly connection: ConnectionId;
-  /** `host:port`. */
-  readonly address: string;
-}
+import type { ConnectionPoolOptions } from './options.ts';
 
 export interface ConnectionEvents {
   /** Called when a connection is established while the client has no other. */

@@ -9,9 +9,9 @@
  */
 import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { ConnectionPool, type ConnectionPoolOptions, type DialRequest } from './connection-pool.ts';
+import { ConnectionPool } from './connection-pool.ts';
 import { toEndpointStatus, type EndpointStatus } from './state/endpoint.ts';
-import type { ConnectionId, NodeConnection } from './state/node-connection.ts';
+import type { ConnectionId, NodeConnection, DialRequest } from './state/node-connection.ts';
 import type { WatchId, WatchUpdate, WatchParams } from './state/open-watch.ts';
 import { type OutgoingFrame, FrameBatcher } from './state/frame-batcher.ts';
 import type {
@@ -22,7 +22,7 @@ import type {
   TimeoutKind,
   WriteResponseMessage,
 } from './state/request.ts';
-import { RequestTracker, type RequestTrackerOptions } from './request-tracker.ts';
+import { RequestTracker } from './request-tracker.ts';
 import type { RandomFunction } from './rules/retry-policy.ts';
 import { computeRoutes } from './state/routing.ts';
 import { RevisionRollbackDetector } from './state/rollback-detector.ts';
@@ -33,6 +33,7 @@ import { WatchTracker } from './watch-tracker.ts';
 import { needsLeader, type RequestPayload } from './rules/request-payload.ts';
 
 import * as failures from './state/request-errors.ts';
+import type { ConnectionPoolOptions, RequestTrackerOptions } from './options.ts';
 
 export interface EngineOptions extends ConnectionPoolOptions, RequestTrackerOptions {}
 

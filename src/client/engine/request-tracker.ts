@@ -25,7 +25,7 @@ import {
 import { type RandomFunction, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
 import { mayResendElsewhere, chooseConnection, type UsableConnections } from './state/routing.ts';
 import { REVISION_READ, type RevisionRollbackDetector } from './state/rollback-detector.ts';
-import { SessionManager, type SessionOptions } from './sessions/session-manager.ts';
+import { SessionManager } from './sessions/session-manager.ts';
 import {
   hasFreeSequence,
   needsSequenceNumber,
@@ -49,11 +49,7 @@ import { SendQueues } from './queues/send-queues.ts';
 import { bypassesOverloadCheck, isWrite, type RequestPayload } from './rules/request-payload.ts';
 
 import * as failures from './state/request-errors.ts';
-
-export interface RequestTrackerOptions extends SessionOptions {
-  /** Whether writes use a session, in which they take effect exactly once. */
-  readonly sessions: boolean;
-}
+import type { RequestTrackerOptions } from './options.ts';
 
 export class RequestTracker {
   readonly #outbox: FrameBatcher;
@@ -83,7 +79,7 @@ export class RequestTracker {
     this.sessions = options.sessions ? this.#createSessionManager(options) : null;
   }
 
-  #createSessionManager(options: SessionOptions): SessionManager {
+  #createSessionManager(options: RequestTrackerOptions): SessionManager {
     return new SessionManager(
       {
         submit: this.submit.bind(this),

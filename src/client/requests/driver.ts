@@ -5,10 +5,9 @@ import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { MAX_SERVER_FRAME_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
-import type { DialRequest } from '../engine/connection-pool.ts';
 import { Engine, type EngineOptions, type EngineResults, type EngineStatus } from '../engine/engine.ts';
 import { alreadyAbortedError, queueFullError } from '../engine/state/request-errors.ts';
-import type { ConnectionId } from '../engine/state/node-connection.ts';
+import type { ConnectionId, DialRequest } from '../engine/state/node-connection.ts';
 import type { WatchId, WatchUpdate, WatchParams } from '../engine/state/open-watch.ts';
 import type { OutgoingFrame } from '../engine/state/frame-batcher.ts';
 import {

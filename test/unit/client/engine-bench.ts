@@ -6,12 +6,12 @@ import type {
 } from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { OPS } from '../../../src/ops/index.ts';
-import type { DialRequest } from '../../../src/client/engine/connection-pool.ts';
 import { Engine, type EngineOptions } from '../../../src/client/engine/engine.ts';
 import type { WatchUpdate, WatchParams } from '../../../src/client/engine/state/open-watch.ts';
 import type { RequestResult } from '../../../src/client/engine/state/request.ts';
 import { LIMITS } from './scripted-node.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
+import type { DialRequest } from '../../../src/client/engine/state/node-connection.ts';
 
 export interface BenchOptions extends Partial<EngineOptions> {
   readonly random?: () => number;

@@ -267,3 +267,9 @@ export class NodeConnection {
 function bytesAboveInstantUpload(bytes: number): number {
   return Math.max(0, bytes - MIN_UPLOAD_BYTES);
 }
+
+export interface DialRequest {
+  readonly connection: ConnectionId;
+  /** `host:port`. */
+  readonly address: string;
+}
