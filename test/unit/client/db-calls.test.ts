@@ -130,7 +130,7 @@ test('status returns the last known state of the cluster without a request', asy
 /** Calls a method as a program without types does. */
 function untyped(
   db: Db,
-  method: Exclude<keyof Db, 'leases' | 'fences' | 'sessions' | symbol>,
+  method: Exclude<keyof Db, 'leases' | 'fences' | 'sessions' | '~view' | symbol>,
   ...args: readonly unknown[]
 ): unknown {
   return Reflect.apply(Reflect.get(db, method), db, args);
