@@ -33,6 +33,7 @@ prefix: \`read "~queue/mails#"\` reveals the name \`mails\` and none of its jobs
 
 The first ${MAX_NAMED_QUEUES} such queues whose names have at most ${MAX_QUEUE_LABEL_LENGTH} printable characters get series of their own. All others share the series with \`queue=""\`,
 which have the sum of their jobs and their highest age. A node counts at most ${MAX_COUNTED_QUEUES.toLocaleString('en')} queues, in the order of their names.
+During a long transaction the counts include its changes so far, even if it fails later, so give an alert on them a duration.
 `;
 
 const ABOUT_ETCD = `## With etcd's names
