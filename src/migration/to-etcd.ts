@@ -11,6 +11,7 @@ import { withOutcome } from '../admin/failures.ts';
 import { SetDigest } from '../kv/digest/set-digest.ts';
 import { RecordHasher } from '../kv/digest/state-hash.ts';
 import { keyToLatin1 } from '../kv/tables/key-text.ts';
+import { parseQueueKey } from '../ops/queue-records.ts';
 import { type KvRecord, NO_LEASE, type Revision } from '../ops/records.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
@@ -95,11 +96,23 @@ export class EtcdExport {
     }
     for (const waiter of waiters.toSorted((a, b) => a.createRevision - b.createRevision))
       await this.#put([waiter]);
+    this.#warnOfJobs();
     await this.#compare();
     const leaseOf = (text: string): bigint => this.#leaseOfKey.get(text) ?? NO_LEASE;
     await failOnLateWrites(this.#source, { revision, leaseOf, reporter: this.#reporter });
     await this.#renewLeases(Number.POSITIVE_INFINITY);
     return { revision, keyCount: this.#keyCount, leaseCount: this.#leases.size };
+  }
+
+  /** When the key of such a job ends, Quorate moves the job on, whereas etcd only deletes the key. */
+  #warnOfJobs(): void {
+    const folders = Array.from(this.#leaseOfKey.keys(), (text) => parseQueueKey(text)?.folder);
+    const count = folders.filter((folder) => folder === 'delayed' || folder === 'running').length;
+    if (count === 0) return;
+    this.#reporter.notice(
+      `delayed or running jobs: ${count}. etcd has no queues, so only the payload of such a job remains there after ` +
+        'its time. To keep the jobs, run quorate snapshot save FILE.',
+    );
   }
 
   async #checkTarget(revision: Revision): Promise<void> {

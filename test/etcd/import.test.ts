@@ -238,10 +238,14 @@ test('the way back keeps keys, leases and the order of waiters, and no revision 
   await using etcd = await EtcdProcess.start(program, { 'data-dir': path.join(cwd, 'raised') });
   for (const key of ['session', 'kept']) await run(cluster, `put ${key} x --ttl 1000s`);
   await source('put kept y');
+  const mails = (await cluster.connect()).queue('mails');
+  for (const delayMs of [0, 600_000]) await mails.push('x', { delayMs });
   await source(`put event 1 --lease=${await grant(4)}`);
-  expect(await run(cluster, `export etcd --to ${etcd.client}`)).toMatchObject({ code: 0 });
+  const exported = await run(cluster, `export etcd --to ${etcd.client}`);
+  expect(exported).toMatchObject({ code: 0, err: expect.stringContaining('delayed or running jobs: 1.') });
 
   const target = ctlOf(etcd.client);
+  expect(await target('get ~queue/ --prefix')).toBe(await source('get ~queue/ --prefix'));
   expect(await target('get a -w fields')).toMatch(/"ModRevision" : 10000000\d\d\n.*\n"Value" : "2"/u);
   expect(await target('get lock/ --prefix --sort-by=CREATE --keys-only')).toBe(
     `lock/${early}\n\nlock/${late}\n\n`,
