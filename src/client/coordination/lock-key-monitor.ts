@@ -16,6 +16,8 @@ import type { Value } from '../arguments/values.ts';
  * is a quarter of a node's watch limit per connection. It polls any further keys, three times per lease TTL.
  */
 const MAX_WATCHES = 256;
+/** Most locks are released sooner, and so cost no watch. The watch misses nothing: it begins at the key's creation. */
+const WATCH_AFTER_MS = 10;
 
 const NO_OP = (): void => {};
 
@@ -73,7 +75,7 @@ export class LockKeyMonitor {
       });
     };
     lease.lost.addEventListener('abort', stop, { once: true });
-    watch(sequentialKey.revision + 1);
+    undo = this.#calls.driver.schedule(WATCH_AFTER_MS, () => watch(sequentialKey.revision + 1));
     return stop;
   }
 

@@ -32,7 +32,7 @@ export interface AwaitedDeletions {
   readonly range: Range;
   readonly revision: number;
   /** Called with each deleted key. Returns whether the wait is over. */
-  readonly until: (key: string) => boolean;
+  readonly until: (key: string) => boolean | Promise<boolean>;
 }
 
 const DELETIONS = {
@@ -149,10 +149,13 @@ export class WaitDeadline {
     try {
       await new Promise<void>((resolve, reject) => {
         const wake = (): void => resolve();
+        const onDeleted = async (key: string): Promise<void> => {
+          if (await until(key)) wake();
+        };
         const stream = driver.watch(terms, timeoutMs, (news) => {
           if (news.type === 'ended') return news.error.code === 'COMPACTED' ? wake() : reject(news.error);
           for (const event of news.type === 'changes' ? news.events : [])
-            if (event.type === 'delete' && until(keyText(event.key))) wake();
+            if (event.type === 'delete') onDeleted(keyText(event.key)).catch(reject);
         });
         undo.push(() => stream.close(), driver.schedule(timeoutMs, wake));
         undo.push(driver.onAbort(signal, wake), driver.onAbort(lost, wake));

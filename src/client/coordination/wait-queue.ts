@@ -43,14 +43,24 @@ export async function enqueueAndWaitUntilFirst(
   const query = { do: [{ scan: { start: waitQueue, end }, ...LAST_KEYS }] } as const;
   let seen = { revision: token, page: results[1] };
   for (;;) {
-    const { entries, more } = seen.page;
+    const { entries } = seen.page;
     const keys = new Set(entries.map(({ key }) => key));
-    const isDecided = (): boolean => !keys.has(own) || (!more && keys.size === 1);
-    const until = (key: string): boolean => {
-      keys.delete(key);
-      return more || isDecided();
-    };
+    const watched = new Set(keys);
     const range = { start: entries.slice(1).at(-1)?.key ?? waitQueue, end };
+    let knowsAll = !seen.page.more;
+    const isDecided = (): boolean => !keys.has(own) || (knowsAll && keys.size === 1);
+    const readAgain = async (): Promise<void> => {
+      const [page] = (await store.txn(query, deadline.limits())).results;
+      for (const key of keys) if (!page.entries.some((entry) => entry.key === key)) keys.delete(key);
+      knowsAll = !page.more && page.entries.every(({ key }) => watched.has(key));
+    };
+    let reading: Promise<void> | undefined;
+    // The watch stays open during the read, because it usually covers all keys that are left.
+    const until = async (key: string): Promise<boolean> => {
+      keys.delete(key);
+      if (!knowsAll && keys.has(own)) await (reading ??= readAgain());
+      return !knowsAll || isDecided();
+    };
     if (!isDecided()) await deadline.waitForDeletions({ range, revision: seen.revision, until }, lease.lost);
     if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'the place in the wait queue is gone');
     lease.lost.throwIfAborted();

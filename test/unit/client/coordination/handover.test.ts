@@ -26,6 +26,13 @@ async function queueUp(db: Db, acquire: Acquire) {
   return { holder, waiters };
 }
 
+function watchesOfWaiters({ node }: StoreNode) {
+  return node.conversations
+    .flatMap(({ heard }) => heard)
+    .filter((message) => message.type === 'watch')
+    .filter(({ range, filter }) => filter === 'deletes' && range.end !== null);
+}
+
 test.each([
   { what: 'a lock', acquire: lock, expected: ['leaseRevoke'], maxReads: 1 },
   { what: 'a leadership', acquire: campaign, expected: ['leaseRevoke'], maxReads: 1 },
@@ -63,14 +70,21 @@ test('a release reaches three waiting programs, however many there are', async (
   await using db = await connect(store.node.url);
   const { holder, waiters } = await queueUp(db, lock);
   const [first = ''] = await standing(db, '~', WAITERS + 1);
-  const watches = store.node.conversations
-    .flatMap(({ heard }) => heard)
-    .filter((message) => message.type === 'watch')
-    .filter(({ range, filter }) => filter === 'deletes' && range.end !== null);
+  const watches = watchesOfWaiters(store);
   expect(watches).toHaveLength(WAITERS);
   expect(watches.filter(({ range }) => Buffer.from(range.start).toString() <= first)).toHaveLength(3);
   await holder.release();
   for (const waiter of waiters) await (await waiter).release();
+});
+
+test('a program needs one watch for its whole way to the front', async () => {
+  await using store = await StoreNode.start();
+  store.maxPageRecords = 1_000;
+  await using db = await connect(store.node.url);
+  const { holder, waiters } = await queueUp(db, lock);
+  await holder.release();
+  for (const waiter of waiters) await (await waiter).release();
+  expect(watchesOfWaiters(store)).toHaveLength(WAITERS);
 });
 
 test.each([1, 3, 6])(
