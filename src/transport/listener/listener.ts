@@ -456,7 +456,7 @@ export class Listener {
     this.#chunkGuard.identified.add(socket);
     if (this.#http.remove(socket)) this.#addAndEvictIfFull(socket, this.#pending);
     this.#webSockets.add(webSocket, request, () => this.#pending.remove(socket));
-    this.#options.onConnection(webSocket, request);
+    this.#options.onConnection(Object.assign(webSocket, { stream: socket }), request);
     if (webSocket.listenerCount('unfinished') > 0) trackPartialMessages(webSocket, socket);
   }
 

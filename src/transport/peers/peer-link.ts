@@ -9,7 +9,8 @@
  * A node that does not accept a hello replies with `reject` and closes the connection. Messages are delivered to the
  * node only after the handshake.
  */
-import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
+import { decodePeerFrame, encodePiece, encodeTransientPeerFrame } from '../../wire/messages/peer-codec.ts';
+import { copyFrame } from '../../wire/frames/frame.ts';
 import type { PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { splitFrame, FrameAssembler, MAX_WHOLE_FRAME_BYTES } from './frame-pieces.ts';
@@ -130,7 +131,10 @@ export class PeerLink {
 
   flush(): void {
     if (this.#outbox.bytes === 0 || !this.isUp) return;
+    const stream = this.#outbox.bytes > MAX_WHOLE_FRAME_BYTES ? this.#socket.stream : undefined;
+    stream?.cork();
     for (const messages of this.#outbox.takeFrames()) this.#sendFrame(messages);
+    stream?.uncork();
   }
 
   /**
@@ -319,15 +323,16 @@ export class PeerLink {
   }
 
   #sendFrame(messages: readonly PeerMessage[]): void {
-    const frame = encodePeerMessages(messages);
+    const frame = encodeTransientPeerFrame(messages);
+    if (frame.length <= MAX_WHOLE_FRAME_BYTES) return this.#sendEncoded(copyFrame(frame), messages.length);
+    for (const piece of splitFrame(frame).map(encodePiece)) this.#sendEncoded(piece, 1);
+  }
+
+  #sendEncoded(frame: Uint8Array, messageCount: number): void {
     this.#framesSinceTick += 1;
-    if (frame.length > MAX_WHOLE_FRAME_BYTES) {
-      for (const piece of splitFrame(frame)) this.#sendFrame([piece]);
-      return;
-    }
     this.counters.framesSent += 1;
     this.counters.bytesSent += frame.length;
-    this.counters.messagesSent += messages.length;
+    this.counters.messagesSent += messageCount;
     this.#socket.send(frame);
   }
 }

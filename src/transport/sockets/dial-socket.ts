@@ -33,7 +33,10 @@ export function dial(
     generateMask: zeroMask,
     finishRequest: (request, socket) => {
       const advanced = (): void => void socket.emit('connected');
-      request.once('socket', (tcp) => void tcp.once('connect', advanced).once('secureConnect', advanced));
+      request.once('socket', (stream) => {
+        Object.assign(socket, { stream });
+        stream.once('connect', advanced).once('secureConnect', advanced);
+      });
       request.end();
     },
   });

@@ -6,6 +6,8 @@ import type { Endpoint } from '../../wire/names/endpoints.ts';
 export interface FrameSocket {
   /** The bytes that were passed to `send` and have not been sent yet. */
   readonly bufferedAmount: number;
+  /** The TCP or TLS stream of a real socket. Frames that are sent while it is corked share a system call. */
+  readonly stream?: { cork(): void; uncork(): void };
   /** Sends a binary frame. The callback `sent` is called when the bytes were sent or the connection has failed. */
   send(frame: Uint8Array, sent?: () => void): void;
   close(code: number, reason?: string): void;

@@ -20,10 +20,24 @@ export interface FrameLimits {
 
 const packr = new Packr({ useRecords: false, useToJSON: false });
 
-/** Size of the buffer that msgpackr reuses for encoding frames, in bytes. It grows for a larger frame. */
-const PACK_BUFFER_BYTES = 64 * 1024;
+/**
+ * The largest buffer that msgpackr reuses for encoding frames. A full frame of a client is a little above 256 KiB, and
+ * must fit: for a larger frame, msgpackr allocates four times its size.
+ */
+const PACK_BUFFER_BYTES = 320 * 1024;
 
 export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Array {
+  return copyFrame(packTransientFrame(messages, shape));
+}
+
+export function copyFrame(transient: Uint8Array): Uint8Array {
+  const frame = allocate(transient.length);
+  frame.set(transient);
+  return frame;
+}
+
+/** Like `packFrame`, without a copy. The result is valid only until the next frame of any kind is packed. */
+export function packTransientFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Array {
   const packed = packr.pack(
     messages.map((message) => shape.toWire(message)),
     RESET_BUFFER_MODE,
@@ -31,9 +45,7 @@ export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Arra
   // Replace msgpackr's buffer if it has grown. Otherwise msgpackr would retain a buffer of up to four times the frame's
   // size.
   if (packed.buffer.byteLength > PACK_BUFFER_BYTES) packr.useBuffer(allocate(PACK_BUFFER_BYTES));
-  const frame = allocate(packed.length);
-  frame.set(packed);
-  return frame;
+  return packed;
 }
 
 /**

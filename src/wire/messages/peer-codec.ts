@@ -10,7 +10,8 @@ import { MAX_FIRST_RULES_BYTES } from '../defaults.ts';
 import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
-import { packFrame, unpackFrame } from '../frames/frame.ts';
+import { allocate } from '../bytes/allocate.ts';
+import { packFrame, packTransientFrame, unpackFrame } from '../frames/frame.ts';
 import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
 import { ids, leaderTask, leaderResult, memberId, membership, zoneName } from './membership-shapes.ts';
 import { RESOURCES } from './peer-protocol.ts';
@@ -43,6 +44,8 @@ import {
 } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
 import { count, errorCode, name, outcome, freeText, principal as principalShape } from './shared-shapes.ts';
+
+const PIECE_TAG = 30;
 
 const position: Shape<LogPosition> = record<LogPosition>({ index: count, term: count });
 
@@ -366,7 +369,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   logRegression: { tag: 27, fields: {} },
   durableWrites: { tag: 28, fields: { writes: count } },
   rememberedWrites: { tag: 29, fields: { writes: count } },
-  piece: { tag: 30, fields: { bytes, isLast: bool } },
+  piece: { tag: PIECE_TAG, fields: { bytes, isLast: bool } },
   arriving: { tag: 31, fields: {} },
   joinRequest: {
     tag: 33,
@@ -414,6 +417,23 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
 
 export function encodePeerMessages(messages: readonly PeerMessage[]): Uint8Array {
   return packFrame(messages, peerMessage);
+}
+
+/** The result is valid only until the next frame is packed. `encodePiece` leaves it intact. */
+export function encodeTransientPeerFrame(messages: readonly PeerMessage[]): Uint8Array {
+  return packTransientFrame(messages, peerMessage);
+}
+
+/** Encodes a frame with one piece of less than 64 KiB. It copies the bytes once, and msgpackr would copy them twice. */
+export function encodePiece(piece: Extract<PeerMessage, { type: 'piece' }>): Uint8Array {
+  const { length } = piece.bytes;
+  // MessagePack: a list of one list of three, which are the tag, "bin 16", and true or false.
+  const header = [0x91, 0x93, PIECE_TAG, 0xc5, length >>> 8, length & 0xff];
+  const frame = allocate(header.length + length + 1);
+  frame.set(header);
+  frame.set(piece.bytes, header.length);
+  frame[frame.length - 1] = piece.isLast ? 0xc3 : 0xc2;
+  return frame;
 }
 
 /** Decodes all messages of a peer's frame. On failure, returns the reason; the connection must then be closed. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { decodePeerFrame, encodePiece } from '../../../src/wire/messages/peer-codec.ts';
 
 import { splitFrame, FrameAssembler } from '../../../src/transport/peers/frame-pieces.ts';
 import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
@@ -46,3 +47,14 @@ test('a large message arrives unchanged and before later ones', async () => {
   expect(Buffer.compare(encodePeerMessages(received), encodePeerMessages(sent))).toBe(0);
   expect(n2.warnings).toEqual([]);
 });
+
+test.each([1, 255, 256, 16_384])(
+  'a frame whose last piece has %i bytes is decoded as it was split',
+  (bytes) => {
+    for (const piece of splitFrame(Uint8Array.from({ length: 16_384 + bytes }, (_, at) => at % 251)))
+      expect(decodePeerFrame(encodePiece(piece), { maxFrameBytes: 20_000 })).toEqual({
+        ok: true,
+        value: [piece],
+      });
+  },
+);
