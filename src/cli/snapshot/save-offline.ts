@@ -15,7 +15,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
-import { createSnapshotFile, invalidTargetError, saveAtomically, writeAllAndSync } from './atomic-save.ts';
+import { invalidTargetError, saveAtomically } from './atomic-save.ts';
+import { writeSnapshotFile } from './snapshot-file.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
 import type { StateOptions } from '../../server/maintenance/snapshots/chunks.ts';
 
@@ -35,12 +36,14 @@ export async function saveFromDataDirectory(
   await saveAtomically(out, file, async (beside) => {
     if (await isInsideFolder(data, beside))
       throw invalidTargetError(file, `it is in ${data}, which this command must not change`);
-    description = await withScratchFile(path.dirname(beside), async (options) => {
+    return await withScratchFile(path.dirname(beside), async (options) => {
       const copy = await salvageDataDirectory(data, options, interrupt);
       try {
-        await using target = await createSnapshotFile(beside);
-        await writeAllAndSync(target, stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt));
-        return describeContents(copy);
+        description = describeContents(copy);
+        return await writeSnapshotFile(
+          beside,
+          stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt),
+        );
       } finally {
         copy.machine.close();
       }

@@ -6,7 +6,8 @@ import { nodeClient } from '../cluster/node-client.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { type DownloadOptions, downloadSnapshot } from './download.ts';
-import { createSnapshotFile, saveAtomically, writeAllAndSync } from './atomic-save.ts';
+import { saveAtomically } from './atomic-save.ts';
+import { writeSnapshotFile } from './snapshot-file.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
 
 export async function saveSnapshot(
@@ -16,11 +17,13 @@ export async function saveSnapshot(
 ): Promise<SnapshotManifest> {
   let source = '';
   const manifest = await saveAtomically(out, file, async (tempPath) => {
-    const save = async (pieces: AsyncIterable<Uint8Array>): Promise<void> => {
-      await using target = await createSnapshotFile(tempPath);
-      await writeAllAndSync(target, pieces);
-    };
-    source = await downloadFromAnyNode(options, save, () => true);
+    const { client, saved } = await downloadFromAnyNode(
+      options,
+      (pieces) => writeSnapshotFile(tempPath, pieces),
+      () => true,
+    );
+    source = client;
+    return saved;
   });
   await confirmBackup(source, options);
   return manifest;
@@ -47,7 +50,7 @@ export async function reportOutcome(
 
 /** Another node is tried only while nothing was written, because a pipe cannot be rewound. */
 export async function saveToStandardOutput(output: SnapshotOutput, options: DownloadOptions): Promise<void> {
-  const source = await downloadFromAnyNode(
+  const { client: source } = await downloadFromAnyNode(
     options,
     (pieces) => output.write(pieces),
     () => output.isEmpty,
@@ -75,18 +78,17 @@ export async function findSources({
   return [...new Set([...followers, ...up])].map(({ client }) => client);
 }
 
-/** Passes the download from one node after another to `save`, until it succeeds. Returns that node's address. */
-async function downloadFromAnyNode(
+/** Passes the download from one node after another to `save`, until it succeeds. `client` is that node's address. */
+async function downloadFromAnyNode<Saved>(
   options: DownloadOptions,
-  save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
+  save: (pieces: AsyncIterable<Uint8Array>) => Promise<Saved>,
   mayRepeat: () => boolean,
-): Promise<string> {
+): Promise<{ readonly client: string; readonly saved: Saved }> {
   options.interrupt.throwIfAborted();
   let rejection: unknown = null;
   for (const client of await findSources(options)) {
     try {
-      await save(downloadSnapshot(client, options));
-      return client;
+      return { client, saved: await save(downloadSnapshot(client, options)) };
     } catch (error) {
       const isLocal = QuorateError.is(error) && error.code === 'IO_FAILED';
       if (options.interrupt.aborted || isLocal || !mayRepeat()) throw error;

@@ -1,0 +1,74 @@
+/** Writes a snapshot file, and meanwhile reads it back and verifies it. */
+import { readSync, writeFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { streamSource } from '../../server/restore/backups/byte-source.ts';
+import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
+import { readBackup } from '../../server/restore/backups/read-backup.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
+
+/** The file is synced in the background after this many bytes, so that the disk works during the download. */
+const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+const READ_BYTES = 256 * 1024;
+
+/**
+ * Resolves when the file is durable and verified. Rejects with INVALID_ARGUMENT if it cannot be created, with IO_FAILED
+ * or CORRUPT, or with the error of `pieces`.
+ */
+export async function writeSnapshotFile(
+  file: string,
+  pieces: AsyncIterable<Uint8Array>,
+): Promise<SnapshotManifest> {
+  await using target = await open(file, 'w+', 0o600).catch((cause: unknown) => {
+    throw new QuorateError('INVALID_ARGUMENT', `cannot create the snapshot file: ${messageOf(cause)}`, {
+      cause,
+    });
+  });
+  await using backup = await readBackup(file, streamSource(writeAndReadBack(target, pieces)));
+  await backup.check();
+  return backup.manifest;
+}
+
+/**
+ * Yields what the file holds, and ends when all of it is durable. A part is valid until the next one is requested. Writes
+ * and reads reach only the page cache, and take less time than handing them to another thread would.
+ */
+async function* writeAndReadBack(
+  target: FileHandle,
+  pieces: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const buffer = Buffer.allocUnsafe(READ_BYTES);
+  let [writtenBytes, readBytes, syncedBytes] = [0, 0, 0];
+  let syncing: Promise<void> = Promise.resolve();
+  for await (const piece of pieces) {
+    try {
+      writeFileSync(target.fd, piece);
+      writtenBytes += piece.length;
+      if (writtenBytes - syncedBytes >= SYNC_EVERY_BYTES) {
+        await syncing;
+        syncedBytes = writtenBytes;
+        syncing = target.datasync();
+        // The next `await syncing` reports a failure.
+        syncing.catch(() => {});
+      }
+      while (readBytes < writtenBytes) {
+        const count = readSync(target.fd, buffer, 0, buffer.length, readBytes);
+        if (count === 0) throw new Error('the file is shorter than what was written');
+        readBytes += count;
+        yield buffer.subarray(0, count);
+      }
+    } catch (error) {
+      throwWriteError(error);
+    }
+  }
+  await syncing.then(() => target.sync()).catch(throwWriteError);
+}
+
+function throwWriteError(cause: unknown): never {
+  const details = { hint: 'Use a file on a disk with more space; the incomplete file was removed.' };
+  throw new QuorateError('IO_FAILED', `the snapshot cannot be written here: ${messageOf(cause)}`, {
+    outcome: 'not-applied',
+    details,
+    cause,
+  });
+}
