@@ -1,18 +1,17 @@
 /**
  * Reads log entries that are no longer in memory from disk, when the Raft core requests them. Reads of entries for a
- * peer are rate-limited by `BackgroundRateLimiter`.
+ * peer pause while clients need the node.
  */
-import { entryBytes } from '../../raft/log/entry-tail.ts';
 import type { LogFetch } from '../../raft/contract/io.ts';
 import type { LogStore } from '../../storage/index.ts';
-import type { BackgroundRateLimiter } from '../maintenance/snapshots/background-rate-limiter.ts';
+import type { TransferPacer } from '../scheduling/transfer-pacer.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 import type { LoopEvent } from '../runtime/core/loop-types.ts';
 
 export interface LogFetcherOptions {
   readonly log: Pick<LogStore, 'read'>;
   readonly clock: HostClock;
-  readonly throttle: BackgroundRateLimiter;
+  readonly pacer: TransferPacer;
   readonly post: (event: LoopEvent) => void;
   readonly failed: (error: Error) => void;
 }
@@ -31,20 +30,18 @@ export class LogFetcher {
   }
 
   begin(fetch: LogFetch): void {
-    const { clock, throttle } = this.#options;
-    const waitMs = fetch.purpose === 'peer' ? throttle.waitMs() : 0;
+    const { clock, pacer } = this.#options;
+    const waitMs = fetch.purpose === 'peer' ? pacer.peerWaitMs(fetch.maxBytes) : 0;
     if (waitMs < 1) this.#read(fetch);
     else clock.schedule(waitMs, () => this.#read(fetch));
   }
 
-  #read({ fetch, purpose, from, to, maxBytes }: LogFetch): void {
+  #read({ fetch, from, to, maxBytes }: LogFetch): void {
     if (this.#isHalted) return;
-    const { log, throttle, post, failed } = this.#options;
+    const { log, post, failed } = this.#options;
     log.read(from, to, maxBytes, (error, entries) => {
       if (this.#isHalted) return;
       if (error !== null) return failed(error);
-      if (purpose === 'peer')
-        throttle.consume(entries.reduce((bytes, entry) => bytes + entryBytes(entry), 0));
       post({ type: 'fetched', fetch, entries });
     });
   }

@@ -13,11 +13,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import {
-  BackgroundRateLimiter,
-  CATCH_UP_RATE,
-  SNAPSHOT_WRITE_RATE,
-} from '../maintenance/snapshots/background-rate-limiter.ts';
+import { BackgroundRateLimiter } from '../maintenance/snapshots/background-rate-limiter.ts';
 import { coreTuning, stallTimeoutMs } from '../config/core-tuning.ts';
 import type { ClientUsage } from '../../admin/activity.ts';
 import type { RevisionAge } from '../admin/node-admin.ts';
@@ -42,6 +38,7 @@ import { LogFetcher } from './log-fetcher.ts';
 import { buildLoopOptions } from './loop-options.ts';
 import { traceReceived } from '../loop/debug-log.ts';
 import { NodeLoop } from '../loop/node-loop.ts';
+import { TransferPacer } from '../scheduling/transfer-pacer.ts';
 
 /** With more open client requests than this, the scrubber (the background check for damaged files) slows down. */
 const BUSY_REQUESTS = 64;
@@ -67,7 +64,7 @@ export class NodeCore implements RunningCore {
   readonly #clusterId: string;
   readonly #log: LogStore;
   readonly #snapshotStore: SnapshotStore;
-  readonly #throttle: BackgroundRateLimiter;
+  readonly #pacer: TransferPacer;
   readonly #fetches: LogFetcher;
   readonly #snapshots: Snapshots;
   readonly scrubber: Scrubber;
@@ -85,6 +82,8 @@ export class NodeCore implements RunningCore {
   #isStalled = false;
   /** The commit index in the last write to the log. */
   #commitHint: LogIndex;
+  /** The leader's count of ReadIndex rounds. It tells a follower that reads depend on its answers. */
+  #leaderReadSeq = 0;
 
   constructor({ settings, genesis, stores, node, owner, host, logger }: NodeCoreParts) {
     const now = host.clock.now();
@@ -127,11 +126,14 @@ export class NodeCore implements RunningCore {
       options: buildLoopOptions(settings, genesis, stores, host, this.meters),
       now,
     });
-    this.#throttle = new BackgroundRateLimiter(CATCH_UP_RATE, host.clock, () => this.loop.appliedBytes);
+    this.#pacer = new TransferPacer(host.clock, () => ({
+      requests: this.machine.appliedTally.writes + this.meters.reads.count + this.#leaderReadSeq,
+      writtenBytes: this.loop.appliedBytes,
+    }));
     this.#fetches = new LogFetcher({
       log,
       clock: host.clock,
-      throttle: this.#throttle,
+      pacer: this.#pacer,
       post: this.post,
       failed: (error) => this.#diskFailed(error),
     });
@@ -166,6 +168,9 @@ export class NodeCore implements RunningCore {
       if (event.messages.some(({ type }) => type === 'logRegression'))
         return this.#owner.logRegressed(event.peer);
       this.#snapshots.receive(event.peer, event.messages);
+      const [first] = event.messages;
+      if (first?.type === 'raft' && first.message.type === 'append')
+        this.#leaderReadSeq = first.message.readSeq;
     }
     if (event.type === 'peerDown') this.#snapshots.peerDown(event.peer);
     this.#driver.post(event);
@@ -279,12 +284,8 @@ export class NodeCore implements RunningCore {
         store,
         machine: this.machine,
         clock: host.clock,
-        sendLimiter: this.#throttle,
-        writeLimiter: new BackgroundRateLimiter(
-          SNAPSHOT_WRITE_RATE,
-          host.clock,
-          () => this.loop.appliedBytes,
-        ),
+        pacer: this.#pacer,
+        writeLimiter: new BackgroundRateLimiter(host.clock, () => this.loop.appliedBytes),
         stages: this.meters.stages,
         clusterId,
         committedAtStart: this.#log.recovered.commitHint,

@@ -1,4 +1,4 @@
-/** The data file of one snapshot while it is written. Each chunk is durable before the next one begins. */
+/** The data file of one snapshot while it is written. Each write is durable before the next one begins. */
 import assert from 'node:assert/strict';
 import { callbackify } from 'node:util';
 import type { FileEngine } from '../contract/interfaces.ts';

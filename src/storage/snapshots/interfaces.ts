@@ -52,11 +52,11 @@ export interface SnapshotStore {
 
 export interface SnapshotWriter {
   /**
-   * Appends one chunk. Calls must not overlap. Every chunk must have `chunkBytes` bytes, except that the last chunk may
-   * be shorter (but not empty). The caller must not modify `chunk` until `done` reports that it is durable. After an
-   * error, including NO_SPACE for a full disk, the caller may repeat the write or discard the snapshot.
+   * Appends one or more chunks with one sync. Calls must not overlap. Only the last chunk of the snapshot may be shorter
+   * than `chunkBytes`. The caller must not modify `chunks` until `done` reports that they are durable. After an error,
+   * including NO_SPACE for a full disk, the caller may repeat the write or discard the snapshot.
    */
-  write(chunk: Uint8Array, done: (error: Error | null) => void): void;
+  write(chunks: Uint8Array, done: (error: Error | null) => void): void;
   /** Writes the manifest durably, which completes the snapshot and adds it to `manifests`. */
   finish(facts: SnapshotMetadata): Promise<SnapshotManifest>;
 }

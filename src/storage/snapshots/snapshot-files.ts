@@ -292,22 +292,21 @@ class LocalSnapshotWriter implements SnapshotWriter {
     this.#options = options;
   }
 
-  write(chunk: Uint8Array, done: (error: Error | null) => void): void {
+  write(chunks: Uint8Array, done: (error: Error | null) => void): void {
     const { chunkBytes, file } = this.#options;
-    assert(
-      chunk.length > 0 && chunk.length <= chunkBytes,
-      'a snapshot chunk must have between 1 and chunkBytes bytes',
-    );
+    assert(chunks.length > 0, 'a snapshot chunk must not be empty');
     assert.equal(
       this.#bytes,
       this.#chunks.length * chunkBytes,
       'only the last chunk of a snapshot may be shorter than chunkBytes',
     );
-    const crc = crc32(chunk);
-    file.write(this.#chunks.length, chunk, (error) => {
+    const crcs: number[] = [];
+    for (let at = 0; at < chunks.length; at += chunkBytes)
+      crcs.push(crc32(chunks.subarray(at, at + chunkBytes)));
+    file.write(this.#chunks.length, chunks, (error) => {
       if (error === null) {
-        this.#chunks.push(crc);
-        this.#bytes += chunk.length;
+        this.#chunks.push(...crcs);
+        this.#bytes += chunks.length;
       }
       done(error);
     });

@@ -84,10 +84,9 @@ describe('a snapshot', () => {
     expect(await store.read(id, 1)).toEqual(second);
   });
 
-  it('throws on a chunk that is empty, is too large, or follows a short chunk', async () => {
+  it('throws on a chunk that is empty or follows a short chunk', async () => {
     const writer = (await foundOn(emptyDisk())).begin(idAt(20));
-    expect(() => writer.write(new Uint8Array(0), () => {})).toThrow('between 1 and chunkBytes');
-    expect(() => writer.write(new Uint8Array(CHUNK_BYTES + 1), () => {})).toThrow('between 1 and chunkBytes');
+    expect(() => writer.write(new Uint8Array(0), () => {})).toThrow('must not be empty');
     await chunkWritten(writer, new Uint8Array(CHUNK_BYTES - 1));
     expect(() => writer.write(new Uint8Array(1), () => {})).toThrow('only the last chunk');
   });

@@ -21,12 +21,14 @@ import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
+import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
 import { SnapshotBackoff } from './backoff.ts';
+import { BatchingWriter } from './batching-writer.ts';
 import { encodeChunks } from './chunks.ts';
 
-/** The shortest pause between two chunks of 256 KiB, so that other work can run. */
+/** The shortest pause between two chunks of a dry run or a regular snapshot, so that other work can run. */
 const MIN_PAUSE_MS = 4;
 /**
  * The log must grow by this many times the size of the last snapshot before its size triggers the next one. So those
@@ -71,6 +73,8 @@ export interface MakerOptions {
   readonly stages: StageTimer;
   /** Limits the write rate of snapshots that are not urgent. */
   readonly writeLimiter: BackgroundRateLimiter;
+  /** Paces the urgent ones. */
+  readonly pacer: TransferPacer;
   readonly clusterId: string;
   /** The commit index stored in the log at startup. No snapshot is made until the node has applied the log that far. */
   readonly committedAtStart: LogIndex;
@@ -95,6 +99,8 @@ export interface MakerOptions {
   readonly isAwaited: (appliedIndex: LogIndex) => boolean;
   /** Returns true if a client waits for a backup. The backoff after a failed snapshot is then skipped. */
   readonly isBackupAwaited: () => boolean;
+  /** Returns true if a snapshot that ends at `index` would only delay the newer one that a backup waits for. */
+  readonly isSuperseded: (index: LogIndex) => boolean;
   readonly made: (manifest: SnapshotManifest) => void;
   readonly warn: (message: string) => void;
   /** Called if a value of the state cannot be read from the scratch file. The node must stop. */
@@ -125,7 +131,7 @@ interface SnapshotInProgress {
   readonly facts: SnapshotMetadata;
   readonly chunks: Iterator<Uint8Array | null>;
   /** Writes the snapshot to disk; null in a dry run, which only measures the snapshot's size. */
-  readonly writer: SnapshotWriter | null;
+  readonly output: { readonly writer: SnapshotWriter; readonly batches: BatchingWriter } | null;
   readonly begunAt: Millis;
   readonly log: AppliedLogTotals;
   /**
@@ -192,7 +198,12 @@ export class SnapshotMaker {
   beginIfDue(applied: () => AppliedLogState): void {
     const { store, isAwaited, machine, durableTerm, committedAtStart } = this.#options;
     if (machine.appliedIndex < committedAtStart) return;
-    if (this.#current !== null && this.#pinsTooMuchMemory(this.#current)) return this.#abandon(this.#current);
+    if (this.#current !== null && this.#pinsTooMuchMemory(this.#current)) {
+      this.#restarts += 1;
+      return this.#abandon(this.#current, 'it keeps compacted keys, and memory is short');
+    }
+    if (this.#current !== null && this.#onlyDelaysBackup(this.#current))
+      this.#abandon(this.#current, 'a backup needs a newer one');
     const freesSpace = this.#wouldFreeSpace();
     const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex) || freesSpace === 'yes';
     const isDue = isWanted || this.#isDueByLogGrowth || this.#failure !== null;
@@ -226,13 +237,17 @@ export class SnapshotMaker {
     return isShortOfMemory() && machine.history.compactRevision > facts.compactRevision;
   }
 
+  #onlyDelaysBackup({ facts, bytes, hasAllRows }: SnapshotInProgress): boolean {
+    const { store, isSuperseded, isShortOfDisk } = this.#options;
+    if (hasAllRows || !isSuperseded(facts.last.index) || store.hasLostSnapshot || isShortOfDisk())
+      return false;
+    // The free space is measured only once a second, so the next snapshot must fit beside the abandoned one.
+    return LOG_TO_STATE_RATIO * Math.max(bytes, this.#expectedBytes) <= this.#availableBytes;
+  }
+
   /** Ends a snapshot without a pause. It is still due, so the next review begins another one. */
-  #abandon({ id }: SnapshotInProgress): void {
-    this.#options.explain?.(
-      { about: 'snapshots' },
-      `snapshot ${id} is abandoned: it keeps compacted keys, and memory is short`,
-    );
-    this.#restarts += 1;
+  #abandon({ id }: SnapshotInProgress, why: string): void {
+    this.#options.explain?.({ about: 'snapshots' }, `snapshot ${id} is abandoned: ${why}`);
     this.#discardCurrentSnapshot();
   }
 
@@ -318,6 +333,7 @@ export class SnapshotMaker {
 
   #releaseCurrentSnapshot(): void {
     this.#cancel();
+    this.#current?.output?.batches.end();
     this.#current?.capture.release();
     this.#current = null;
   }
@@ -327,12 +343,15 @@ export class SnapshotMaker {
     const capture = machine.capture();
     const { clusterTimeMs, revision, compactRevision, digest } = capture;
     const id = `${applied.last.index}-${randomSuffix()}`;
-    this.#current = {
+    const writer = isWritten ? store.begin(id) : null;
+    const failed = (error: Error): void => this.#onFailed(current, error);
+    const current: SnapshotInProgress = {
       id,
       capture,
       facts: { clusterId, ...applied, clusterTimeMs, revision, compactRevision, digest },
       chunks: encodeChunks(capture.pages(), store.chunkBytes),
-      writer: isWritten ? store.begin(id) : null,
+      output:
+        writer === null ? null : { writer, batches: new BatchingWriter(writer, store.chunkBytes, failed) },
       begunAt: clock.now(),
       log: this.#log,
       maxBytes: this.#availableBytes,
@@ -340,20 +359,26 @@ export class SnapshotMaker {
       bytes: 0,
       hasAllRows: false,
     };
+    this.#current = current;
     writeLimiter.begin(this.#expectedBytes);
-    this.#writeNextChunk(this.#current);
+    this.#writeNextChunk(current);
   }
 
   #writeNextChunk(current: SnapshotInProgress): void {
-    const { clock, writeLimiter } = this.#options;
+    const { clock, writeLimiter, pacer } = this.#options;
     const next = this.#nextChunk(current);
     if (next === null) return;
     if (next.done === true) return this.#finish(current);
     if (next.value === null) return this.#continueAfter(current, clock.endOfTurn);
     current.bytes += next.value.length;
-    writeLimiter.consume(next.value.length);
-    const rest = (task: () => void): Cancel => clock.schedule(this.#pauseMs(current), task);
-    if (current.writer === null) {
+    const isUrgent = this.#isUrgent(current);
+    if (!isUrgent) writeLimiter.consume(next.value.length);
+    const rest = (task: () => void): Cancel => {
+      const minPauseMs = isUrgent && current.output !== null ? 0 : MIN_PAUSE_MS;
+      const pauseMs = Math.max(minPauseMs, (isUrgent ? pacer : writeLimiter).waitMs());
+      return pauseMs === 0 ? clock.endOfTurn(task) : clock.schedule(pauseMs, task);
+    };
+    if (current.output === null) {
       // This dry run only measures the snapshot's size. Stop early once the size exceeds the available space.
       return current.bytes > current.maxBytes
         ? this.#onDryRunFinished(current)
@@ -362,24 +387,22 @@ export class SnapshotMaker {
     // Other programs may fill the disk meanwhile.
     current.maxBytes = Math.min(current.maxBytes, current.bytes - next.value.length + this.#availableBytes);
     if (current.bytes > current.maxBytes) return this.#abortForNoSpace(current);
-    current.writer.write(next.value, (error) => {
-      if (this.#current !== current) return;
-      if (error === null) this.#continueAfter(current, rest);
-      else this.#onFailed(current, error);
-    });
+    const { batches } = current.output;
+    batches.add(next.value);
+    // A batch would occupy the disk during the pause, and delay the syncs of the log.
+    const until = isUrgent && !pacer.areClientsBusy ? 'room' : 'durable';
+    batches.wait(until, () => this.#continueAfter(current, rest));
   }
 
   /**
-   * Returns the pause before the next chunk of the snapshot. The rate limit is skipped in three urgent cases: a peer or
-   * a client waits for the snapshot; an earlier snapshot is damaged, so a restart might fail; disk space is running
-   * low.
+   * Whether the snapshot gets all the time that clients leave free. There are three such cases: a peer or a client waits
+   * for the snapshot; an earlier snapshot is damaged, so a restart might fail; disk space is running low.
    */
-  #pauseMs({ bytes }: SnapshotInProgress): Millis {
-    const { store, machine, writeLimiter, isAwaited, isShortOfDisk } = this.#options;
+  #isUrgent({ bytes }: SnapshotInProgress): boolean {
+    const { store, machine, isAwaited, isShortOfDisk } = this.#options;
     const leftBytes = Math.max(0, this.#expectedBytes - bytes);
     const isWanted = store.hasLostSnapshot || isAwaited(machine.appliedIndex);
-    const isUrgent = isWanted || isShortOfDisk() || LOG_TO_STATE_RATIO * leftBytes > this.#availableBytes;
-    return isUrgent ? MIN_PAUSE_MS : Math.max(MIN_PAUSE_MS, writeLimiter.waitMs());
+    return isWanted || isShortOfDisk() || LOG_TO_STATE_RATIO * leftBytes > this.#availableBytes;
   }
 
   /** Encodes the next part of the state. Returns null if the scratch file is damaged: only a restart repairs that. */
@@ -408,14 +431,16 @@ export class SnapshotMaker {
   }
 
   #finish(current: SnapshotInProgress): void {
-    const { capture, writer, facts } = current;
+    const { capture, output, facts } = current;
     capture.release();
     current.hasAllRows = true;
-    if (writer === null) return this.#onDryRunFinished(current);
-    writer.finish(facts).then(
-      (manifest) => this.#onFinished(current, manifest),
-      (error: unknown) => this.#onFailed(current, error),
-    );
+    if (output === null) return this.#onDryRunFinished(current);
+    output.batches.wait('durable', () => {
+      output.writer.finish(facts).then(
+        (manifest) => this.#onFinished(current, manifest),
+        (error: unknown) => this.#onFailed(current, error),
+      );
+    });
   }
 
   #onFinished({ log, rows }: SnapshotInProgress, manifest: SnapshotManifest): void {

@@ -9,6 +9,8 @@ import type { SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import { Deferred } from '../../runtime/host/deferred.ts';
+import type { HostClock } from '../../runtime/host/node-host.ts';
+import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 
 /** The most snapshots that clients may hold at once. Each may keep an otherwise unneeded snapshot on disk. */
 const MAX_PINNED = 4;
@@ -29,17 +31,28 @@ interface SnapshotRequest {
   id: string | null;
 }
 
+interface OnDemandOptions {
+  readonly store: Pick<SnapshotStore, 'manifests' | 'read'>;
+  readonly clock: HostClock;
+  readonly pacer: TransferPacer;
+}
+
 export class SnapshotsOnDemand {
-  readonly #store: Pick<SnapshotStore, 'manifests' | 'read'>;
+  readonly #options: OnDemandOptions;
   readonly #requests = new Set<SnapshotRequest>();
 
-  constructor(store: Pick<SnapshotStore, 'manifests' | 'read'>) {
-    this.#store = store;
+  constructor(options: OnDemandOptions) {
+    this.#options = options;
   }
 
   /** Whether a client waits for a snapshot that is not complete yet. */
   get isAwaited(): boolean {
     return [...this.#requests].some(({ id }) => id === null);
+  }
+
+  /** Whether clients wait, and a snapshot that ends at `index` would serve none of them. */
+  needsOnlyNewerThan(index: LogIndex): boolean {
+    return this.isAwaited && [...this.#requests].every(({ id, through }) => id !== null || through > index);
   }
 
   *inUse(): IterableIterator<string> {
@@ -66,13 +79,16 @@ export class SnapshotsOnDemand {
     }
     const request: SnapshotRequest = { principal, through, made: new Deferred(), id: null };
     this.#requests.add(request);
-    const newest = this.#store.manifests[0];
+    const { store, clock, pacer } = this.#options;
+    const newest = store.manifests[0];
     if (newest !== undefined) this.made(newest);
     const manifest = await request.made.promise;
     return {
       manifest,
       read: async (chunk) => {
-        const bytes = await this.#store.read(manifest.id, chunk);
+        const waitMs = pacer.waitMs();
+        if (waitMs > 0) await new Promise<void>((resolve) => void clock.schedule(waitMs, resolve));
+        const bytes = await store.read(manifest.id, chunk);
         if (bytes !== null) return bytes;
         throw new QuorateError('CORRUPT', `snapshot ${manifest.id} has lost its data`);
       },

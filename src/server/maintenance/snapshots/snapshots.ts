@@ -7,6 +7,7 @@ import type { SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
 import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
+import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import type { StageTimer } from '../../runtime/metrics/stage-timer.ts';
 import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
@@ -28,7 +29,7 @@ export interface SnapshotsOptions {
   readonly store: SnapshotStore;
   readonly machine: StateMachine;
   readonly clock: HostClock;
-  readonly sendLimiter: BackgroundRateLimiter;
+  readonly pacer: TransferPacer;
   readonly writeLimiter: BackgroundRateLimiter;
   readonly stages: StageTimer;
   readonly clusterId: string;
@@ -90,7 +91,7 @@ export class Snapshots {
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
       !options.isUnconfirmed() || last.index <= options.agreedIndex();
     this.#source = new SnapshotSource({ ...options, ...effects, isTrusted });
-    this.#onDemand = new SnapshotsOnDemand(options.store);
+    this.#onDemand = new SnapshotsOnDemand(options);
     this.#retention = new SnapshotRetention({
       ...options,
       ...effects,
@@ -121,6 +122,8 @@ export class Snapshots {
         this.#onDemand.reject(error);
       },
       isAwaited,
+      isSuperseded: (index) =>
+        !this.#replacesLog && !this.#source.hasWaitingPeers && this.#onDemand.needsOnlyNewerThan(index),
       isBackupAwaited: () => this.#onDemand.isAwaited,
       made,
     });

@@ -1,6 +1,6 @@
 /**
  * Sends a snapshot to a peer that lacks entries that this node has compacted. The receiver requests each part, so it
- * controls the speed. The sender also limits the rate, so that clients are not delayed. Parts are sent in the order of
+ * controls the speed. The sender pauses while its clients need the node. Parts are sent in the order of
  * their requests.
  */
 import type { DecisionLogger } from '../../../raft/contract/io.ts';
@@ -8,7 +8,7 @@ import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts
 import { haveSameLastIndex, type SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
-import type { BackgroundRateLimiter } from './background-rate-limiter.ts';
+import type { TransferPacer } from '../../scheduling/transfer-pacer.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
 import { chunkIndexOf, slicePart, countParts, MAX_PARTS } from './transfer-parts.ts';
 
@@ -28,7 +28,7 @@ const INSTALLED_MS = 10_000;
 export interface SourceOptions {
   readonly store: SnapshotStore;
   readonly clock: HostClock;
-  readonly sendLimiter: BackgroundRateLimiter;
+  readonly pacer: TransferPacer;
   /** Whether the state in the snapshot is known to be right. */
   readonly isTrusted: (manifest: SnapshotManifest) => boolean;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
@@ -163,10 +163,9 @@ export class SnapshotSource {
   }
 
   #sendThrottled(transfer: OutgoingTransfer, part: number, chunk: Uint8Array | null): void {
-    const { store, clock, sendLimiter, send } = this.#options;
+    const { store, clock, pacer, send } = this.#options;
     const bytes = chunk === null ? null : slicePart(chunk, part, store.chunkBytes);
-    const waitMs = sendLimiter.waitMs();
-    sendLimiter.consume(bytes?.length ?? 0);
+    const waitMs = pacer.peerWaitMs(bytes?.length ?? 0);
     const sendPart = (): void => {
       if (this.#halted || this.#transfers.get(transfer.peer) !== transfer) return;
       send(transfer.peer, { type: 'part', id: transfer.manifest.id, part, bytes });

@@ -1,18 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import {
-  BackgroundRateLimiter,
-  CATCH_UP_RATE,
-  SNAPSHOT_WRITE_RATE,
-} from '../../../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
+import { BackgroundRateLimiter } from '../../../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
 
 const MIB = 1024 * 1024;
 const PART_BYTES = 64 * 1024;
 
 /** Returns the rate of the background work in MiB/s while clients write at the given rate. */
-function handedOut(pace: typeof CATCH_UP_RATE, writtenMibPerSecond: number, seconds = 100, mib = 0): number {
+function handedOut(writtenMibPerSecond: number, seconds = 100, mib = 0): number {
   let now = 50_000;
   const parts = new BackgroundRateLimiter(
-    pace,
     { now: () => now },
     () => (writtenMibPerSecond * MIB * now) / 1_000,
   );
@@ -30,23 +25,20 @@ function expectAbout(rate: number, mibPerSecond: number): void {
   expect(rate).toBeLessThan(1.1 * mibPerSecond);
 }
 
-describe.each([
-  ['the rate of background work for other nodes', CATCH_UP_RATE, [80, 12, 60]],
-  ['the rate of snapshot creation', SNAPSHOT_WRITE_RATE, [2, 2.6, 17]],
-] as const)('%s', (_title, pace, [quiet, busy, busier]) => {
+describe('the rate of snapshot creation', () => {
   test.each([
-    ['no client writes', 0, quiet],
-    ['clients write 1 MiB/s', 1, busy],
-    ['clients write 25 MiB/s', 25, busier],
+    ['no client writes', 0, 2],
+    ['clients write 1 MiB/s', 1, 2.6],
+    ['clients write 25 MiB/s', 25, 17],
   ])('is within 10 percent of its target when %s', (_when, writtenMibPerSecond, mibPerSecond) => {
-    expectAbout(handedOut(pace, writtenMibPerSecond), mibPerSecond);
+    expectAbout(handedOut(writtenMibPerSecond), mibPerSecond);
   });
 });
 
 test('snapshot creation keeps to its rate limit in the first second, without an initial burst', () => {
-  expectAbout(handedOut(SNAPSHOT_WRITE_RATE, 10, 1), 8);
+  expectAbout(handedOut(10, 1), 8);
 });
 
 test('a large snapshot is made within a quarter of an hour', () => {
-  expectAbout(handedOut(SNAPSHOT_WRITE_RATE, 1, 100, 9_000), 11);
+  expectAbout(handedOut(1, 100, 9_000), 11);
 });

@@ -1,11 +1,7 @@
 /** Nodes that only run the snapshots. Their code is real, with disks in memory and links that the test controls. */
 import { expect } from 'vitest';
 import { ALL_IN_MEMORY, type StateMachine, type MemoryOptions } from '../../../../../src/kv/index.ts';
-import {
-  BackgroundRateLimiter,
-  CATCH_UP_RATE,
-  SNAPSHOT_WRITE_RATE,
-} from '../../../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
+import { BackgroundRateLimiter } from '../../../../../src/server/maintenance/snapshots/background-rate-limiter.ts';
 import type { HostClock } from '../../../../../src/server/runtime/host/node-host.ts';
 import { SnapshotInstaller } from '../../../../../src/server/maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../../../../../src/server/maintenance/snapshots/restore.ts';
@@ -20,6 +16,7 @@ import { snapshotsOn } from '../../../storage/memory-log.ts';
 import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
+import { TransferPacer } from '../../../../../src/server/scheduling/transfer-pacer.ts';
 
 /** The amount of log between two snapshots. `SnapshotNode.write` determines the current amount. */
 export const EVERY_BYTES = 1_000;
@@ -96,6 +93,8 @@ export class SnapshotNode {
   /** The size of the log of applied entries. */
   logBytes = 0;
   replayMs = 0;
+  /** The load of clients. */
+  requestsPerMs = 0;
 
   constructor(
     id: string,
@@ -111,7 +110,7 @@ export class SnapshotNode {
       schedule: (delayMs, task) => clock.schedule(delayMs, task),
       endOfTurn: (task) => clock.schedule(0, task),
     };
-    this.makingPace = new BackgroundRateLimiter(SNAPSHOT_WRITE_RATE, hostClock, () => 0);
+    this.makingPace = new BackgroundRateLimiter(hostClock, () => 0);
     let drawn = 0;
     const installer = new SnapshotInstaller({
       store: this.store,
@@ -140,7 +139,10 @@ export class SnapshotNode {
           store: this.store,
           machine: this.machine,
           clock: hostClock,
-          sendLimiter: new BackgroundRateLimiter(CATCH_UP_RATE, hostClock, () => 0),
+          pacer: new TransferPacer(hostClock, () => ({
+            requests: this.requestsPerMs * clock.now(),
+            writtenBytes: 0,
+          })),
           writeLimiter: this.makingPace,
           stages: new StageTimer(() => 0),
           clusterId: CLUSTER_ID,

@@ -2,6 +2,8 @@ import { expect, test } from 'vitest';
 
 import { SnapshotsOnDemand } from '../../../../../src/server/maintenance/snapshots/on-demand.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../../../../src/storage/index.ts';
+import { TransferPacer } from '../../../../../src/server/scheduling/transfer-pacer.ts';
+import { stoppedClock } from '../../../../support/stopped-clock.ts';
 import { factsAt, idAt } from '../../../storage/snapshot-calls.ts';
 import { SnapshotNodes } from '../../maintenance/snapshots/snapshot-nodes.ts';
 
@@ -14,7 +16,9 @@ function manifestAt(index: number): SnapshotManifest {
 /** A store with one snapshot or none. */
 function onDemand(manifests: readonly SnapshotManifest[] = []): SnapshotsOnDemand {
   const store: Pick<SnapshotStore, 'manifests' | 'read'> = { manifests, read: () => Promise.resolve(null) };
-  return new SnapshotsOnDemand(store);
+  const clock = stoppedClock();
+  const pacer = new TransferPacer(clock, () => ({ requests: 0, writtenBytes: 0 }));
+  return new SnapshotsOnDemand({ store, clock, pacer });
 }
 
 test('a backup gets the newest snapshot if it is recent enough, and otherwise waits for one that is', async () => {
