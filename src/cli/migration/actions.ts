@@ -20,7 +20,7 @@ import type { MigrationContext } from './context.ts';
 import { etcdAddressOf, type EtcdFlags, invalid, ownAddressOf } from './etcd-address.ts';
 import { listExpiringKeys } from './expiring-keys.ts';
 import { ImportChannel } from './import-channel.ts';
-import { ProgressLine } from './progress-line.ts';
+import { ProgressLine } from '../terminal/progress-line.ts';
 
 interface ImportFlags extends EtcdFlags<'from'> {
   readonly fromSnapshot?: string;

@@ -147,7 +147,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
         return;
       }
       const { saveSnapshot, saveToStandardOutput } = await import('./save.ts');
-      if (output === null) await saveSnapshot(out, file, options);
+      if (output === null) await saveSnapshot(out, file, options, io.stderr);
       else await saveToStandardOutput(output, options);
     });
   });

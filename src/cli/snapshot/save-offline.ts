@@ -15,6 +15,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
+import { showProgressIfSlow } from './save-progress.ts';
 import { invalidTargetError, saveAtomically } from './atomic-save.ts';
 import { writeSnapshotFile } from './snapshot-file.ts';
 import type { SnapshotOutput } from './standard-streams.ts';
@@ -37,12 +38,13 @@ export async function saveFromDataDirectory(
     if (await isInsideFolder(data, beside))
       throw invalidTargetError(file, `it is in ${data}, which this command must not change`);
     return await withScratchFile(path.dirname(beside), async (options) => {
-      const copy = await salvageDataDirectory(data, options, interrupt);
+      const copy = await salvageDataDirectory(data, options, interrupt, stderr);
       try {
         description = describeContents(copy);
         return await writeSnapshotFile(
           beside,
           stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt),
+          stderr,
         );
       } finally {
         copy.machine.close();
@@ -57,7 +59,7 @@ export async function saveDataDirectoryToStandardOutput(
   stderr: Writable,
   { data, interrupt }: Omit<OfflineSaveOptions, 'file'>,
 ): Promise<void> {
-  const copy = await salvageDataDirectory(data, offlineStateOptions(tmpdir()), interrupt);
+  const copy = await salvageDataDirectory(data, offlineStateOptions(tmpdir()), interrupt, stderr);
   try {
     await output.write(stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt));
     stderr.write(describeContents(copy));
@@ -70,7 +72,9 @@ async function salvageDataDirectory(
   data: string,
   options: StateOptions,
   interrupt: AbortSignal,
+  stderr: Writable,
 ): Promise<SalvagedState> {
+  using _ = showProgressIfSlow(stderr, () => `reading ${data}`);
   try {
     await using directory = await openLatestData(data);
     return await salvageState(directory, options, interrupt);

@@ -4,6 +4,7 @@ import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
 import { nodeClient } from '../cluster/node-client.ts';
 import { withHint } from '../terminal/format-error.ts';
+import type { OutputStream } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { type DownloadOptions, downloadSnapshot } from './download.ts';
 import { saveAtomically } from './atomic-save.ts';
@@ -14,12 +15,13 @@ export async function saveSnapshot(
   out: Output,
   file: string,
   options: DownloadOptions,
+  stderr?: OutputStream,
 ): Promise<SnapshotManifest> {
   let source = '';
   const manifest = await saveAtomically(out, file, async (tempPath) => {
     const { client, saved } = await downloadFromAnyNode(
       options,
-      (pieces) => writeSnapshotFile(tempPath, pieces),
+      (pieces) => writeSnapshotFile(tempPath, pieces, stderr),
       () => true,
     );
     source = client;

@@ -1,11 +1,11 @@
 /** Writes a snapshot file, and meanwhile reads it back and verifies it. */
 import { readSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { streamSource } from '../../server/restore/backups/byte-source.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
-import { readBackup } from '../../server/restore/backups/read-backup.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
+import type { OutputStream } from '../terminal/io.ts';
+import { verifyWithProgress } from './save-progress.ts';
 
 /** The file is synced in the background after this many bytes, so that the disk works during the download. */
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
@@ -18,15 +18,14 @@ const READ_BYTES = 256 * 1024;
 export async function writeSnapshotFile(
   file: string,
   pieces: AsyncIterable<Uint8Array>,
+  stderr?: OutputStream,
 ): Promise<SnapshotManifest> {
   await using target = await open(file, 'w+', 0o600).catch((cause: unknown) => {
     throw new QuorateError('INVALID_ARGUMENT', `cannot create the snapshot file: ${messageOf(cause)}`, {
       cause,
     });
   });
-  await using backup = await readBackup(file, streamSource(writeAndReadBack(target, pieces)));
-  await backup.check();
-  return backup.manifest;
+  return await verifyWithProgress(file, writeAndReadBack(target, pieces), stderr);
 }
 
 /**

@@ -11,6 +11,7 @@ import { readBackup } from '../../server/restore/backups/read-backup.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { withHint } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
+import { verifyWithProgress } from './save-progress.ts';
 
 const INCOMPLETE_HINT =
   'the output is incomplete, and verify and restore refuse it. Discard it, and run the command again';
@@ -54,11 +55,9 @@ export class SnapshotOutput {
       }
     }
     try {
-      await using backup = await readBackup('the snapshot', streamSource(passOn()));
-      await backup.check();
+      const { revision, clusterId } = await verifyWithProgress('the snapshot', passOn(), this.#io.stderr);
       await writeHeld();
       await this.#orFail(() => (this.#file === null ? undefined : fsyncSync(this.#file)));
-      const { revision, clusterId } = backup.manifest;
       this.#io.stderr.write(`saved revision ${revision} of cluster ${clusterId}: ${this.#bytes} bytes\n`);
     } catch (error) {
       throw QuorateError.is(error) && !this.isEmpty ? withHint(error, INCOMPLETE_HINT) : error;

@@ -1,9 +1,9 @@
-import { open, readdir, writeFile } from 'node:fs/promises';
+import { readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { prepareDataFolder } from '../../../src/cli/demo/data-folder.ts';
 import { runCli } from '../../../src/cli/program.ts';
-import { writeAllAndSync } from '../../../src/cli/snapshot/atomic-save.ts';
+import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
 import { encodeStateAsBackup } from '../../../src/server/restore/backups/backup-of-state.ts';
 import { restoreNewCluster } from '../../../src/server/restore/backups/new-cluster.ts';
 import { nonessentialWriteError } from '../../../src/storage/contract/errors.ts';
@@ -29,11 +29,10 @@ test('a demo without enough disk space leaves no folder behind', async () => {
 });
 
 test('a backup without enough disk space fails', { tags: ['linux'] }, async () => {
-  await using target = await open('/dev/full', 'w');
   const pieces = (async function* () {
     yield Buffer.from('a');
   })();
-  await expect(writeAllAndSync(target, pieces)).rejects.toMatchObject({
+  await expect(writeSnapshotFile('/dev/full', pieces)).rejects.toMatchObject({
     code: 'IO_FAILED',
     outcome: 'not-applied',
   });

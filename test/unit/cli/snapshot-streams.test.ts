@@ -1,9 +1,10 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { Writable } from 'node:stream';
+import { Readable, Writable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { runCli } from '../../../src/cli/program.ts';
 import { SnapshotOutput } from '../../../src/cli/snapshot/standard-streams.ts';
+import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
 import { survivor } from '../server/restore/inspection/survivor.ts';
 import { temporaryFolder } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
@@ -49,6 +50,29 @@ test('a download that breaks after its last byte leaves no valid snapshot on sta
   const writing = new SnapshotOutput(io, new AbortController().signal).write(download());
   await expect(writing).rejects.toThrow('connection reset');
   expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input: io.said.outBytes() }))).toBe(7);
+});
+
+test('a slow save shows its progress', async () => {
+  const whole = await savedToStandardOutput();
+  const io = fakeIo();
+  Object.assign(io.stderr, { isTTY: true });
+  async function* download(): AsyncGenerator<Uint8Array> {
+    await expect.poll(io.said.err, { timeout: 10_000 }).toContain('making the snapshot');
+    yield whole;
+    await expect.poll(io.said.err, { timeout: 10_000 }).toContain('saving: 1 of 1 MiB');
+  }
+  await new SnapshotOutput(io, new AbortController().signal).write(download());
+  expect(io.said.outBytes()).toEqual(whole);
+});
+
+test('a download to a file is refused if a bit is flipped, or if it is cut short or too long', async () => {
+  const whole = await savedToStandardOutput();
+  const file = path.join(await temporaryFolder(), 'saved');
+  const flipped = [30, whole.length >> 1, whole.length - 1].map((at) =>
+    whole.with(at, whole.readUInt8(at) ^ 1),
+  );
+  for (const bytes of [...flipped, whole.subarray(0, -1), Buffer.concat([whole, whole])])
+    await expect(writeSnapshotFile(file, Readable.from([bytes]))).rejects.toMatchObject({ code: 'CORRUPT' });
 });
 
 test('a save fails if the reader of its output has exited', async () => {

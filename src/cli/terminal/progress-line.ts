@@ -1,21 +1,26 @@
 /** Shows progress on standard error: in one line that is rewritten on a terminal, and otherwise in a few lines. */
-import type { Reporter } from '../../migration/index.ts';
-import type { OutputStream } from '../terminal/io.ts';
+import type { OutputStream } from './io.ts';
 
 const INTERVAL_MS = { terminal: 200, file: 5_000 } as const;
 const CLEAR_LINE = '\r\u001B[K';
+/** A backup or restore shows its progress once it has taken this long. */
+export const SLOW_COMMAND_MS = 2_000;
 
-export class ProgressLine implements Reporter, Disposable {
+export class ProgressLine implements Disposable {
   readonly #stream: OutputStream;
+  readonly #quietUntilMs: number;
   #shown = { line: '', atMs: Number.NEGATIVE_INFINITY };
 
-  constructor(stream: OutputStream) {
+  /** Shows no progress during the first `quietMs`. */
+  constructor(stream: OutputStream, quietMs = 0) {
+    this.#quietUntilMs = performance.now() + quietMs;
     this.#stream = stream;
   }
 
   progress(line: string): void {
     const { isTTY = false, columns = 0 } = this.#stream;
     const atMs = performance.now();
+    if (atMs < this.#quietUntilMs) return;
     if (atMs - this.#shown.atMs < INTERVAL_MS[isTTY ? 'terminal' : 'file'] || line === this.#shown.line)
       return;
     this.#shown = { line, atMs };
@@ -30,7 +35,7 @@ export class ProgressLine implements Reporter, Disposable {
   }
 
   [Symbol.dispose](): void {
-    if (this.#stream.isTTY === true) this.#stream.write(CLEAR_LINE);
+    if (this.#stream.isTTY === true && this.#shown.line !== '') this.#stream.write(CLEAR_LINE);
     this.#shown = { line: '', atMs: Number.NEGATIVE_INFINITY };
   }
 }

@@ -1,0 +1,41 @@
+/** Verifies a backup while it is saved, and shows how far it is. */
+import { streamSource } from '../../server/restore/backups/byte-source.ts';
+import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
+import { readBackup } from '../../server/restore/backups/read-backup.ts';
+import type { OutputStream } from '../terminal/io.ts';
+import { ProgressLine, SLOW_COMMAND_MS } from '../terminal/progress-line.ts';
+
+const MIB = 1024 * 1024;
+const REFRESH_MS = 250;
+
+/** Shows the current step with the elapsed time, also while no bytes arrive, until the result is disposed of. */
+export function showProgressIfSlow(stderr: OutputStream, step: () => string): Disposable {
+  const line = new ProgressLine(stderr, SLOW_COMMAND_MS);
+  const begunAt = performance.now();
+  const show = (): void =>
+    line.progress(`${step()} (${Math.floor((performance.now() - begunAt) / 1_000)} s)`);
+  const timer = setInterval(show, REFRESH_MS);
+  return {
+    [Symbol.dispose]: () => {
+      clearInterval(timer);
+      line[Symbol.dispose]();
+    },
+  };
+}
+
+/** Reads all pieces, and rejects as `BackupFile.check` does. Without `stderr` it shows nothing. */
+export async function verifyWithProgress(
+  name: string,
+  pieces: AsyncIterable<Uint8Array>,
+  stderr?: OutputStream,
+): Promise<SnapshotManifest> {
+  let step = 'making the snapshot';
+  using _ = stderr === undefined ? null : showProgressIfSlow(stderr, () => step);
+  await using backup = await readBackup(name, streamSource(pieces));
+  let bytes = 0;
+  await backup.check((chunk) => {
+    bytes += chunk.length;
+    step = `saving: ${Math.ceil(bytes / MIB)} of ${Math.ceil(backup.manifest.bytes / MIB)} MiB`;
+  });
+  return backup.manifest;
+}
