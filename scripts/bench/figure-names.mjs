@@ -1,11 +1,11 @@
 /**
- * All figures that a workload can return, with the names for the report. For those with `less`, a smaller value is
- * better.
+ * All figures that a workload can return, with the names for the report.
  * @typedef {keyof typeof FIGURES} FigureName
  * @typedef {Partial<Record<FigureName, number>>} Figures
  */
 export const FIGURES = {
   opsPerSecond: 'ops/s',
+  earlyPerSecond: 'ops/s in the first seconds',
   p50Ms: 'p50 ms',
   p99Ms: 'p99 ms',
   jobsPerSecond: 'jobs/s',
@@ -21,6 +21,15 @@ export const FIGURES = {
   killMs: 'after kill -9: ms to the first acknowledged put',
   stopMs: 'after SIGTERM: ms without any acknowledged put',
   caughtUpMs: 'ms from start to the last key',
+  duringCatchUpPercent: 'during a catch-up, % of the usual rate',
+  duringBackupPercent: 'during a backup, % of the usual rate',
+  loadSeconds: 'loading by etcd’s API, s',
+  restartSeconds: 'restart after a kill, s',
+  saveSeconds: 'snapshot save, s',
+  restoreSeconds: 'restore and first start, s',
+  restoreCommandSeconds: 'restore alone, s',
+  loadCpuSeconds: 'loading, s CPU of the node',
+  backupMib: 'backup, MiB',
   firstPerSecond: 'first tenth, puts/s',
   lastPerSecond: 'last tenth, puts/s',
   declinePercent: 'decline %',
@@ -55,18 +64,17 @@ function isFigureName(name) {
   return name in FIGURES;
 }
 
-/** @type {ReadonlySet<FigureName>} */
-const LESS_IS_BETTER = new Set([
-  'killMs',
-  'caughtUpMs',
-  'idleCpuMs',
-  'rssMib',
-  'gibPerDay',
-  'timesEmpty',
-  'requestsPerJob',
-]);
-
-/** @param {FigureName} name */
-export function lessIsBetter(name) {
-  return LESS_IS_BETTER.has(name);
-}
+/** The compared figures for which less is better, and what each measures. @type {Partial<Record<FigureName, string>>} */
+export const COSTS = {
+  killMs: 'time',
+  caughtUpMs: 'time',
+  loadSeconds: 'time',
+  restartSeconds: 'time',
+  saveSeconds: 'time',
+  restoreSeconds: 'time',
+  idleCpuMs: 'CPU time',
+  timesEmpty: 'CPU time',
+  rssMib: 'memory',
+  gibPerDay: 'bytes',
+  requestsPerJob: 'requests',
+};

@@ -17,6 +17,9 @@ import { cpuBetween, readCpu } from './processes.mjs';
 /** The load generator for Node. */
 export const LOAD = fileURLToPath(new URL('load.mjs', import.meta.url));
 
+/** The first seconds of a load, whose rate is reported beside that of the measured window. */
+export const EARLY_MS = 2_000;
+
 /** @type {Omit<Order, 'contender' | 'targets'>} */
 const DEFAULTS = {
   operation: 'put',
@@ -29,6 +32,7 @@ const DEFAULTS = {
   clients: 1,
   perSecond: 0,
   timeoutMs: 30_000,
+  earlyMs: EARLY_MS,
   warmupMs: 0,
   measureMs: 3_600_000,
   count: 0,

@@ -4,6 +4,8 @@ export const KEY_COUNT = 100_000;
 /** The exponent that YCSB uses: a tenth of the keys gets four fifths of the requests. */
 const ZIPF = 0.99;
 const DRAWS = 1 << 18;
+/** Both are below the default limits of a request, also in etcd. */
+const MAX_TXN = { puts: 100, bytes: 512 * 1_024 };
 
 /**
  * Created once. In an overload this would be a tenth of the generator's work, and the nodes need the processors. @type
@@ -18,6 +20,16 @@ export function keyOf(number) {
   const key = `key-${String(number).padStart(12, '0')}`;
   if (number < KEY_COUNT) KEYS[number] = key;
   return key;
+}
+
+/** Maps consecutive numbers to distinct ones that are far apart (Fibonacci hashing). @param {number} number */
+export function scattered(number) {
+  return Math.imul(number, 0x9e_37_79_b1) >>> 0;
+}
+
+/** Returns the size of the transactions that load a large store. @param {number} valueBytes */
+export function putsPerTxn(valueBytes) {
+  return Math.max(1, Math.min(MAX_TXN.puts, Math.floor(MAX_TXN.bytes / valueBytes)));
 }
 
 /** @param {import('./load.mjs').Order['keys']} kind @param {number} first of sequential ones @returns {() => number} */

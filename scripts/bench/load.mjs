@@ -26,6 +26,8 @@
  * @property {number} clients who share them, each with connections of its own
  * @property {number} perSecond above 0: an open loop, which begins so many whatever comes back
  * @property {number} timeoutMs later answers do not count
+ * @property {number} [txnPuts] each request is a transaction that puts so many new keys, in scattered order. Only in Go
+ * @property {number} earlyMs answers within this time from the start of the load are counted as `early`
  * @property {number} warmupMs
  * @property {number} measureMs
  * @property {number} count above 0: end after so many requests
@@ -33,7 +35,7 @@
  * @property {number} watchers of all keys, in the same client
  * @property {boolean} [awaitsMore] after the result, further orders are read from standard input, one on each line. Not in Go
  *
- * @typedef {{ seconds: number, offered: number, done: number, failed: number, p50Ms: number, p99Ms: number, maxMs: number, events: number, delayP50Ms: number, delayP99Ms: number }} Result
+ * @typedef {{ seconds: number, early: number, offered: number, done: number, failed: number, p50Ms: number, p99Ms: number, maxMs: number, events: number, delayP50Ms: number, delayP99Ms: number }} Result
  */
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
@@ -63,6 +65,7 @@ class Load {
   #values;
   #nextKey;
   #ended = false;
+  #early = { until: 0, done: 0 };
   #tally = { measuring: false, begunAt: 0, endedAt: 0, begun: 0, settled: 0, offered: 0, done: 0, failed: 0 };
   /** @type {number[]} */
   #latenciesMs = [];
@@ -78,6 +81,7 @@ class Load {
 
   async run() {
     await this.#audience.gather(this.#driverFor(0), this.#order.watchers);
+    this.#early.until = performance.now() + this.#order.earlyMs;
     const windowBegins = setTimeout(() => this.#beginWindow(), this.#order.warmupMs);
     await (this.#order.perSecond > 0 ? this.#openLoop() : this.#closedLoop());
     clearTimeout(windowBegins);
@@ -105,6 +109,7 @@ class Load {
     const { offered, done, failed, begunAt, endedAt } = this.#tally;
     return {
       seconds: (endedAt - begunAt) / 1_000,
+      early: this.#early.done,
       offered,
       done,
       failed,
@@ -190,6 +195,7 @@ class Load {
   #answered(key, begunAt) {
     const now = performance.now();
     this.#tally.settled += 1;
+    if (now <= this.#early.until) this.#early.done += 1;
     if (this.#order.tellAcks) process.stdout.write(`ack ${key} ${epoch(begunAt)} ${epoch(now)}\n`);
     if (this.#tally.measuring && now - begunAt <= this.#order.timeoutMs) {
       this.#tally.done += 1;

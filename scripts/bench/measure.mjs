@@ -1,4 +1,4 @@
-/** Runs workloads on fresh clusters of one contender. */
+/** Runs workloads on a fresh cluster of one contender. */
 import { WarmGenerator } from './generator.mjs';
 import { KEY_COUNT } from './keys.mjs';
 import { PHASES } from './workloads.mjs';
@@ -11,48 +11,36 @@ import { PHASES } from './workloads.mjs';
  */
 
 /**
- * Returns one sample for each of the workloads that the contender supports. A failure becomes a sample too, so it does not
+ * Yields one sample for each of the workloads that the contender supports. A failure becomes a sample too, so it does not
  * discard the other figures.
  * @param {Turn} turn @param {readonly Workload[]} workloads
  */
-export async function measure(turn, workloads) {
+export async function* measure(turn, workloads) {
   const { workloads: supported, checkout } = turn.contender;
   const chosen = workloads
     .filter(({ name }) => supported === 'all' || supported.includes(name))
     .filter(({ onlyQuorate }) => onlyQuorate !== true || checkout !== undefined)
     .toSorted((a, b) => PHASES.indexOf(a.phase) - PHASES.indexOf(b.phase));
-  /** @type {Sample[]} */
-  const samples = [];
-  for (const cluster of new Set(chosen.map((each) => each.cluster))) {
-    samples.push(
-      ...(await measureOnOneCluster(
-        turn,
-        chosen.filter((each) => each.cluster === cluster),
-      )),
-    );
-  }
-  return samples;
+  if (chosen.length > 0) yield* measureOnOneCluster(turn, chosen);
 }
 
-/** @param {Turn} turn @param {readonly Workload[]} workloads */
-async function measureOnOneCluster({ repeat, ...settings }, workloads) {
+/** @param {Turn} turn @param {readonly Workload[]} workloads @returns {AsyncGenerator<Sample>} */
+async function* measureOnOneCluster({ repeat, ...settings }, workloads) {
   const started = settings.contender.start(workloads[0]?.nodes ?? 3);
   const generator = new WarmGenerator(settings.name);
   /** @type {Promise<void> | undefined} */
   let filled;
-  /** @type {Sample[]} */
-  const samples = [];
   for (const { name, phase, run } of workloads) {
     const about = { contender: settings.name, workload: name, repeat };
     process.stderr.write(`${Math.round(process.uptime())} s, repeat ${repeat}: ${settings.name} ${name}\n`);
     try {
       const trial = { ...settings, generator, instance: await started };
-      if (PHASES.indexOf(phase) >= PHASES.indexOf('puts') && settings.contender.isBound !== true)
+      if (PHASES.indexOf(phase) >= PHASES.indexOf('gets') && settings.contender.isBound !== true)
         await (filled ??= fill(trial));
-      samples.push({ ...about, figures: await run(trial) });
+      yield { ...about, figures: await run(trial) };
     } catch (error) {
       process.stderr.write(`  failed: ${String(error)}\n`);
-      samples.push({ ...about, error: String(error) });
+      yield { ...about, error: String(error) };
     }
   }
   await generator.close();
@@ -61,7 +49,6 @@ async function measureOnOneCluster({ repeat, ...settings }, workloads) {
     (instance) => instance.stop(),
     () => undefined,
   );
-  return samples;
 }
 
 /** Writes every key, so that gets find a value and puts replace one. @param {Trial} trial */

@@ -1,11 +1,10 @@
-/** Writes a run to docs/reference/benchmarks.md, with its charts and raw figures in the folder beside it. */
-import { mkdir, writeFile } from 'node:fs/promises';
+/** Writes a run to docs/reference/benchmarks.md, with its chart and raw figures in the folder beside it. */
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
-import { chart } from './charts.mjs';
-import { CONTENDERS } from './contenders/list.mjs';
-import { FIGURES } from './figure-names.mjs';
-import { contendersOf, measuredWorkloads, report, valuesOf } from './report.mjs';
+import { chart } from './chart.mjs';
+import { COSTS, FIGURES } from './figure-names.mjs';
+import { measuredWorkloads, ratiosOf, report } from './report.mjs';
 
 /**
  * @typedef {import('./run.mjs').Run} Run
@@ -15,57 +14,54 @@ import { contendersOf, measuredWorkloads, report, valuesOf } from './report.mjs'
 const DOCS = new URL('../../docs/reference/', import.meta.url);
 export const RESULTS_FILE = fileURLToPath(new URL('benchmarks/results.json', DOCS));
 
-const CHARTS = /** @type {const} */ ([
-  { file: 'throughput', title: 'Operations a second', figure: 'opsPerSecond', workloads: 'steady' },
-  { file: 'latency', title: 'Latency, 99th percentile', figure: 'p99Ms', workloads: 'steady' },
-  { file: 'faults', title: 'Idle cost and faults', figure: 'compared', workloads: 'others' },
-]);
+const CHART_TITLE = 'Quorate as a multiple of etcd';
 
 /** @param {Run} run */
 export async function publish(run) {
-  await mkdir(new URL('benchmarks/', DOCS), { recursive: true });
-  const images = [];
-  for (const { file, title, figure, workloads } of CHARTS) {
-    const chosen = measuredWorkloads(run).filter(
-      (each) => each.compared.includes('opsPerSecond') === (workloads === 'steady'),
-    );
-    const panels = chosen
-      .flatMap((each) =>
-        (figure === 'compared' ? each.compared : [figure]).map((name) => panelOf(run, each, name)),
-      )
-      .filter((panel) => panel.bars.length > 0);
-    if (panels.length === 0) continue;
-    await writeFile(new URL(`benchmarks/${file}.svg`, DOCS), chart(title, panels, 'quorate'));
-    images.push(`![${title}](benchmarks/${file}.svg)`);
-  }
+  const bars = measuredWorkloads(run)
+    .flatMap((workload) => workload.compared.map((name) => barOf(run, workload, name)))
+    .filter(({ ratios }) => ratios.length > 0);
+  const folder = new URL('benchmarks/', DOCS);
+  await rm(folder, { recursive: true, force: true });
+  await mkdir(folder);
   await writeFile(RESULTS_FILE, `${JSON.stringify(run, null, 1)}\n`);
-  await writeFile(new URL('benchmarks.md', DOCS), page(run, images));
+  await writeFile(new URL('ratios.svg', folder), chart(CHART_TITLE, bars));
+  await writeFile(new URL('benchmarks.md', DOCS), page(run));
   process.stderr.write(`written: ${fileURLToPath(new URL('benchmarks.md', DOCS))}\n`);
 }
 
-/** @param {Run} run @param {Workload} workload @param {import('./figure-names.mjs').FigureName} name */
-function panelOf(run, workload, name) {
-  const bars = contendersOf(run)
-    .filter((contender) => CONTENDERS[contender]?.isBound !== true)
-    .map((contender) => ({ name: contender, values: valuesOf(run, workload, contender, name) }))
-    .filter((bar) => bar.values.length > 0);
-  return { title: workload.about, unit: FIGURES[name], bars };
+/**
+ * @param {Run} run @param {Workload} workload @param {import('./figure-names.mjs').FigureName} name
+ * @returns {import('./chart.mjs').Bar}
+ */
+function barOf(run, workload, name) {
+  const quantity = COSTS[name] ?? 'rate';
+  const part = quantity === 'time' ? FIGURES[name].replace(/, s$/u, '') : quantity;
+  return {
+    title: workload.compared.length === 1 ? workload.about : `${workload.about}: ${part}`,
+    quantity,
+    isLessBetter: name in COSTS,
+    ratios: ratiosOf(run, workload, 'quorate', name),
+    earlyRatios: name === 'opsPerSecond' ? ratiosOf(run, workload, 'quorate', 'earlyPerSecond') : [],
+  };
 }
 
-/** @param {Run} run @param {readonly string[]} images */
-function page(run, images) {
+/** @param {Run} run */
+function page(run) {
   return `# Benchmarks
 
-Three nodes and the load generator share one machine and talk over loopback, so read ratios, not absolute numbers. All systems run
-with their default settings. Gets are linearizable, and values have 256 bytes. A new cluster is first left idle. Its first five seconds
-of load are 2.5 s of one put at a time and 2.5 s of 64 puts in flight. Then it gets 100,000 keys and the other loads, so those
-describe a cluster that is at most a minute old.
+![${CHART_TITLE}](benchmarks/ratios.svg)
+
+Three nodes and the load generator share one machine and talk over loopback, so read ratios, not absolute numbers. Both systems run
+with their default settings. Gets are linearizable, and values have 256 bytes unless the row names a size.
+
+The gets and small puts run one after another on a cluster with 100,000 keys, so their first seconds are those of a new load on
+running nodes. Large puts, jobs and the lock begin on new clusters. The rows with a million keys and with 1 GiB are of one node without
+other clients. etcd's Go client loads it with scattered keys and random values, by 8 transactions at a time of at most 100 puts or 512 KiB.
+
+## Figures
 
 ${report(run)}
-
-## Charts
-
-${images.join('\n\n')}
 
 The repository has the raw figures, in \`docs/reference/benchmarks/results.json\`.
 `;

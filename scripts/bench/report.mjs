@@ -1,6 +1,7 @@
 /** Formats a run as Markdown: first the comparison, then all figures. */
 import { figure, median, spread as spreadOf, table } from '../../test/support/trials/figures.mjs';
-import { FIGURE_NAMES, FIGURES, lessIsBetter } from './figure-names.mjs';
+import { COSTS, FIGURE_NAMES, FIGURES } from './figure-names.mjs';
+import { EARLY_MS } from './generator.mjs';
 import { WORKLOADS } from './workloads.mjs';
 
 /**
@@ -31,7 +32,7 @@ export function measuredWorkloads(run) {
 }
 
 /** In the order of the run. @param {Run} run */
-export function contendersOf(run) {
+function contendersOf(run) {
   return Object.keys(run.contenders);
 }
 
@@ -39,7 +40,7 @@ export function contendersOf(run) {
  * One value for each repeat that has one.
  * @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name
  */
-export function valuesOf(run, workload, contender, name) {
+function valuesOf(run, workload, contender, name) {
   return samplesOf(run, workload, contender).flatMap(({ value }) => value[name] ?? []);
 }
 
@@ -47,7 +48,7 @@ export function valuesOf(run, workload, contender, name) {
  * Relative to the peer's figure of the same repeat. There is no ratio to a figure of zero.
  * @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name
  */
-function ratiosOf(run, workload, contender, name) {
+export function ratiosOf(run, workload, contender, name) {
   const peer = new Map(samplesOf(run, workload, PEER).map(({ repeat, value }) => [repeat, value[name]]));
   return samplesOf(run, workload, contender)
     .map(({ repeat, value }) => (value[name] ?? Number.NaN) / (peer.get(repeat) ?? Number.NaN))
@@ -128,11 +129,13 @@ function overview(run) {
   const rows = measuredWorkloads(run).flatMap((workload) =>
     workload.compared.map((name) => [
       workload.about,
-      `${FIGURES[name]}${lessIsBetter(name) ? ' (less is better)' : ''}`,
+      `${FIGURES[name]}${name in COSTS ? ' (less is better)' : ''}`,
       ...contenders.map((contender) => cell(run, workload, contender, name)),
+      ...contenders.map((contender) => name === 'opsPerSecond' ? cell(run, workload, contender, 'earlyPerSecond') : '-'),
     ]),
   );
-  return table([['', 'median, and ratio to etcd in the same repeat', ...contenders], ...rows]);
+  const early = contenders.map((contender) => `${contender}, first ${EARLY_MS / 1_000} s`);
+  return table([['', 'median, and ratio to etcd in the same repeat', ...contenders, ...early], ...rows]);
 }
 
 /** @param {Run} run @param {Workload} workload @param {string} contender @param {FigureName} name */
@@ -156,6 +159,6 @@ function details(run, workload) {
       ...names.map((name) => spread(valuesOf(run, workload, contender, name))),
       spread(ratiosOf(run, workload, contender, workload.compared[0])),
     ]);
-  const head = ['', ...names.map((name) => FIGURES[name]), 'ratio to etcd'];
+  const head = ['', ...names.map((name) => FIGURES[name]), `ratio to etcd: ${FIGURES[workload.compared[0]]}`];
   return `### ${workload.name}: ${workload.about}\n\n${table([head, ...rows])}`;
 }

@@ -1,6 +1,6 @@
 /** `npm run bench` measures several systems in one run; see README.md. */
-import { existsSync } from 'node:fs';
-import { readFile, writeFile } from 'node:fs/promises';
+import { existsSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { cpus, release, totalmem } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -49,14 +49,14 @@ const HELP = `npm run bench -- [options]
   --baseline-name TEXT what the report calls that checkout: its commit
   --etcd PROGRAM       measures this etcd instead of the newest one of Debian
   --workloads LIST     those with * below; or all
-  --repeats N          5
-  --seconds S          of each window: 1.5
-  --warm-up S          before each window: 1.5
+  --repeats N          3
+  --seconds S          of each window: 3
+  --warm-up S          before each window: 20
   --scale X            size of the workloads that count keys: 1
-  --json FILE          keeps the figures after each repeat; with --publish: docs/reference/benchmarks/results.json
+  --json FILE          keeps the figures after each workload; with --publish: docs/reference/benchmarks/results.json
   --from FILE          takes kept figures instead of measuring
   --rest FILE          takes kept figures for the workloads that are not measured
-  --publish            writes docs/reference/benchmarks.md with charts, unless others used the machine
+  --publish            writes docs/reference/benchmarks.md with its chart, unless others used the machine
   --even-busy          publishes even if others used the machine
 
 ${WORKLOADS.map((each) => `  ${DEFAULT_WORKLOADS.includes(each) ? '*' : ' '} ${each.name.padEnd(6)} ${each.about}`).join('\n')}
@@ -69,9 +69,9 @@ const { values: flags } = parseArgs({
     'baseline-name': { type: 'string' },
     etcd: { type: 'string' },
     workloads: { type: 'string', default: DEFAULT_WORKLOADS.map((each) => each.name).join(',') },
-    repeats: { type: 'string', default: '5' },
-    seconds: { type: 'string', default: '1.5' },
-    'warm-up': { type: 'string', default: '1.5' },
+    repeats: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: '3' },
+    'warm-up': { type: 'string', default: '20' },
     scale: { type: 'string', default: '1' },
     json: { type: 'string' },
     from: { type: 'string' },
@@ -85,6 +85,7 @@ if (flags.help) {
   process.stdout.write(HELP);
   process.exit(0);
 }
+if (flags.publish && flags.baseline !== undefined) throw new Error('the published page has no column for --baseline');
 
 const jsonFile = flags.json ?? (flags.publish ? RESULTS_FILE : undefined);
 // Read first, because the run may overwrite this file.
@@ -92,7 +93,7 @@ const kept = flags.rest === undefined ? undefined : await readRun(flags.rest);
 /** @type {Run} */
 const run = flags.from === undefined ? await measureAll() : await readRun(flags.from);
 if (kept !== undefined) addRest(run, kept);
-await keep(run);
+keep(run);
 process.stdout.write(`${report(run)}\n`);
 if (flags.publish && run.samples.every((sample) => 'error' in sample)) {
   process.stderr.write('not published: there are no figures\n');
@@ -134,12 +135,11 @@ function addRest(to, rest) {
   to.samples.push(...others.map((sample) => ({ earlier: rest.date, ...sample })));
 }
 
-/** @param {Run} result */
-async function keep(result) {
-  if (jsonFile !== undefined) await writeFile(jsonFile, `${JSON.stringify(result, null, 1)}\n`);
+/** Synchronous, so that the writes of contenders that run together do not overlap. @param {Run} result */
+function keep(result) {
+  if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify(result, null, 1)}\n`);
 }
 
-/** Alternates the order of the contenders, so that changes of the machine's speed affect all of them. */
 async function measureAll() {
   for (const name of Object.keys(process.env)) if (TUNING.test(name)) delete process.env[name];
   const workloads = chooseWorkloads();
@@ -162,24 +162,38 @@ async function measureAll() {
     scale: Number(flags.scale),
     samples: [],
   };
+  await addSamples(result, contenders, workloads);
+  return result;
+}
+
+/**
+ * The contenders take turns on each cluster, in alternating order, so that changes of the machine's speed affect all of them.
+ * @param {Run} result @param {Awaited<ReturnType<typeof chooseContenders>>} contenders @param {typeof WORKLOADS} workloads
+ */
+async function addSamples(result, contenders, workloads) {
   const settings = {
     warmupMs: result.warmUpSeconds * 1_000,
     measureMs: result.seconds * 1_000,
     scale: result.scale,
   };
+  /** @param {(typeof contenders)[number]} contender @param {number} repeat @param {typeof WORKLOADS} chosen */
+  const add = async (contender, repeat, chosen) => {
+    for await (const sample of measure({ ...contender, ...settings, repeat }, chosen)) {
+      result.samples.push(sample);
+      keep(result);
+    }
+  };
   const once = workloads.filter((each) => each.isRunOnce === true);
   const repeated = workloads.filter((each) => each.isRunOnce !== true);
-  const together = await Promise.all(
-    contenders.map((each) => measure({ ...each, ...settings, repeat: 1 }, once)),
-  );
-  result.samples.push(...together.flat());
+  await Promise.all(contenders.map((each) => add(each, 1, once)));
   for (let repeat = 1; repeat <= Number(flags.repeats); repeat += 1) {
-    for (const each of repeat % 2 === 1 ? contenders : contenders.toReversed())
-      result.samples.push(...(await measure({ ...each, ...settings, repeat }, repeated)));
+    for (const cluster of new Set(repeated.map((each) => each.cluster))) {
+      const chosen = repeated.filter((each) => each.cluster === cluster);
+      for (const each of repeat % 2 === 1 ? contenders : contenders.toReversed()) await add(each, repeat, chosen);
+    }
     result.repeats = repeat;
-    await keep(result);
+    keep(result);
   }
-  return result;
 }
 
 function chooseWorkloads() {

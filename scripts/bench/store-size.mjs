@@ -19,13 +19,12 @@ import { MAIN } from '../../test/support/harness/local-node.mjs';
 import { figure, percentile } from '../../test/support/trials/figures.mjs';
 import { waitFor } from '../../test/support/harness/wait-for.mjs';
 import { MemoryLimit } from '../../test/support/harness/memory-limit.mjs';
+import { keyOf, putsPerTxn } from './keys.mjs';
 import { cpuBetween, diskMib, forgetPeakRss, peakRssMib, readCpu } from './processes.mjs';
 
 /** @typedef {import('../../test/support/harness/local-node.mjs').LocalNode} LocalNode */
 
 const MIB = 1_024 * 1_024;
-/** Far below the limit of a request. */
-const TXN_BYTES = 512 * 1_024;
 const LOADERS = 8;
 const READERS = 32;
 const GETS = 20_000;
@@ -88,7 +87,7 @@ try {
 }
 
 async function load() {
-  const putsInTxn = Math.max(1, Math.min(100, Math.floor(TXN_BYTES / valueBytes)));
+  const putsInTxn = putsPerTxn(valueBytes);
   let next = 0;
   const loader = async () => {
     while (next < keyCount) {
@@ -131,7 +130,7 @@ async function gets() {
 async function scan() {
   await measure('scan', async () => {
     let count = 0;
-    for await (const { value } of db.scan({ prefix: '0' })) count += value.length === valueBytes ? 1 : 0;
+    for await (const { value } of db.scan({ prefix: 'key-' })) count += value.length === valueBytes ? 1 : 0;
     if (count !== keyCount) throw new Error(`${count} of ${keyCount} records are there`);
     return '';
   });
@@ -248,11 +247,6 @@ async function quorate(...args) {
   commandPid = running.child.pid;
   running.child.once('exit', () => (commandPid = undefined));
   await running;
-}
-
-/** @param {number} number */
-function keyOf(number) {
-  return String(number).padStart(16, '0');
 }
 
 /** @param {'keys' | 'value-bytes' | 'nodes' | 'limit'} flag */

@@ -33,26 +33,23 @@ import { failover } from './scenarios/failover.mjs';
 import { growth } from './scenarios/growth.mjs';
 import { idle, idleAfterStart, idleWithLease } from './scenarios/idle.mjs';
 import { idleWorkers, jobs } from './scenarios/jobs.mjs';
+import { largeStore } from './scenarios/large-store.mjs';
 import { overload } from './scenarios/overload.mjs';
 import { requests } from './scenarios/requests.mjs';
+import { putsDuringTransfers } from './scenarios/transfers.mjs';
 
 /**
- * The order in which the workloads of one cluster run. The keys are written before `puts`. Single requests follow the
- * concurrent ones, which get the code compiled sooner. Idle time is measured after the gets, when the background work of
- * the puts is over. Large values come last, because they stay in memory.
+ * The order in which the workloads of one cluster run. The keys are written before `gets`. Single requests follow the
+ * concurrent ones, which get the code compiled sooner. Idle cost is measured before the puts, after which the faster
+ * contender would have more history in memory.
  */
 export const PHASES = /** @type {const} */ ([
   'new',
   'first load',
-  'puts',
-  'single puts',
-  'gets',
-  'single gets',
-  'idle',
-  'large values',
+'gets','single gets','idle','puts','single puts','transfers',
 ]);
 
-/** The two workloads of the phase `first load` take five seconds together. */
+/** The window of the workloads that measure a new cluster. */
 const FIRST_LOAD = { warmupMs: 0, measureMs: 2_500 };
 
 const W1 = steady('W1', 'one put at a time', { outstanding: 1 });
@@ -65,10 +62,52 @@ const R2 = steady('R2', '256 gets in flight', { operation: 'get', outstanding: 2
 export const DEFAULT_WORKLOADS = [
   W1,
   onNewCluster(W1),
+  W2,
+  R2,
+  {
+    ...steady('V1', '64 puts of 16 KiB in flight', { outstanding: 64, valueBytes: 16_384 }),
+    cluster: 'V1',
+    phase: 'first load',
+  },
+  withGoClient(W2),
+  {
+    name: 'I1',
+    about: 'idle after the load, with 100,000 keys',
+    compared: ['idleCpuMs', 'rssMib'],
+    cluster: 'shared',
+    phase: 'idle',
+    run: idle,
+  },
+  onEmptyCluster('S1', 'a follower catches up with 100,000 puts', 'caughtUpMs', catchUp),
+  {
+    ...onEmptyCluster('F1', 'the leader is killed, and the next one stopped', 'killMs', failover),
+    cluster: 'S1',
+  },
+  {
+    name: 'S2',
+    about: '64 puts in flight beside a transfer',
+    compared: ['duringCatchUpPercent', 'duringBackupPercent'],
+    cluster: 'shared',
+    phase: 'transfers',
+    run: putsDuringTransfers,
+    onlyQuorate: true,
+  },
+  ofLargeStore('D1', 'a million keys', { keys: 1_000_000, valueBytes: 256 }),
+  ofLargeStore('D2', '1 GiB in values of 16 KiB', { keys: 65_536, valueBytes: 16_384 }),
+  ofQueue('Q2', 'jobs, 64 workers in one client', { clients: 1, concurrency: 64 }),
+  {
+    ...steady('K1', 'one lock, wanted by 16 clients', { operation: 'lock', outstanding: 16, clients: 16 }),
+    cluster: 'K1',
+    phase: 'first load',
+  },
+];
+
+/** @type {readonly Workload[]} */
+export const WORKLOADS = [
+  ...DEFAULT_WORKLOADS,
   R1,
   steady('W2c', '64 clients with one put each', { outstanding: 64, clients: 64 }),
   steady('R2c', '64 clients with one get each', { operation: 'get', outstanding: 64, clients: 64 }),
-  W2,
   onNewCluster(W2),
   // Its keys are new ones, and expire while it runs. A cluster of its own keeps their history from the other workloads.
   {
@@ -80,20 +119,6 @@ export const DEFAULT_WORKLOADS = [
     cluster: 'E1',
     phase: 'first load',
     onlyQuorate: true,
-  },
-  R2,
-  {
-    ...steady('V1', '64 puts of 16 KiB in flight', { outstanding: 64, valueBytes: 16_384 }),
-    phase: 'large values',
-  },
-  ...[W1, W2, R2].map(withGoClient),
-  {
-    name: 'I1',
-    about: 'idle after the load, with 100,000 keys',
-    compared: ['idleCpuMs', 'rssMib'],
-    cluster: 'shared',
-    phase: 'idle',
-    run: idle,
   },
   {
     name: 'I1new',
@@ -107,11 +132,6 @@ export const DEFAULT_WORKLOADS = [
     ...onEmptyCluster('L1', 'only one lease of 20 s is kept alive', 'gibPerDay', idleWithLease),
     isRunOnce: true,
   },
-  onEmptyCluster('S1', 'a follower catches up with 100,000 puts', 'caughtUpMs', catchUp),
-  {
-    ...onEmptyCluster('F1', 'the leader is killed, and the next one stopped', 'killMs', failover),
-    cluster: 'S1',
-  },
   {
     name: 'C1',
     about: 'the command quorate get',
@@ -122,7 +142,6 @@ export const DEFAULT_WORKLOADS = [
     onlyQuorate: true,
   },
   ofQueue('Q1', 'jobs, one worker', { clients: 1, concurrency: 1 }),
-  ofQueue('Q2', 'jobs, 64 workers in one client', { clients: 1, concurrency: 64 }),
   ofQueue('Q3', 'jobs, 8 clients with one worker each', { clients: 8, concurrency: 1 }),
   ofQueue('Q4', 'jobs, 32 clients with one worker each', { clients: 32, concurrency: 1 }),
   {
@@ -130,16 +149,6 @@ export const DEFAULT_WORKLOADS = [
     cluster: 'queue',
     onlyQuorate: true,
   },
-  {
-    ...steady('K1', 'one lock, wanted by 16 clients', { operation: 'lock', outstanding: 16, clients: 16 }),
-    cluster: 'K1',
-    phase: 'first load',
-  },
-];
-
-/** @type {readonly Workload[]} */
-export const WORKLOADS = [
-  ...DEFAULT_WORKLOADS,
   W3,
   steady('R3', '256 local gets in flight, from any node', { operation: 'localGet', outstanding: 256 }),
   {
@@ -159,7 +168,7 @@ export const WORKLOADS = [
     ...steady('X1b', '16 puts in flight, and 100 watchers', { outstanding: 16, watchers: 100 }),
     compared: ['eventsPerSecond'],
   },
-  withGoClient(R1),
+  ...[W1, R1, R2].map(withGoClient),
   ...[W1, W2, W3, R1, R2].map(({ name, about, order }) =>
     steady(`${name}f`, `${about}, clients on the followers`, { ...order, through: 'followers' }),
   ),
@@ -181,10 +190,16 @@ function ofQueue(name, about, workers) {
   return { name, about, compared, cluster: 'queue', phase: 'new', run: jobs(workers), onlyQuorate: true };
 }
 
+/** @param {string} name @param {string} about @param {Parameters<typeof largeStore>[0]} size @returns {Workload} */
+function ofLargeStore(name, about, size) {
+  const compared = /** @type {const} */ (['loadSeconds', 'restartSeconds', 'saveSeconds', 'restoreSeconds']);
+  return { name, about, compared, cluster: name, nodes: 1, phase: 'new', run: largeStore(size) };
+}
+
 /** @param {Workload} workload @returns {Workload} */
 function onNewCluster({ name, about, order }) {
   return {
-    ...steady(`${name}new`, `${about}, in the first five seconds of load`, { ...order, ...FIRST_LOAD }),
+    ...steady(`${name}new`, `${about}, in the first seconds of a new cluster`, { ...order, ...FIRST_LOAD }),
     phase: 'first load',
   };
 }

@@ -1,9 +1,11 @@
 /** etcd with its default settings. A Go program with etcd's own client generates the load. */
 import { fileURLToPath } from 'node:url';
 
+import { run } from '../../../test/support/engine/command.mjs';
+import { newestEtcdctl } from '../../../test/support/programs/newest-etcd.mjs';
 import { buildGoProgram } from '../../../test/support/programs/go-programs.mjs';
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
-import { launchServers } from './servers.mjs';
+import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
 const READY_MS = 30_000;
@@ -20,6 +22,7 @@ export async function etcdGenerator() {
 
 /** @param {string} program @param {number} nodes @returns {Promise<import('./list.mjs').Instance>} */
 export async function startEtcd(program, nodes) {
+  const etcdctl = await newestEtcdctl().catch(() => 'etcdctl');
   const cluster = await launchServers({ servers: nodes, portsEach: 2 }, ({ id, dataDir, ports }, all) => {
     const [client, peer] = ports.map((port) => `http://127.0.0.1:${port}`);
     const flags = {
@@ -63,7 +66,20 @@ export async function startEtcd(program, nodes) {
         return Array.isArray((await ask(port, 'kv/range', { key }))['kvs']);
       };
     },
+    backups: backupsOf(etcdctl, cluster),
     stop: () => cluster.dispose(),
+  };
+}
+
+/** @param {string} etcdctl @param {import('./servers.mjs').Servers} cluster @returns {import('./list.mjs').Backups} */
+function backupsOf(etcdctl, cluster) {
+  const snapshot = (/** @type {string[]} */ ...args) => run(etcdctl, ['snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
+  return {
+    save: (server, file) => snapshot('save', file, `--endpoints=127.0.0.1:${cluster.server(server).ports[0]}`),
+    restore(server, file) {
+      const peer = `http://127.0.0.1:${cluster.server(server).ports[1]}`;
+      return snapshot('restore', file, `--name=${server.id}`, `--data-dir=${server.dataDir}`, `--initial-cluster=${server.id}=${peer}`, `--initial-advertise-peer-urls=${peer}`);
+    },
   };
 }
 

@@ -15,7 +15,12 @@
  * @property {(server: Server, key: string) => Promise<boolean>} holds asks that one server alone; may reject while it does not answer
  * @property {() => Promise<number>} [term] grows with every election
  * @property {(ttlMs: number) => Promise<() => Promise<boolean>>} [keepLease] renews one lease until the returned function is called, which tells whether the lease is still alive
+ * @property {Backups} [backups]
  * @property {() => Promise<void>} stop
+ *
+ * @typedef {object} Backups made with the contender's own command line
+ * @property {(server: Server, file: string) => Promise<unknown>} save
+ * @property {(server: Server, file: string) => Promise<unknown>} restore creates the data directory of a cluster's only node
  *
  * @typedef {object} Contender
  * @property {string} about

@@ -2,11 +2,14 @@
  * Quorate with the defaults of `quorate start` and of Node.js. It is asked only through HTTP routes that older commits
  * have too, so that one of those can be the baseline.
  */
+import path from 'node:path';
+
+import { run } from '../../../test/support/engine/command.mjs';
 import { initWhile, readStatus } from '../../../test/support/harness/status.mjs';
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 import { commandLineOf, sdkOf, THIS_CHECKOUT } from '../checkout.mjs';
 import { enableRules } from '../drivers/quorate-user.mjs';
-import { launchServers } from './servers.mjs';
+import { COMMAND_TIMEOUT_MS, launchServers } from './servers.mjs';
 
 /**
  * @typedef {import('./list.mjs').Instance & {
@@ -76,6 +79,7 @@ export async function startQuorate({
         return isAlive;
       };
     },
+    backups: backupsOf(main, cluster),
     stop: () => cluster.dispose(),
     /** Warnings in the nodes' logs. */
     warnings: () => servers.flatMap(({ log }) => log.filter((line) => line.startsWith('{"level":'))),
@@ -83,6 +87,18 @@ export async function startQuorate({
     inspectorOf(server) {
       const line = cluster.server(server).log.find((each) => each.startsWith('Debugger listening on '));
       return line?.replace('Debugger listening on ', '') ?? '';
+    },
+  };
+}
+
+/** @param {string} main @param {import('./servers.mjs').Servers} cluster @returns {import('./list.mjs').Backups} */
+function backupsOf(main, cluster) {
+  const snapshot = (/** @type {string[]} */ ...args) => run(process.execPath, [main, 'snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
+  return {
+    save: (server, file) => snapshot('save', file, `--endpoints=127.0.0.1:${cluster.server(server).ports[0]}`),
+    restore(server, file) {
+      const peers = `${server.id}=127.0.0.1:${cluster.server(server).ports[1]}`;
+      return snapshot('restore', file, '--dir', path.dirname(server.dataDir), '--cluster=bench', `--peers=${peers}`);
     },
   };
 }

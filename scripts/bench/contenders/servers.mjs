@@ -16,6 +16,9 @@ import { freePorts } from '../../../test/support/harness/free-ports.mjs';
  * @typedef {Awaited<ReturnType<typeof launchServers>>} Servers
  */
 
+/** The time after which a backup or restore counts as failed, so that the run continues. */
+export const COMMAND_TIMEOUT_MS = 180_000;
+
 /**
  * Starts the processes without waiting until they are ready.
  * @param {{ servers: number, portsEach: number }} size

@@ -23,6 +23,9 @@ import (
 const keyCount = 100000
 const zipfExponent = 0.99
 
+// The values of transactions are cut from so many random bytes, which is more than a compressor remembers.
+const noiseBytes = 32 << 20
+
 type order struct {
 	Targets     []string
 	Operation   string
@@ -34,6 +37,8 @@ type order struct {
 	Clients     int
 	PerSecond   float64
 	TimeoutMs   float64
+	TxnPuts     int64
+	EarlyMs     float64
 	WarmupMs    float64
 	MeasureMs   float64
 	Count       int64
@@ -43,6 +48,7 @@ type order struct {
 
 type result struct {
 	Seconds float64 `json:"seconds"`
+	Early   int64   `json:"early"`
 	Offered int64   `json:"offered"`
 	Done    int64   `json:"done"`
 	Failed  int64   `json:"failed"`
@@ -61,6 +67,10 @@ type load struct {
 	mutexes map[*clientv3.Client]*concurrency.Mutex
 	values  []string
 	zipf    []float64
+	noise   string
+
+	early      atomic.Int64
+	earlyUntil time.Time
 
 	measuring, ended                     atomic.Bool
 	begun, offered, done, failed, unread atomic.Int64
@@ -93,6 +103,11 @@ func main() {
 		rand.Read(value)
 		l.values = append(l.values, string(value))
 	}
+	if l.TxnPuts > 0 {
+		noise := make([]byte, noiseBytes+l.ValueBytes)
+		rand.Read(noise)
+		l.noise = string(noise)
+	}
 	if l.Keys == "zipf" {
 		l.zipf = cumulated()
 	}
@@ -101,6 +116,7 @@ func main() {
 		l.ended.Store(true)
 	}()
 	l.gatherWatchers()
+	l.earlyUntil = time.Now().Add(ms(l.EarlyMs))
 	time.AfterFunc(ms(l.WarmupMs), l.beginWindow)
 
 	var latencies []float64
@@ -201,13 +217,16 @@ func (l *load) request(client *clientv3.Client, random *rand.Rand) (float64, boo
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), ms(l.TimeoutMs))
 	defer cancel()
-	if err := l.operate(ctx, client, number, fmt.Sprintf("key-%012d", key)); err != nil {
+	if err := l.operate(ctx, client, number, keyOf(key)); err != nil {
 		if l.measuring.Load() {
 			l.failed.Add(1)
 		}
 		return 0, false
 	}
 	now := time.Now()
+	if now.Before(l.earlyUntil) {
+		l.early.Add(1)
+	}
 	if l.TellAcks {
 		l.line(fmt.Sprintf("ack %d %.3f %.3f", key, epochMs(begun), epochMs(now)))
 	}
@@ -220,6 +239,9 @@ func (l *load) request(client *clientv3.Client, random *rand.Rand) (float64, boo
 }
 
 func (l *load) operate(ctx context.Context, client *clientv3.Client, number int64, key string) error {
+	if l.TxnPuts > 0 {
+		return l.putScattered(ctx, client, number*l.TxnPuts)
+	}
 	if l.Operation == "put" || (l.PutShare > 0 && rand.Float64() < l.PutShare) {
 		value := l.values[number%int64(len(l.values))]
 		if l.Watchers > 0 {
@@ -241,6 +263,21 @@ func (l *load) operate(ctx context.Context, client *clientv3.Client, number int6
 	_, err := client.Get(ctx, key, options...)
 	return err
 }
+
+func (l *load) putScattered(ctx context.Context, client *clientv3.Client, first int64) error {
+	var puts []clientv3.Op
+	for number := first; number < first+l.TxnPuts; number++ {
+		offset := int(number) * l.ValueBytes % noiseBytes
+		puts = append(puts, clientv3.OpPut(keyOf(scattered(number)), l.noise[offset:offset+l.ValueBytes]))
+	}
+	_, err := client.Txn(ctx).Then(puts...).Commit()
+	return err
+}
+
+// keyOf and scattered are those of keys.mjs.
+func keyOf(number int64) string { return fmt.Sprintf("key-%012d", number) }
+
+func scattered(number int64) int64 { return int64(uint32(number) * 0x9e3779b1) }
 
 // Many watchers of all keys in one client. Values begin with the time at which their put began.
 func (l *load) gatherWatchers() {
@@ -309,6 +346,7 @@ func (l *load) result(latencies []float64) result {
 		DelayP50Ms: at(l.delays, 0.5),
 		DelayP99Ms: at(l.delays, 0.99),
 		Seconds:    l.windowEnded.Sub(l.windowBegan).Seconds(),
+		Early:      l.early.Load(),
 		Offered:    l.offered.Load(),
 		Done:       l.done.Load(),
 		Failed:     l.failed.Load(),

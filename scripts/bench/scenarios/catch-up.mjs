@@ -4,8 +4,8 @@ import { generate } from '../generator.mjs';
 import { keyOf } from '../keys.mjs';
 import { diskMib, peakRssMib } from '../processes.mjs';
 
-const MISSED = 100_000;
-const PATIENCE_MS = 60_000;
+export const MISSED_PUTS = 100_000;
+export const PATIENCE_MS = 90_000;
 
 /** @type {import('../workloads.mjs').Workload['run']} */
 export async function catchUp({ contender, name, instance, scale }) {
@@ -13,7 +13,7 @@ export async function catchUp({ contender, name, instance, scale }) {
   const follower = instance.servers.find((server) => server.id !== leader.id);
   if (follower === undefined) throw new Error('there is no follower');
   await follower.kill9();
-  const count = Math.ceil(MISSED * scale);
+  const count = Math.ceil(MISSED_PUTS * scale);
   const order = /** @type {const} */ ({ keys: 'sequential', count });
   const generator = await generate(contender, name, [instance.addressOf(leader)], order);
   await generator.measured;

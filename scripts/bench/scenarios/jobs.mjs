@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { sdkOf } from '../checkout.mjs';
 import { keyOf } from '../keys.mjs';
 import { cpuBetween, readCpu } from '../processes.mjs';
+import { withClients } from './clients.mjs';
 
 /**
  * @typedef {import('quorate').Db} Db
@@ -75,19 +75,6 @@ export function idleWorkers(trial) {
     const [figures] = await Promise.all([measure().finally(() => stop.abort()), working]);
     return figures;
   });
-}
-
-/** @param {Trial} trial @param {number} count @param {(dbs: readonly Db[]) => Promise<Figures>} use */
-async function withClients({ contender: { checkout }, instance }, count, use) {
-  if (checkout === undefined) throw new Error('this contender is not Quorate');
-  const { connect } = await sdkOf(checkout);
-  const url = `quorate://${instance.addressOf(await instance.leader())}`;
-  const dbs = await Promise.all(Array.from({ length: count }, () => connect(url)));
-  try {
-    return await use(dbs);
-  } finally {
-    await Promise.all(dbs.map((db) => db.close()));
-  }
 }
 
 /**

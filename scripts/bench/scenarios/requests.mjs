@@ -2,6 +2,7 @@
  * A closed loop against the leader, or against all nodes for local reads: the best case for each contender. Some
  * workloads use the followers instead.
  */
+import { EARLY_MS } from '../generator.mjs';
 import { forgetPeakRss, peakRssMib } from '../processes.mjs';
 
 /**
@@ -25,6 +26,7 @@ export function requests({ through, ...order }) {
     if (result.done === 0 || cpu === null) throw new Error(`nothing was answered, ${result.failed} failed`);
     return {
       opsPerSecond: result.done / result.seconds,
+      ...(order.warmupMs !== 0 && warmupMs >= EARLY_MS && { earlyPerSecond: (1_000 * result.early) / EARLY_MS }),
       p50Ms: result.p50Ms,
       p99Ms: result.p99Ms,
       serverCpuUs: (cpu.serversMs * 1_000) / result.done,

@@ -1,0 +1,90 @@
+/** Draws ratios to etcd as SVG bars on a logarithmic axis. A bar points to the right where Quorate is better. */
+import { median } from '../../test/support/trials/figures.mjs';
+
+/**
+ * @typedef {object} Bar
+ * @property {string} title
+ * @property {string} quantity what is compared, such as `time`
+ * @property {boolean} isLessBetter
+ * @property {readonly number[]} ratios one for each repeat
+ * @property {readonly number[]} earlyRatios the same for the first seconds of a load; may be empty
+ */
+
+const WIDTH = 960;
+const MARGIN = 20;
+const HEAD_HEIGHT = 84;
+const ROW_HEIGHT = 24;
+/** The position of the ratio 1. */
+const CENTER = 620;
+const DOUBLING_WIDTH = 44;
+/** The marks of the axis, in doublings. Bars end at the outer ones. */
+const TICKS = [-4, -3, -2, -1, 0, 1, 2, 3, 4];
+const MAX_DOUBLINGS = Math.max(...TICKS);
+
+/** The picture has its own background, so it is readable on light and dark pages. */
+const STYLE = `
+  text { font: 13px system-ui, sans-serif; fill: #1f2328 }
+  .ground { fill: #ffffff }
+  .note { fill: #59636e }
+  .title { font-weight: 600 }
+  .win { fill: #2bb5ac }
+  .loss { fill: #e8873a }
+  .grid { stroke: #9198a1; opacity: 0.35 }
+  .mark { stroke: #1f2328; stroke-width: 1.5; fill: none }
+  @media (prefers-color-scheme: dark) {
+    text { fill: #e6edf3 }
+    .ground { fill: #0d1117 }
+    .note { fill: #9198a1 }
+    .mark { stroke: #e6edf3 }
+  }`;
+
+/** Sorts the bars from the largest win to the largest loss. @param {string} title @param {readonly Bar[]} bars */
+export function chart(title, bars) {
+  const bottom = HEAD_HEIGHT + bars.length * ROW_HEIGHT;
+  const sorted = bars.toSorted((a, b) => xOf(b, median(b.ratios)) - xOf(a, median(a.ratios)));
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${bottom + MARGIN}" role="img" aria-label="${escaped(title)}">`,
+    `<style>${STYLE}\n</style>`,
+    `<rect class="ground" width="${WIDTH}" height="${bottom + MARGIN}" rx="8"/>`,
+    `<text class="title" x="${MARGIN}" y="32">${escaped(title)}</text>`,
+    `<text class="note" x="${MARGIN}" y="52">Bar: median. Line: all repeats. Ring: first seconds of the load.</text>`,
+    `<text x="${CENTER - MARGIN}" y="52" text-anchor="end">← etcd is better</text>`,
+    `<text x="${CENTER + MARGIN}" y="52">Quorate is better →</text>`,
+    ...TICKS.map((doublings) => tickAt(doublings, bottom)),
+    ...sorted.map((bar, row) => barAt(bar, HEAD_HEIGHT + (row + 0.5) * ROW_HEIGHT)),
+    '</svg>\n',
+  ].join('\n');
+}
+
+/** @param {number} doublings @param {number} bottom */
+function tickAt(doublings, bottom) {
+  const x = CENTER + doublings * DOUBLING_WIDTH;
+  return [
+    `<line class="grid" x1="${x}" x2="${x}" y1="${HEAD_HEIGHT}" y2="${bottom}"/>`,
+    `<text class="note" x="${x}" y="${HEAD_HEIGHT - 8}" text-anchor="middle">${2 ** Math.abs(doublings)}×</text>`,
+  ].join('');
+}
+
+/** @param {Bar} bar @param {number} y of its middle */
+function barAt(bar, y) {
+  const { title, quantity, ratios, earlyRatios } = bar;
+  const x = xOf(bar, median(ratios));
+  return [
+    `<text x="${MARGIN}" y="${y + 4}">${escaped(title)}</text>`,
+    `<rect class="${x < CENTER ? 'loss' : 'win'}" x="${Math.min(x, CENTER)}" y="${y - 8}" width="${Math.max(1, Math.abs(x - CENTER))}" height="16"/>`,
+    `<line class="mark" x1="${xOf(bar, Math.min(...ratios))}" x2="${xOf(bar, Math.max(...ratios))}" y1="${y}" y2="${y}"/>`,
+    earlyRatios.length === 0 ? '' : `<circle class="mark" cx="${xOf(bar, median(earlyRatios))}" cy="${y}" r="4"/>`,
+    `<text x="${CENTER + MAX_DOUBLINGS * DOUBLING_WIDTH + MARGIN}" y="${y + 4}">${median(ratios).toFixed(2)}× the ${quantity}</text>`,
+  ].join('');
+}
+
+/** @param {Bar} bar @param {number} ratio */
+function xOf({ isLessBetter }, ratio) {
+  const doublings = Math.log2(isLessBetter ? 1 / ratio : ratio);
+  return Math.round(CENTER + DOUBLING_WIDTH * Math.max(-MAX_DOUBLINGS, Math.min(MAX_DOUBLINGS, doublings)));
+}
+
+/** @param {string} text */
+function escaped(text) {
+  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
+}

@@ -1,0 +1,70 @@
+/** Measures how much of its rate a client keeps during a backup, and while a follower catches up. */
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { waitFor } from '../../../test/support/harness/wait-for.mjs';
+import { keyChooser, keyOf } from '../keys.mjs';
+import { MISSED_PUTS, PATIENCE_MS, startUntilItHolds } from './catch-up.mjs';
+import { withClients } from './clients.mjs';
+
+const PUTS_IN_FLIGHT = 64;
+const VALUES = Array.from({ length: PUTS_IN_FLIGHT }, () => new Uint8Array(randomBytes(256)));
+const LAST_MISSED_KEY = 'last-missed';
+
+/** @type {import('../workloads.mjs').Workload['run']} */
+export function putsDuringTransfers(trial) {
+  return withClients(trial, 1, async ([db]) => {
+    if (db === undefined) throw new Error('there is no client');
+    const [stop, nextKey] = [new AbortController(), keyChooser('uniform', 0)];
+    let [puts, failed] = [0, 0];
+    const writers = VALUES.map(async (value) => {
+      while (!stop.signal.aborted) {
+        try {
+          await db.put(keyOf(nextKey()), value);
+          puts += 1;
+        } catch {
+          failed += 1;
+          // After an immediate rejection, this lets the event loop read answers.
+          await sleep(1);
+        }
+      }
+    });
+    try {
+      return { ...(await measureTransfers(trial, db, () => puts)), failed };
+    } finally {
+      stop.abort();
+      await Promise.all(writers);
+    }
+  });
+}
+
+/** @param {import('../workloads.mjs').Trial} trial @param {import('quorate').Db} db @param {() => number} countPuts */
+async function measureTransfers({ instance, measureMs, scale }, db, countPuts) {
+  const { backups, servers } = instance;
+  const leader = await instance.leader();
+  const follower = servers.find((server) => server.id !== leader.id);
+  if (follower === undefined || backups === undefined) throw new Error('a follower and backups are needed');
+  const during = async (/** @type {() => Promise<unknown>} */ work) => {
+    const [before, begunAt] = [countPuts(), performance.now()];
+    await work();
+    const seconds = (performance.now() - begunAt) / 1_000;
+    return { seconds, perSecond: (countPuts() - before) / seconds };
+  };
+  // Only the client needs a warm-up: the nodes have had this load in W2.
+  await sleep(measureMs);
+  const usual = await during(() => sleep(measureMs));
+  const backup = await during(() => backups.save(leader, `${leader.dataDir}.backup`));
+
+  await follower.kill9();
+  const enough = countPuts() + MISSED_PUTS * scale;
+  await waitFor('the puts that the follower misses', () => countPuts() >= enough || undefined, PATIENCE_MS);
+  await db.put(LAST_MISSED_KEY, '');
+  const catchUp = await during(() => startUntilItHolds(instance, follower, LAST_MISSED_KEY));
+  return {
+    opsPerSecond: usual.perSecond,
+    duringBackupPercent: (100 * backup.perSecond) / usual.perSecond,
+    duringCatchUpPercent: (100 * catchUp.perSecond) / usual.perSecond,
+    saveSeconds: backup.seconds,
+    caughtUpMs: 1_000 * catchUp.seconds,
+  };
+}
