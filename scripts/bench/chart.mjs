@@ -73,7 +73,9 @@ function barAt(bar, y) {
     `<text x="${MARGIN}" y="${y + 4}">${escaped(title)}</text>`,
     `<rect class="${x < CENTER ? 'loss' : 'win'}" x="${Math.min(x, CENTER)}" y="${y - 8}" width="${Math.max(1, Math.abs(x - CENTER))}" height="16"/>`,
     `<line class="mark" x1="${xOf(bar, Math.min(...ratios))}" x2="${xOf(bar, Math.max(...ratios))}" y1="${y}" y2="${y}"/>`,
-    earlyRatios.length === 0 ? '' : `<circle class="mark" cx="${xOf(bar, median(earlyRatios))}" cy="${y}" r="4"/>`,
+    earlyRatios.length === 0
+      ? ''
+      : `<circle class="mark" cx="${xOf(bar, median(earlyRatios))}" cy="${y}" r="4"/>`,
     `<text x="${CENTER + MAX_DOUBLINGS * DOUBLING_WIDTH + MARGIN}" y="${y + 4}">${median(ratios).toFixed(2)}× the ${quantity}</text>`,
   ].join('');
 }

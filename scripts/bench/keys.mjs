@@ -39,6 +39,10 @@ export function keyChooser(kind, first) {
       let next = first;
       return () => next++;
     }
+    case 'scattered': {
+      let next = 0;
+      return () => scattered(next++);
+    }
     case 'uniform':
       return () => Math.floor(Math.random() * KEY_COUNT);
     case 'zipf':

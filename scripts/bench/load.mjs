@@ -18,7 +18,7 @@
  * @property {readonly string[]} targets
  * @property {'put' | 'get' | 'localGet' | 'lock'} operation
  * @property {number} putShare of the operations; the others are `operation`
- * @property {'sequential' | 'uniform' | 'zipf'} keys
+ * @property {'sequential' | 'scattered' | 'uniform' | 'zipf'} keys
  * @property {number} firstKey
  * @property {number} valueBytes
  * @property {number | undefined} [ttlMs] of the keys that are put; only for Quorate
@@ -26,7 +26,7 @@
  * @property {number} clients who share them, each with connections of its own
  * @property {number} perSecond above 0: an open loop, which begins so many whatever comes back
  * @property {number} timeoutMs later answers do not count
- * @property {number} [txnPuts] each request is a transaction that puts so many new keys, in scattered order. Only in Go
+ * @property {number} [txnPuts] each request is a transaction that puts so many keys. Only in Go
  * @property {number} earlyMs answers within this time from the start of the load are counted as `early`
  * @property {number} warmupMs
  * @property {number} measureMs

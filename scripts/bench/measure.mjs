@@ -1,4 +1,6 @@
 /** Runs workloads on a fresh cluster of one contender. */
+import { GO } from '../../test/support/programs/go-programs.mjs';
+import { etcdGenerator } from './contenders/etcd.mjs';
 import { WarmGenerator } from './generator.mjs';
 import { KEY_COUNT } from './keys.mjs';
 import { PHASES } from './workloads.mjs';
@@ -9,6 +11,8 @@ import { PHASES } from './workloads.mjs';
  * @typedef {Omit<Trial, 'instance' | 'generator'> & { repeat: number }} Turn one contender in one repeat
  * @typedef {import('./run.mjs').Sample} Sample
  */
+
+const FILL_TXN_PUTS = 100;
 
 /**
  * Yields one sample for each of the workloads that the contender supports. A failure becomes a sample too, so it does not
@@ -54,10 +58,15 @@ async function* measureOnOneCluster({ repeat, ...settings }, workloads) {
 /** Writes every key, so that gets find a value and puts replace one. @param {Trial} trial */
 async function fill({ contender, generator, instance, scale }) {
   const targets = [instance.addressOf(await instance.leader())];
-  const order = /** @type {const} */ ({
-    keys: 'sequential',
-    count: Math.ceil(KEY_COUNT * scale),
-    outstanding: 1_000,
-  });
-  await generator.measure(contender, targets, order);
+  const count = Math.ceil(KEY_COUNT * scale);
+  if (contender.requires === GO) {
+    // Transactions take a fraction of the time, but only the generator in Go has them.
+    const order = { txnPuts: FILL_TXN_PUTS, count: Math.ceil(count / FILL_TXN_PUTS), outstanding: 8 };
+    await generator.measure({ ...contender, generator: etcdGenerator }, targets, {
+      ...order,
+      keys: 'sequential',
+    });
+  } else {
+    await generator.measure(contender, targets, { keys: 'sequential', count, outstanding: 1_000 });
+  }
 }

@@ -71,12 +71,26 @@ function spread(values) {
 }
 
 /** @param {Run} run */
-function aboutRun({ date, machine, node, commit, contenders, repeats, seconds, warmUpSeconds, scale }) {
+function aboutRun({
+  date,
+  machine,
+  node,
+  commit,
+  contenders,
+  repeats,
+  seconds,
+  warmUpSeconds,
+  scale,
+  samples,
+}) {
+  const more = samples.some(({ repeat }) => repeat > repeats)
+    ? ', and one more of the rows that ran first'
+    : '';
   const scaled = scale === 1 ? '' : ` Workloads that count keys ran at ${scale} of their size.`;
   const names = Object.entries(contenders).map(([name, about]) => `* **${name}**: ${about}`);
   return `${names.join('\n')}
 
-${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats. Each load was measured for ${seconds} s, after ${warmUpSeconds} s of the same load; median [min..max].${scaled}`;
+${date}, commit ${commit}: ${machine}, Node ${node}. ${repeats} alternating repeats${more}. Each load was measured for ${seconds} s, after ${warmUpSeconds} s of the same load; median [min..max].${scaled}`;
 }
 
 /** @param {Run} run @returns {string[]} */
@@ -131,7 +145,9 @@ function overview(run) {
       workload.about,
       `${FIGURES[name]}${name in COSTS ? ' (less is better)' : ''}`,
       ...contenders.map((contender) => cell(run, workload, contender, name)),
-      ...contenders.map((contender) => name === 'opsPerSecond' ? cell(run, workload, contender, 'earlyPerSecond') : '-'),
+      ...contenders.map((contender) =>
+        name === 'opsPerSecond' ? cell(run, workload, contender, 'earlyPerSecond') : '-',
+      ),
     ]),
   );
   const early = contenders.map((contender) => `${contender}, first ${EARLY_MS / 1_000} s`);

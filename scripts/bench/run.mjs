@@ -85,7 +85,8 @@ if (flags.help) {
   process.stdout.write(HELP);
   process.exit(0);
 }
-if (flags.publish && flags.baseline !== undefined) throw new Error('the published page has no column for --baseline');
+if (flags.publish && flags.baseline !== undefined)
+  throw new Error('the published page has no column for --baseline');
 
 const jsonFile = flags.json ?? (flags.publish ? RESULTS_FILE : undefined);
 // Read first, because the run may overwrite this file.
@@ -189,7 +190,8 @@ async function addSamples(result, contenders, workloads) {
   for (let repeat = 1; repeat <= Number(flags.repeats); repeat += 1) {
     for (const cluster of new Set(repeated.map((each) => each.cluster))) {
       const chosen = repeated.filter((each) => each.cluster === cluster);
-      for (const each of repeat % 2 === 1 ? contenders : contenders.toReversed()) await add(each, repeat, chosen);
+      for (const each of repeat % 2 === 1 ? contenders : contenders.toReversed())
+        await add(each, repeat, chosen);
     }
     result.repeats = repeat;
     keep(result);

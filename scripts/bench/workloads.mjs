@@ -46,7 +46,12 @@ import { putsDuringTransfers } from './scenarios/transfers.mjs';
 export const PHASES = /** @type {const} */ ([
   'new',
   'first load',
-'gets','single gets','idle','puts','single puts','transfers',
+  'gets',
+  'single gets',
+  'idle',
+  'puts',
+  'single puts',
+  'transfers',
 ]);
 
 /** The window of the workloads that measure a new cluster. */

@@ -73,12 +73,21 @@ export async function startEtcd(program, nodes) {
 
 /** @param {string} etcdctl @param {import('./servers.mjs').Servers} cluster @returns {import('./list.mjs').Backups} */
 function backupsOf(etcdctl, cluster) {
-  const snapshot = (/** @type {string[]} */ ...args) => run(etcdctl, ['snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
+  const snapshot = (/** @type {string[]} */ ...args) =>
+    run(etcdctl, ['snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
   return {
-    save: (server, file) => snapshot('save', file, `--endpoints=127.0.0.1:${cluster.server(server).ports[0]}`),
+    save: (server, file) =>
+      snapshot('save', file, `--endpoints=127.0.0.1:${cluster.server(server).ports[0]}`),
     restore(server, file) {
       const peer = `http://127.0.0.1:${cluster.server(server).ports[1]}`;
-      return snapshot('restore', file, `--name=${server.id}`, `--data-dir=${server.dataDir}`, `--initial-cluster=${server.id}=${peer}`, `--initial-advertise-peer-urls=${peer}`);
+      return snapshot(
+        'restore',
+        file,
+        `--name=${server.id}`,
+        `--data-dir=${server.dataDir}`,
+        `--initial-cluster=${server.id}=${peer}`,
+        `--initial-advertise-peer-urls=${peer}`,
+      );
     },
   };
 }

@@ -93,12 +93,21 @@ export async function startQuorate({
 
 /** @param {string} main @param {import('./servers.mjs').Servers} cluster @returns {import('./list.mjs').Backups} */
 function backupsOf(main, cluster) {
-  const snapshot = (/** @type {string[]} */ ...args) => run(process.execPath, [main, 'snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
+  const snapshot = (/** @type {string[]} */ ...args) =>
+    run(process.execPath, [main, 'snapshot', ...args], { timeoutMs: COMMAND_TIMEOUT_MS });
   return {
-    save: (server, file) => snapshot('save', file, `--endpoints=127.0.0.1:${cluster.server(server).ports[0]}`),
+    save: (server, file) =>
+      snapshot('save', file, `--endpoints=127.0.0.1:${cluster.server(server).ports[0]}`),
     restore(server, file) {
       const peers = `${server.id}=127.0.0.1:${cluster.server(server).ports[1]}`;
-      return snapshot('restore', file, '--dir', path.dirname(server.dataDir), '--cluster=bench', `--peers=${peers}`);
+      return snapshot(
+        'restore',
+        file,
+        '--dir',
+        path.dirname(server.dataDir),
+        '--cluster=bench',
+        `--peers=${peers}`,
+      );
     },
   };
 }

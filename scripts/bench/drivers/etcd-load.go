@@ -240,7 +240,7 @@ func (l *load) request(client *clientv3.Client, random *rand.Rand) (float64, boo
 
 func (l *load) operate(ctx context.Context, client *clientv3.Client, number int64, key string) error {
 	if l.TxnPuts > 0 {
-		return l.putScattered(ctx, client, number*l.TxnPuts)
+		return l.putMany(ctx, client, number*l.TxnPuts)
 	}
 	if l.Operation == "put" || (l.PutShare > 0 && rand.Float64() < l.PutShare) {
 		value := l.values[number%int64(len(l.values))]
@@ -264,11 +264,11 @@ func (l *load) operate(ctx context.Context, client *clientv3.Client, number int6
 	return err
 }
 
-func (l *load) putScattered(ctx context.Context, client *clientv3.Client, first int64) error {
+func (l *load) putMany(ctx context.Context, client *clientv3.Client, first int64) error {
 	var puts []clientv3.Op
 	for number := first; number < first+l.TxnPuts; number++ {
 		offset := int(number) * l.ValueBytes % noiseBytes
-		puts = append(puts, clientv3.OpPut(keyOf(scattered(number)), l.noise[offset:offset+l.ValueBytes]))
+		puts = append(puts, clientv3.OpPut(keyOf(l.chooseKey(number, nil)), l.noise[offset:offset+l.ValueBytes]))
 	}
 	_, err := client.Txn(ctx).Then(puts...).Commit()
 	return err
@@ -320,6 +320,8 @@ func (l *load) chooseKey(number int64, random *rand.Rand) int64 {
 	switch l.Keys {
 	case "sequential":
 		return l.FirstKey + number
+	case "scattered":
+		return scattered(number)
 	case "zipf":
 		return int64(sort.SearchFloat64s(l.zipf, draw()*l.zipf[keyCount-1]))
 	default:

@@ -16,4 +16,3 @@ export async function withClients({ contender: { checkout }, instance }, count, 
     await Promise.all(dbs.map((db) => db.close()));
   }
 }
-

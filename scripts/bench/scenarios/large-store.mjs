@@ -19,7 +19,7 @@ export function largeStore({ keys, valueBytes }) {
     const { result, cpu } = await generator.measure(
       { ...contender, generator: etcdGenerator },
       [instance.addressOf(node)],
-      { txnPuts, count, valueBytes, outstanding: TXNS_IN_FLIGHT },
+      { keys: 'scattered', txnPuts, count, valueBytes, outstanding: TXNS_IN_FLIGHT },
       [node.pid],
     );
     if (result.failed > 0 || cpu === null) throw new Error(`${result.failed} transactions failed`);

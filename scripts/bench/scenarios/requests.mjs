@@ -26,7 +26,8 @@ export function requests({ through, ...order }) {
     if (result.done === 0 || cpu === null) throw new Error(`nothing was answered, ${result.failed} failed`);
     return {
       opsPerSecond: result.done / result.seconds,
-      ...(order.warmupMs !== 0 && warmupMs >= EARLY_MS && { earlyPerSecond: (1_000 * result.early) / EARLY_MS }),
+      ...(order.warmupMs !== 0 &&
+        warmupMs >= EARLY_MS && { earlyPerSecond: (1_000 * result.early) / EARLY_MS }),
       p50Ms: result.p50Ms,
       p99Ms: result.p99Ms,
       serverCpuUs: (cpu.serversMs * 1_000) / result.done,

@@ -52,7 +52,7 @@ async function measureTransfers({ instance, measureMs, scale }, db, countPuts) {
   };
   // Only the client needs a warm-up: the nodes have had this load in W2.
   await sleep(measureMs);
-  const usual = await during(() => sleep(measureMs));
+  const first = await during(() => sleep(measureMs));
   const backup = await during(() => backups.save(leader, `${leader.dataDir}.backup`));
 
   await follower.kill9();
@@ -60,6 +60,9 @@ async function measureTransfers({ instance, measureMs, scale }, db, countPuts) {
   await waitFor('the puts that the follower misses', () => countPuts() >= enough || undefined, PATIENCE_MS);
   await db.put(LAST_MISSED_KEY, '');
   const catchUp = await during(() => startUntilItHolds(instance, follower, LAST_MISSED_KEY));
+  const last = await during(() => sleep(measureMs));
+  // A window with a snapshot in it is slow, and would flatter the shares.
+  const usual = first.perSecond > last.perSecond ? first : last;
   return {
     opsPerSecond: usual.perSecond,
     duringBackupPercent: (100 * backup.perSecond) / usual.perSecond,
