@@ -223,9 +223,20 @@ export class Engine {
     return { settled: this.#requests.take(), news: this.watches.take() };
   }
 
+  /**
+   * Dispatches the new requests and takes their frames ahead of `drain`, which must still follow. Returns none if a timer
+   * is due, or in a long loop of calls, during which no response can be read.
+   */
+  takeFrames(now: Millis): EngineOutput['frames'] {
+    const isLate = now >= this.#wakeAt || now - this.#firstSubmitAt >= PROCESS_PAUSE_MS;
+    if (this.#phase !== 'running' || isLate) return [];
+    this.#dispatchAndPlanWakeUp(now);
+    return this.#outbox.take();
+  }
+
   drain(now: Millis): EngineOutput {
     this.#handleProcessPause(now);
-    // A loop that makes very many calls takes seconds, in which none of them can be sent.
+    // A loop that makes very many calls takes seconds, in which none of them can complete.
     if (now - this.#firstSubmitAt >= PROCESS_PAUSE_MS)
       this.#requests.restartTimeouts(this.#firstSubmitAt, now);
     this.#firstSubmitAt = Infinity;
@@ -233,13 +244,7 @@ export class Engine {
     // A closed client requests no wake-up, because the timer would keep the process running.
     this.#wakeAt = Infinity;
     const warning = this.#phase === 'running' ? this.#advanceConnections(now) : null;
-    if (this.#phase === 'running') {
-      this.#dispatchRequestsAndWatches(now);
-      this.#connections.sendDuePings(now);
-      const requestsWakeAt = this.#requests.wakeAt(now);
-      const wakeAt = Math.min(this.#connections.wakeAt(now), requestsWakeAt, this.watches.wakeAt(now));
-      this.#wakeAt = Math.max(wakeAt, this.#graceUntil);
-    }
+    if (this.#phase === 'running') this.#dispatchAndPlanWakeUp(now);
     const { dials, closes } = this.#connections.take();
     return {
       dials,
@@ -351,6 +356,14 @@ export class Engine {
       { type: 'failed', id, code: 'UNAVAILABLE', message, outcome: 'not-applied', details: {} },
       now,
     );
+  }
+
+  #dispatchAndPlanWakeUp(now: Millis): void {
+    this.#dispatchRequestsAndWatches(now);
+    this.#connections.sendDuePings(now);
+    const requestsWakeAt = this.#requests.wakeAt(now);
+    const wakeAt = Math.min(this.#connections.wakeAt(now), requestsWakeAt, this.watches.wakeAt(now));
+    this.#wakeAt = Math.max(wakeAt, this.#graceUntil);
   }
 
   #dispatchRequestsAndWatches(now: Millis): void {

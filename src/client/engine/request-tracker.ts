@@ -122,12 +122,11 @@ export class RequestTracker {
     return id;
   }
 
-  /** Restarts the default timeouts of the unsent requests that were submitted since this time. */
+  /** Restarts the default timeouts of the requests that were submitted since this time. */
   restartTimeouts(since: Millis, now: Millis): void {
-    for (const request of this.#open.all(
-      ({ submittedAt, attempts }) => submittedAt >= since && attempts === 0,
-    )) {
-      if (request.timeoutKind === 'given') continue;
+    for (const request of this.#open.all(({ submittedAt }) => submittedAt >= since)) {
+      const awaitsRetry = request.attempts > 0 && request.phase.at !== 'inFlight';
+      if (request.timeoutKind === 'given' || awaitsRetry) continue;
       request.deadline = now + request.leftBeforeWaitMs;
       this.#open.setTimer(request, request.deadline);
     }

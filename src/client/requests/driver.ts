@@ -35,6 +35,12 @@ import { throwIfRefused } from './responses.ts';
 /** The longest delay that `setTimeout` accepts, in milliseconds. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
+/**
+ * So many reads are sent without waiting for the end of the turn, so that the node answers them while the client makes
+ * the next ones. Writes do not count, because those of one frame share a sync of the log.
+ */
+const READS_PER_SEND = 64;
+
 const NOTHING_TO_RELEASE = (): void => {};
 
 /** A pending request. `cancel` does nothing after the request has succeeded or failed. */
@@ -65,6 +71,7 @@ export class EngineDriver {
   onLeasesLost: (reason: QuorateError) => void = () => {};
   #clusterId: string | null = null;
   #flushPlanned = false;
+  #readsSinceSend = 0;
   /** One rejected promise, shared by all calls that are refused for overload in the same event-loop turn. */
   #rejection: Promise<never> | null = null;
   /** Watch notifications that have not been passed to their callbacks yet. */
@@ -175,16 +182,18 @@ export class EngineDriver {
   call(work: RequestPayload, limits: TimeoutAndSignal): Promise<ResponseMessage> {
     if (limits.signal !== undefined || this.#platform.trace?.isOn() === true)
       return this.start(work, limits).response;
-    this.#scheduleFlush();
     return new Promise<ResponseMessage>((resolve, reject) => {
-      this.#engine.submit(
-        work,
-        limits.timeoutMs,
-        this.#platform.now(),
-        { resolve, reject },
-        timeoutKindOf(limits),
-      );
+      this.#submit(work, limits, { resolve, reject });
     });
+  }
+
+  #submit(work: RequestPayload, limits: TimeoutAndSignal, receiver: PromiseCallbacks): number {
+    const now = this.#platform.now();
+    const id = this.#engine.submit(work, limits.timeoutMs, now, receiver, timeoutKindOf(limits));
+    this.#scheduleFlush();
+    if (work.kind === 'read') this.#readsSinceSend += 1;
+    if (this.#readsSinceSend === READS_PER_SEND) this.#send(this.#engine.takeFrames(now));
+    return id;
   }
 
   start(work: RequestPayload, limits: TimeoutAndSignal): CancellableCall {
@@ -199,7 +208,7 @@ export class EngineDriver {
   }
 
   #begin(work: RequestPayload, limits: TimeoutAndSignal, traced: TracedCall | null): CancellableCall {
-    const { timeoutMs, signal } = limits;
+    const { signal } = limits;
     if (signal?.aborted === true)
       return { response: Promise.reject(alreadyAbortedError(signal)), cancel: () => {} };
     let id = 0;
@@ -221,9 +230,8 @@ export class EngineDriver {
           reject(error);
         },
       };
-      id = this.#engine.submit(work, timeoutMs, this.#platform.now(), receiver, timeoutKindOf(limits));
+      id = this.#submit(work, limits, receiver);
     });
-    this.#scheduleFlush();
     return { response, cancel };
   }
 
@@ -299,7 +307,7 @@ export class EngineDriver {
     this.#rejection = null;
     const output = this.#engine.drain(this.#platform.now());
     const { dials, frames, closes, warning, wakeAt } = output;
-    for (const frame of frames) this.#send(frame);
+    this.#send(frames);
     for (const connection of closes) this.#sockets.get(connection)?.close();
     for (const request of dials) this.#dial(request);
     this.#setWakeTimer(wakeAt);
@@ -327,8 +335,10 @@ export class EngineDriver {
     else this.#notifyWatchers();
   }
 
-  #send({ connection, messages }: OutgoingFrame): void {
-    this.#sockets.get(connection)?.send(encodeClientMessages(messages));
+  #send(frames: readonly OutgoingFrame[]): void {
+    this.#readsSinceSend = 0;
+    for (const { connection, messages } of frames)
+      this.#sockets.get(connection)?.send(encodeClientMessages(messages));
   }
 
   #notifyWatchers(): void {

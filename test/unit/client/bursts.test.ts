@@ -62,6 +62,16 @@ test('the time of the loop that makes the calls does not count', () => {
   expect(resultsOf(bench, ids)).toEqual(['ok']);
 });
 
+test('the time of the loop does not count for the reads that were sent during it', () => {
+  const bench = slowCluster();
+  const ids = burst(bench, READ, 5);
+  expect(bench.engine.takeFrames(bench.now)).toHaveLength(1);
+  bench.now += 6_000;
+  bench.drain();
+  bench.pass(30);
+  expect(resultsOf(bench, ids)).toEqual([undefined]);
+});
+
 test('a given timeout holds behind a burst', () => {
   const bench = slowCluster();
   burst(bench, WRITE, 2_000);

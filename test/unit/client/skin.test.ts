@@ -53,6 +53,14 @@ test('calls that are made in the same tick are sent in one frame', async () => {
   ]);
 });
 
+test('many reads of one tick are sent in frames of 64, so that the node can begin', async () => {
+  ignoreStalls();
+  await using node = await ScriptedNode.start(answering);
+  await using db = await connect(node.url, { sessions: false });
+  await Promise.all(Array.from({ length: 150 }, () => db.get('a')));
+  expect(node.conversations[0]?.frames.map(({ length }) => length)).toEqual([1, 64, 64, 22]);
+});
+
 test('frames to Quorate nodes have a mask of zeros and no compression', async () => {
   const seen: Buffer[] = [];
   await using node = await ScriptedNode.start(answering);
