@@ -32,10 +32,11 @@ function encodingCost(value: unknown): number {
   if (isBytes(value)) return 1 + value.length / BYTES_PER_FIELD;
   if (value instanceof StreamedItems) return Infinity;
   let cost = 1;
-  for (const each of Array.isArray(value) ? value : Object.values(value)) {
-    cost += encodingCost(each);
-    if (cost > STEP_FIELDS) break;
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length && cost <= STEP_FIELDS; at += 1) cost += encodingCost(value[at]);
+    return cost;
   }
+  for (const name in value) if (cost <= STEP_FIELDS) cost += encodingCost(Reflect.get(value, name));
   return cost;
 }
 

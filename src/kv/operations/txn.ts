@@ -9,7 +9,7 @@ import type { KeyAccess } from '../../ops/spec.ts';
 import { runRead } from '../records/reads.ts';
 import { InvariantError } from '../contract/assert.ts';
 import { evaluateCompare } from '../records/compare.ts';
-import { keyAfter, keyToLatin1, type TextRange, toLatin1Range } from '../tables/key-text.ts';
+import { keyToLatin1, type TextRange, toLatin1Range } from '../tables/key-text.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
 import type {
   Failure,
@@ -224,10 +224,13 @@ class DuplicateKeyDetector {
   readonly #history: KeyHistory;
   /** The number of the first history event that this transaction creates. */
   readonly #start: number;
-  readonly #put: OrderedKeys;
+  readonly #put = new Set<string>();
+  /** Only a delete needs the keys of `#put` in order. They wait in `#unordered` until there is one. */
+  readonly #ordered: OrderedKeys;
+  readonly #unordered: string[] = [];
 
   constructor({ meter, tables: { records, history } }: KvState, start: number) {
-    this.#put = new OrderedKeys(meter);
+    this.#ordered = new OrderedKeys(meter);
     this.#records = records;
     this.#history = history;
     this.#start = start;
@@ -250,7 +253,7 @@ class DuplicateKeyDetector {
     for (let event = first; event < events.next; event += 1) {
       const text = events.keyTextOf(event);
       if (events.previous(event) >= this.#start || this.#put.has(text)) return DUPLICATE_KEY;
-      if (this.#records.find(text) !== undefined) this.#put.insert(text);
+      if (this.#records.find(text) !== undefined) this.#addPut(text);
     }
     return outcome;
   }
@@ -259,13 +262,18 @@ class DuplicateKeyDetector {
     if (access.does === 'read') return false;
     if (access.does === 'delete') return this.#hasPut(toLatin1Range(rangeOf(access)));
     const text = keyToLatin1(access.key);
-    if (this.#hasPut({ start: text, end: keyAfter(text) }) || this.#records.lastEvent(text) >= this.#start)
-      return true;
-    this.#put.insert(text);
+    if (this.#put.has(text) || this.#records.lastEvent(text) >= this.#start) return true;
+    this.#addPut(text);
     return false;
   }
 
+  #addPut(key: string): void {
+    this.#put.add(key);
+    this.#unordered.push(key);
+  }
+
   #hasPut(range: TextRange): boolean {
-    return this.#put.keys(range, 1).length > 0;
+    for (const key of this.#unordered.splice(0)) this.#ordered.insert(key);
+    return this.#ordered.keys(range, 1).length > 0;
   }
 }

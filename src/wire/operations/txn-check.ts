@@ -92,11 +92,12 @@ interface TxnWriteSet {
  * may write the same key, but two steps of one branch may not.
  */
 function collectTxnWriteSet(txn: TxnOperation, path: string): TxnWriteSet {
-  const branches = [writesOfSteps(txn.do, `${path}do`), writesOfSteps(txn.otherwise, `${path}otherwise`)];
+  const first = writesOfSteps(txn.do, `${path}do`);
+  const second = writesOfSteps(txn.otherwise, `${path}otherwise`);
   return {
-    keys: branches.flatMap(({ keys }) => keys),
-    ranges: branches.flatMap(({ ranges }) => ranges),
-    duplicateAt: branches.find((branch) => branch.duplicateAt !== null)?.duplicateAt ?? null,
+    keys: first.keys.concat(second.keys),
+    ranges: first.ranges.concat(second.ranges),
+    duplicateAt: first.duplicateAt ?? second.duplicateAt,
   };
 }
 
@@ -104,10 +105,14 @@ function writesOfSteps(steps: readonly TxnStep[], path: string): TxnWriteSet {
   const sets = steps.map((step, number) => writesOfStep(step, `${path}[${number}]`));
   const [only] = sets;
   if (only !== undefined && sets.length === 1) return only;
-  const keys = sets.flatMap((set, step) => set.keys.map((start) => ({ start, step }))).toSorted(byStart);
-  const ranges = sets
-    .flatMap((set, step) => set.ranges.map(({ start, end }) => ({ start, end, step })))
-    .toSorted(byStart);
+  const keys: WrittenKey[] = [];
+  const ranges: DeletedRange[] = [];
+  for (const [step, set] of sets.entries()) {
+    for (const start of set.keys) keys.push({ start, step });
+    for (const { start, end } of set.ranges) ranges.push({ start, end, step });
+  }
+  keys.sort(byStart);
+  ranges.sort(byStart);
   const step = findDuplicateStep(keys, ranges);
   const nested = sets.find((set, number) => set.duplicateAt !== null && number <= step)?.duplicateAt;
   return {

@@ -568,8 +568,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'A transaction can delete a key that it has put. One revision then has two events for the key, and reads and watches disagree.',
     file: 'src/kv/operations/txn.ts',
-    find: 'return this.#put.keys(range, 1).length > 0;',
-    replace: 'return this.#put.keys(range, 1).length > 1;',
+    find: 'return this.#ordered.keys(range, 1).length > 0;',
+    replace: 'return this.#ordered.keys(range, 1).length > 1;',
     also: [
       {
         file: 'src/wire/operations/txn-check.ts',

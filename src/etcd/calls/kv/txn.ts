@@ -229,7 +229,14 @@ class TxnResponseBuilder {
     for (const [at, op] of (succeeded ? success : failure).entries()) {
       this.#operations += 1;
       if (this.#operations % ITEMS_PER_STEP === 0) await this.#memory.call.link.turn();
-      responses.push(await this.#respondTo(op, results[at]));
+      const isPlainPut =
+        op.request_put?.prev_kv === false && op.request_range === undefined && op.request_txn === undefined;
+      // Loading a store consists of such puts. Their responses need no reads, and so no promises.
+      responses.push(
+        isPlainPut
+          ? { response_put: this.#acknowledgePut(results[at]) }
+          : await this.#respondTo(op, results[at]),
+      );
     }
     return { header: {}, succeeded, responses };
   }
@@ -244,7 +251,7 @@ class TxnResponseBuilder {
     if (range !== undefined) return { response_range: await this.#respondToRange(range, result) };
     if (nested !== undefined)
       return { response_txn: await this.build(nested, requireStepResult(result, 'txn')) };
-    if (put !== undefined) return { response_put: await this.#respondToPut(put, result) };
+    if (put !== undefined) return { response_put: await this.#respondToPutWithPrevious(put, result) };
     if (deletion === undefined) throw etcdError('keyNotFound');
     return { response_delete_range: await this.#respondToDeletion(deletion, result) };
   }
@@ -270,14 +277,17 @@ class TxnResponseBuilder {
     return { header, ...(await readRangeFrom(source, request, this.#memory)) };
   }
 
-  async #respondToPut(
+  #acknowledgePut(result?: StepResult): { readonly header: { readonly revision: number } } {
+    this.#changes += 1;
+    return { header: { revision: requireStepResult(result, 'put').revision } };
+  }
+
+  async #respondToPutWithPrevious(
     request: schema.PutRequest,
     result?: StepResult,
   ): Promise<ResponseDraft<schema.PutResponse>> {
-    const { previous, revision } = requireStepResult(result, 'put');
-    const header = { revision };
-    this.#changes += 1;
-    if (!request.prev_kv) return { header };
+    const { previous } = requireStepResult(result, 'put');
+    const { header } = this.#acknowledgePut(result);
     if (this.#hasRecords) return { header, prev_kv: previous === null ? undefined : toKeyValue(previous) };
     const target = { start: request.key, end: null };
     const records = await readAllRecords(this.#readerAt(this.#revision - 1), target, this.#memory);
