@@ -6,6 +6,7 @@ import { runRead } from './records/reads.ts';
 import { invariant } from './contract/assert.ts';
 import type { ImportProgress } from './contract/state-row.ts';
 import { CopyOnWriteCapture, type StateCapture } from './state/capture.ts';
+import type { RecordOrder } from './state/captured-history.ts';
 import { ChangeLog, type ChangePosition } from './records/change-log.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import type { HistoryInfo } from './history/compaction.ts';
@@ -179,7 +180,8 @@ class KvStateMachine implements StateMachine {
     const untilUs = this.workUs + MAX_ESTIMATE_US;
     const within = (range: KeyRange): number => {
       if (range.end === null) return 0;
-      return this.workUs < untilUs ? this.#state.tables.records.count(toLatin1Range(range)) : max;
+      const { records } = this.#state.tables;
+      return this.workUs < untilUs && records.order.isSorted ? records.count(toLatin1Range(range)) : max;
     };
     return Math.min(max, this.#countKeys(operation, within));
   }
@@ -329,9 +331,17 @@ class KvStateMachine implements StateMachine {
     return this.#state.digest();
   }
 
-  capture(): StateCapture {
+  sortKeysAt(index: number): void {
+    const { order } = this.#state.tables.records;
     this.#state.unfinished.finish();
-    return new CopyOnWriteCapture(this.#state);
+    this.#state.sortKeysAtIndex = index;
+    if (index > this.appliedIndex) order.defer();
+    else this.#state.unfinished.begin(order.sortInSteps());
+  }
+
+  capture(order: RecordOrder = 'by key'): StateCapture {
+    this.#state.unfinished.finish();
+    return new CopyOnWriteCapture(this.#state, order);
   }
 
   stopAtRevision(revision: Revision): void {

@@ -32,6 +32,7 @@ export class StateRestorer {
   /** `stateLimits` must be the limits of the state machine from which the snapshot was taken. */
   constructor(stateLimits: StateLimits = STATE_LIMITS, memory: MemoryOptions = ALL_IN_MEMORY) {
     this.#state = new KvState(stateLimits, memory);
+    this.#state.tables.records.order.defer();
   }
 
   /** Adds the next row of the snapshot. Throws if the row contradicts earlier rows. */
@@ -115,7 +116,7 @@ export class StateRestorer {
     this.#state.values.close();
   }
 
-  /** Returns the restored state machine. Call this after the last row. */
+  /** Returns the restored state machine. Call this after the last row. See also `StateMachine.sortKeysAt`. */
   finish(): StateMachine {
     const { leases, history } = this.#state.tables;
     const scalars = this.#scalars;

@@ -5,6 +5,7 @@ import type { Principal } from './contract/principal.ts';
 import type { ImportProgress } from './contract/state-row.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 import type { DueCounts, NewClusterIdentity } from './state/new-cluster.ts';
+import type { RecordOrder } from './state/captured-history.ts';
 import type { StateCapture } from './state/capture.ts';
 import type { ChangeLog, ChangePosition } from './records/change-log.ts';
 import type { HistoryInfo } from './history/compaction.ts';
@@ -204,7 +205,14 @@ export interface StateMachine {
    * Returns a point-in-time view of the state, for writing a snapshot. Finishes a partly executed entry first. Only one
    * view may be open at a time.
    */
-  capture(): StateCapture;
+  capture(order?: RecordOrder): StateCapture;
+
+  /**
+   * Announces that the log will be replayed through `index`. The keys are then sorted once, as part of that entry or of
+   * an earlier one that reads a range. If `index` is applied already, the sort begins now, and `advance` continues it.
+   * Without this call, a state from a snapshot is sorted by its first read of a range.
+   */
+  sortKeysAt(index: number): void;
 
   /**
    * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call it in a

@@ -40,3 +40,4 @@ export { isOutOfDescriptors } from './disk/descriptor-retry.ts';
 export { ScratchFile } from './disk/scratch-file.ts';
 export type { PeerWriteCounts } from './directory/peer-write-counts.ts';
 export type { Schedule } from './log/watermark.ts';
+export { FILE_READS_AHEAD, readAhead } from './contract/read-ahead.ts';

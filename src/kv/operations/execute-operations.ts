@@ -52,6 +52,7 @@ import type { Resumable } from '../entry/unfinished-entry.ts';
 import { COST_US, MAX_UNPAUSED_US } from '../cost/meter.ts';
 import { ResponseBudget } from '../cost/response-budget.ts';
 import { responseBytes } from '../../ops/response-size.ts';
+import { touchedKeysOf } from '../../ops/touched-keys.ts';
 import { endKeys } from '../queues/ended-keys.ts';
 import { QUEUE_HANDLERS } from './queue-operations.ts';
 
@@ -66,11 +67,14 @@ export function* executeEntryRequests(
   responses: OperationResponse[],
   isAwaited: (ordinal: number) => boolean,
 ): Generator<unknown, void> {
+  const { order } = state.tables.records;
+  if (!order.isSorted && state.appliedIndex >= state.sortKeysAtIndex) yield* order.sortInSteps();
   let ordinal = 0;
   for (const request of requests) {
     if (state.isStopped) return;
     if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
     const { session, operation } = request;
+    if (!order.isSorted && mayReadRange(state, operation)) yield* order.sortInSteps();
     const isInSession = session !== 0n && !isSessionOperation(operation);
     const rights = state.tables.access.current.rightsOf(request);
     state.beginOperation(ordinal, isInSession || isAwaited(ordinal) ? 'value' : 'length', request, rights);
@@ -109,6 +113,15 @@ export function* executeEntryRequests(
     if (rest !== null) yield* rest;
     ordinal += 1;
   }
+}
+
+/** Whether the operation may need the order of keys. A wrong answer costs time, but changes no result. */
+function mayReadRange({ tables }: KvState, operation: Operation): boolean {
+  if (tables.fences.size > 0 || operation.type in IMPORT_HANDLERS || operation.type in QUEUE_HANDLERS)
+    return true;
+  return touchedKeysOf(operation).some(
+    (keys) => ('isPrefix' in keys && keys.isPrefix) || (keys.end ?? null) !== null,
+  );
 }
 
 /**

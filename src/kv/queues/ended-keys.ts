@@ -26,6 +26,7 @@ function* moveJobsAndRemove(
   for (const text of texts) {
     const key = text.startsWith('~') ? parseQueueKey(text) : null;
     if (key === null) continue;
+    yield* records.order.sortInSteps();
     yield;
     const { folder, id } = key;
     const queue = queues.get(key.queue) ?? new StoredQueue(state, key.queue);

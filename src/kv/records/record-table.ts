@@ -19,6 +19,7 @@ import { SetDigest } from '../digest/set-digest.ts';
 import { RecordHasher } from '../digest/state-hash.ts';
 import type { ValueBlocks, ValueReadMode } from '../rows/value-blocks.ts';
 import { ValueDefragmenter } from '../rows/value-defragmenter.ts';
+import { KeyOrder } from './key-order.ts';
 import type { Meter } from '../cost/meter.ts';
 
 /** Stands for "no history event". Real events are numbered from 1. */
@@ -46,7 +47,8 @@ export class RecordTable {
   readonly #history: KeyHistory;
   readonly #leases: LeaseKeyIndex;
   readonly #rowOf: KeyHashTable;
-  readonly #order: OrderedKeys;
+  readonly #order: KeyOrder;
+  readonly order: Pick<KeyOrder, 'isSorted' | 'defer' | 'sortInSteps'>;
   readonly #meter: Meter;
   readonly #deadlines: KeyDeadlines;
   /** The keys that expire. Each record has its own deadline, so this is only an index, and not part of the digest. */
@@ -61,7 +63,8 @@ export class RecordTable {
   constructor({ meter, history, leases, values, keySeed }: RecordTableOptions) {
     const rows = new RecordRows(values);
     this.#meter = meter;
-    this.#order = new OrderedKeys(meter);
+    this.#order = new KeyOrder(meter, rows);
+    this.order = this.#order;
     this.#deadlines = new KeyDeadlines(meter);
     this.expiring = this.#deadlines;
     this.#history = history;
@@ -126,17 +129,22 @@ export class RecordTable {
   }
 
   count(range: TextRange): number {
-    return this.#order.count(range);
+    return this.#order.sorted.count(range);
   }
 
   /** Iterates over the keys of the range in order. No record may be created or deleted during the iteration. */
   eachKey(range: TextRange): Iterable<string> {
-    return this.#order.each(range);
+    return this.#order.sorted.each(range);
+  }
+
+  /** Yields all keys in the order of their rows. No record may be created or deleted during the iteration. */
+  keyPages(): Iterable<readonly string[]> {
+    return this.#rows.keyPages();
   }
 
   /** Returns at most `max` keys, from the start of the range or, reversed, from its end. */
   keys(range: TextRange, reverse: boolean, max: number): string[] {
-    return reverse ? this.#order.keysReversed(range, max) : this.#order.keys(range, max);
+    return reverse ? this.#order.sorted.keysReversed(range, max) : this.#order.sorted.keys(range, max);
   }
 
   /**
@@ -244,7 +252,9 @@ export class RecordTable {
 
   /** Adds a record from a snapshot without a history event. The snapshot's events are replayed afterwards. */
   restore(record: KvRecord): void {
-    this.#storeNewRecord(keyToLatin1(record.key), record, this.#hasher.hash(record), NO_EVENT);
+    const text = keyToLatin1(record.key);
+    invariant(this.find(text) === undefined, 'a snapshot must have at most one record for each key');
+    this.#storeNewRecord(text, record, this.#hasher.hash(record), NO_EVENT);
   }
 
   #storeNewRecord(text: string, record: KvRecord, hash: Hash128, lastEvent: EventNumber): void {
@@ -296,8 +306,8 @@ export class RecordTable {
     range: TextRange,
     revision: Revision,
   ): { readonly count: number; readonly work: Iterable<unknown> } {
-    const count = this.#order.count(range);
-    return { count, work: this.#removeChunksInSteps(this.#order.removeRange(range), revision) };
+    const count = this.#order.sorted.count(range);
+    return { count, work: this.#removeChunksInSteps(this.#order.sorted.removeRange(range), revision) };
   }
 
   *#removeChunksInSteps(chunks: readonly (readonly string[])[], revision: Revision): Generator<void> {

@@ -194,6 +194,15 @@ export class RecordRows implements ValueOwnerTable {
     blocks[slotInPage(row)] = block;
   }
 
+  /** Yields the keys of the allocated rows, page by page. */
+  *keyPages(): Generator<readonly string[]> {
+    for (const page of this.#pages) {
+      if (page === null) continue;
+      const released = new Set(page.released);
+      yield page.texts.filter((_, slot) => slot < page.allocatedSlots && !released.has(slot));
+    }
+  }
+
   keyTextOf(row: RowNumber): string {
     return this.#pageOf(row).texts[slotInPage(row)] ?? '';
   }

@@ -4,7 +4,7 @@
  * version is kept for the view.
  */
 import { invariant } from '../contract/assert.ts';
-import { CapturedHistory } from './captured-history.ts';
+import { CapturedHistory, type RecordOrder } from './captured-history.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
 import { DEFAULT_PAGE_COST } from '../tables/row-page.ts';
 import type { ClusterOrigin, ScalarsRow, StateRow, TableRows } from '../contract/state-row.ts';
@@ -55,9 +55,9 @@ export class CopyOnWriteCapture implements StateCapture {
   #hasStarted = false;
   #isReleased = false;
 
-  constructor(state: KvState) {
+  constructor(state: KvState, order: RecordOrder) {
     const { leases, sessions, fences, access, logbook, records, history } = state.tables;
-    this.#history = new CapturedHistory(state.meter, records, history);
+    this.#history = new CapturedHistory(state.meter, records, history, order);
     this.#imports = state.tables.imports.rows();
     this.#leaseLimit = state.tables.leaseLimit.rows();
     leases.captured.beginSnapshot();

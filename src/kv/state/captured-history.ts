@@ -8,10 +8,11 @@
  *   ── yielded ── │ ── not yet yielded ── │ ── appended after the snapshot began ──
  *   #start                                #boundary
  */
+import { invariant } from '../contract/assert.ts';
 import { KeyEventIndex } from '../history/key-event-index.ts';
 import type { EventNumber } from '../history/event-ring.ts';
 import { type KeyHistory, NO_COMPACT_REVISION } from '../history/history.ts';
-import { keyAfter, latin1ToBytes } from '../tables/key-text.ts';
+import { ALL_KEYS, keyAfter, latin1ToBytes } from '../tables/key-text.ts';
 import type { KvRecord } from '../contract/operation-and-query-types.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { RowPage } from '../tables/row-page.ts';
@@ -21,6 +22,12 @@ import type { Meter } from '../cost/meter.ts';
 /** Number of keys that are fetched at a time from the sorted lists of current and of deleted keys. */
 const PAGE_KEYS = 256;
 
+/**
+ * The order of the records in a snapshot. `as stored` needs no sorted keys, and reads values on disk mostly in sequence,
+ * but no entry may be applied until the snapshot is complete.
+ */
+export type RecordOrder = 'by key' | 'as stored';
+
 export class CapturedHistory {
   readonly #meter: Meter;
   readonly #records: RecordTable;
@@ -29,10 +36,12 @@ export class CapturedHistory {
   readonly #boundary: EventNumber;
   readonly #chains: KeyEventIndex;
   readonly #isWholeHistory: boolean;
+  readonly #order: RecordOrder;
 
-  constructor(meter: Meter, records: RecordTable, history: KeyHistory) {
+  constructor(meter: Meter, records: RecordTable, history: KeyHistory, order: RecordOrder) {
     const { events, compactRevision } = history;
     this.#meter = meter;
+    this.#order = order;
     this.#records = records;
     this.#history = history;
     this.#isWholeHistory = compactRevision === NO_COMPACT_REVISION;
@@ -42,26 +51,40 @@ export class CapturedHistory {
     history.pinEventsFrom(this.#start, this.#chains);
   }
 
-  /** Yields the records as they were just before the oldest readable revision, in key order and in pages. */
+  /** Yields the records as they were just before the oldest readable revision, in pages. */
   *records(maxCost: number): Generator<readonly TableRows['records'][]> {
     yield* this.#chains.buildInSteps();
     // If history was never compacted, no records are needed: replaying its events rebuilds them all.
     if (this.#isWholeHistory) return;
     const page = new RowPage<TableRows['records']>(maxCost);
-    let from = '';
-    for (;;) {
-      const texts = this.#nextKeyBatch(from);
+    for (const texts of this.#order === 'by key' ? this.#sortedKeys() : this.#storedKeys()) {
       for (const text of texts) {
         const { workUs } = this.#meter;
         const record = this.#recordBeforeOldestEvent(text);
         page.add(record === null ? null : { type: 'record', record }, this.#meter.workUs - workUs);
         if (page.isFull) yield page.take();
       }
-      const last = texts.at(-1);
-      if (last === undefined) break;
-      from = keyAfter(last);
     }
     yield page.take();
+  }
+
+  *#sortedKeys(): Generator<readonly string[]> {
+    for (let from = ''; ; ) {
+      const texts = this.#nextKeyBatch(from);
+      const last = texts.at(-1);
+      if (last === undefined) return;
+      yield texts;
+      from = keyAfter(last);
+    }
+  }
+
+  *#storedKeys(): Generator<readonly string[]> {
+    yield* this.#records.keyPages();
+    yield this.#history.deletedKeysInMemory(ALL_KEYS, Number.POSITIVE_INFINITY);
+    invariant(
+      this.#history.events.next === this.#boundary,
+      'records must not change while they are read as stored',
+    );
   }
 
   /**

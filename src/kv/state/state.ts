@@ -51,6 +51,8 @@ export class KvState extends ApplyProgress {
    * The remaining work of a partly applied log entry. Finish it before applying the next entry or reading the state.
    */
   readonly unfinished = new UnfinishedEntry(this.meter);
+  /** See `StateMachine.sortKeysAt`. Not replicated. */
+  sortKeysAtIndex = Number.POSITIVE_INFINITY;
 
   constructor(stateLimits: StateLimits = STATE_LIMITS, memory: MemoryOptions = ALL_IN_MEMORY) {
     super();

@@ -16,8 +16,11 @@ const APPLY_FETCH_SIZE_FACTOR = 8;
  */
 export function takeEntriesToApply(core: RaftState): readonly Entry[] {
   if (!hasEntriesToApply(core)) return NONE;
+  // Storage reads the next range while this one is applied. All earlier ranges must be applied by then, so that
+  // replaying a long log needs little memory.
+  const mayFetch = core.applied >= core.applying;
   const ready = takeAvailableEntries(core);
-  if (hasEntriesToApply(core)) fetchEntriesToApply(core);
+  if (mayFetch && hasEntriesToApply(core)) fetchEntriesToApply(core);
   return ready;
 }
 
@@ -43,13 +46,10 @@ function takeAvailableEntries(core: RaftState): readonly Entry[] {
   return fetched.length === 0 ? inMemory : [...fetched, ...inMemory];
 }
 
-/**
- * Requests the next range of entries to apply from storage, but only after the previous range is applied. So replaying
- * a long log needs little memory.
- */
+/** Requests the next range of entries to apply from storage. */
 function fetchEntriesToApply(core: RaftState): void {
   const from = core.applying + 1;
-  if (from >= core.log.tailFirst || core.fetches.applyFetch !== null || core.applied < core.applying) return;
+  if (from >= core.log.tailFirst || core.fetches.applyFetch !== null) return;
   core.fetches.applyFetch = requestFetch(core, {
     purpose: 'apply',
     from,

@@ -7,7 +7,8 @@
  *
  * If the node has lost data that it had acknowledged, node.ts replaces the data directory.
  */
-import type { MemberId, LogPosition } from '../../raft/contract/types.ts';
+import type { StateMachine } from '../../kv/index.ts';
+import type { LogIndex, MemberId, LogPosition } from '../../raft/contract/types.ts';
 import { isDataLoss } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
@@ -24,6 +25,11 @@ import { RollbackDetector } from '../cluster/divergence/rollback-detector.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import { type RestoredState, restoreState, stateOptions } from '../maintenance/snapshots/restore.ts';
+import type { StateOptions } from '../maintenance/snapshots/chunks.ts';
+import { logStartProgress } from './start-progress.ts';
+
+/** The work of one turn while keys are sorted. The node answers probes and peers in between. */
+const SORT_TURN_US = 10_000;
 
 interface CoreLifecycleParts {
   readonly settings: NodeSettings;
@@ -49,6 +55,9 @@ export class CoreLifecycle {
   #opening: Promise<void> = Promise.resolve();
   #closed = false;
   #warningsLogged = 0;
+  /** What is being done to open the next core. */
+  #openingStep = 'opening the log';
+  #stopProgressLog: () => void = () => {};
 
   constructor({ settings, genesis, directory, host, log, node }: CoreLifecycleParts) {
     this.#self = memberId(settings.id, directory.identity.incarnation);
@@ -70,7 +79,7 @@ export class CoreLifecycle {
     this.#installer = new SnapshotInstaller({
       store: directory.snapshots,
       clock: host.clock,
-      state: stateOptions(settings, host),
+      state: this.#stateOptions,
       warn: (message) => log.warn({}, message),
     });
     this.#guard = new StateGuard({
@@ -114,6 +123,23 @@ export class CoreLifecycle {
     return this.#guard.waitingFor;
   }
 
+  get #stateOptions(): StateOptions {
+    return { ...stateOptions(this.#settings, this.#host), progress: (line) => (this.#openingStep = line) };
+  }
+
+  /** Logs the progress until the next core has replayed its log. */
+  #logProgress(): void {
+    this.#stopProgressLog();
+    this.#openingStep = 'opening the log';
+    this.#stopProgressLog = logStartProgress(this.#host.clock, this.#log, () => {
+      if (this.#core === null) return this.#openingStep;
+      const { loop, machine, raft } = this.#core;
+      return loop.isReplaying
+        ? `replaying the log, entry ${machine.appliedIndex} of ${raft.committed}`
+        : null;
+    });
+  }
+
   get comparison(): ComparisonStatus {
     return this.#guard.status;
   }
@@ -128,10 +154,12 @@ export class CoreLifecycle {
 
   open(): void {
     this.#writeCounts.start();
+    this.#logProgress();
     this.#enqueue(() => this.#openOrReportDataLoss(null));
   }
 
   halt(): void {
+    this.#stopProgressLog();
     this.#core?.halt();
     this.#guard.halt();
   }
@@ -231,16 +259,12 @@ export class CoreLifecycle {
       fetched !== null && snapshots.manifests.some(({ last }) => isSamePosition(last, fetched.last));
     const restored = isOnDisk
       ? fetched
-      : await restoreState(
-          snapshots,
-          log.baseIndex,
-          { ...stateOptions(this.#settings, this.#host), genesis: this.#genesis },
-          warn,
-        );
+      : await restoreState(snapshots, log.baseIndex, { ...this.#stateOptions, genesis: this.#genesis }, warn);
     if (!isOnDisk) fetched?.machine.close();
     // Delete the files of snapshots that the store no longer lists. Those snapshots end before the log begins, so the
     // node cannot start from them.
     else this.#enqueue(() => snapshots.deleteAllExcept(new Set(snapshots.manifests.map(({ id }) => id))));
+    await this.#prepareReplay(restored.machine, log.recovered.commitHint);
     if (this.#closed) return restored.machine.close();
     const core = new NodeCore({
       settings: this.#settings,
@@ -274,9 +298,18 @@ export class CoreLifecycle {
     core.start();
   }
 
+  /** Has the keys sorted at the end of the replay, or now if there is nothing to replay. */
+  async #prepareReplay(machine: StateMachine, commitIndex: LogIndex): Promise<void> {
+    this.#openingStep = `sorting ${machine.keyCount} keys`;
+    machine.sortKeysAt(commitIndex);
+    for (machine.advance(SORT_TURN_US); machine.isUnfinished && !this.#closed; machine.advance(SORT_TURN_US))
+      await new Promise<void>((resolve) => void this.#host.clock.endOfTurn(resolve));
+  }
+
   #restartFromSnapshot(manifest: SnapshotManifest): void {
     if (this.#core === null || this.#closed) return;
     this.#log.info({ id: manifest.id }, 'installing a snapshot');
+    this.#logProgress();
     this.#closeCore(this.#core);
     this.#enqueue(() => this.#installSnapshotAndOpen(manifest));
   }

@@ -44,6 +44,7 @@ import { type ClientProtocols, createClientProtocols } from './client-protocols.
 import { type ClientServices, createClientServices } from './client-services.ts';
 import { CoreLifecycle } from './core-lifecycle.ts';
 import { describeNode, isCoreReady, type StartTime, captureStartTime } from './describe-node.ts';
+import { logStartProgress } from './start-progress.ts';
 import { conditionOf } from './node-condition.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
 import { createClientEffects, createPeerEffects } from './effects.ts';
@@ -331,7 +332,12 @@ export class RunningNode {
   }
 
   async #openAndJoin(): Promise<void> {
-    const directory = await openNodeDirectory(this.#host, this.#settings);
+    const stopProgressLog = logStartProgress(
+      this.#host.clock,
+      this.#log,
+      () => 'checking the data directory',
+    );
+    const directory = await openNodeDirectory(this.#host, this.#settings).finally(stopProgressLog);
     this.#transition({ type: 'directoryOpened', directory });
     if (directory.identity.retired !== null) await this.survivor.resume(directory);
     this.#joinCluster(directory);

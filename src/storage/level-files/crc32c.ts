@@ -26,14 +26,18 @@ function makeTable(): Int32Array {
   return table;
 }
 
-function crcOfByte(row: number, byte: number): number {
-  return TABLE[row * 256 + (byte & 0xff)] ?? 0;
-}
-
-/** Returns the CRC contribution of a little-endian 32-bit word that is followed by `row` more bytes. */
-function crcOfWord(row: number, word: number): number {
-  const low = crcOfByte(row + 3, word) ^ crcOfByte(row + 2, word >>> 8);
-  return low ^ crcOfByte(row + 1, word >>> 16) ^ crcOfByte(row, word >>> 24);
+/**
+ * Returns the CRC contribution of a little-endian 32-bit word that is followed by `row` more bytes. It calls no helper,
+ * because V8 would not inline sixteen calls.
+ */
+function crcOfWord(table: Int32Array, row: number, word: number): number {
+  const at = row << 8;
+  return (
+    (table[at + 768 + (word & 0xff)] ?? 0) ^
+    (table[at + 512 + ((word >>> 8) & 0xff)] ?? 0) ^
+    (table[at + 256 + ((word >>> 16) & 0xff)] ?? 0) ^
+    (table[at + (word >>> 24)] ?? 0)
+  );
 }
 
 /** Returns the masked CRC-32C of the bytes, as LevelDB stores it in its files. */
@@ -43,12 +47,12 @@ export function maskedCrc(bytes: Uint8Array): number {
   let at = 0;
   for (; at + ROWS <= bytes.length; at += ROWS) {
     crc =
-      crcOfWord(12, crc ^ view.getInt32(at, true)) ^
-      crcOfWord(8, view.getInt32(at + 4, true)) ^
-      crcOfWord(4, view.getInt32(at + 8, true)) ^
-      crcOfWord(0, view.getInt32(at + 12, true));
+      crcOfWord(TABLE, 12, crc ^ view.getInt32(at, true)) ^
+      crcOfWord(TABLE, 8, view.getInt32(at + 4, true)) ^
+      crcOfWord(TABLE, 4, view.getInt32(at + 8, true)) ^
+      crcOfWord(TABLE, 0, view.getInt32(at + 12, true));
   }
-  for (; at < bytes.length; at += 1) crc = (crc >>> 8) ^ crcOfByte(0, crc ^ (bytes[at] ?? 0));
+  for (; at < bytes.length; at += 1) crc = (crc >>> 8) ^ (TABLE[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0);
   crc = ~crc;
   return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
 }

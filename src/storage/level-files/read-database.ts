@@ -3,6 +3,7 @@
  * opens a database, stops at the first missing file, and does not say where it found damage. This reader keeps only the
  * keys in memory. To get a value, it reads the value's whole file (a few megabytes) again.
  */
+import { FILE_READS_AHEAD, readAhead } from '../contract/read-ahead.ts';
 import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 import { readLogFile } from './log-file.ts';
 import { type LiveFiles, readManifest } from './manifest-file.ts';
@@ -80,28 +81,21 @@ export async function findDatabaseDamage(files: DatabaseFiles): Promise<FileDama
 
 /**
  * Verifies the tables, and returns the first damage that affects data. If only Bloom filters are damaged, returns the
- * first such damage. Returns null if all tables are intact. Reads the next table while it verifies the current one.
+ * first such damage. Returns null if all tables are intact. Reads the next tables while it verifies the current one.
  */
 async function findDamagedTable(files: DatabaseFiles, tables: readonly string[]): Promise<FileDamage | null> {
-  let next = readAhead(files, tables[0]);
+  const contents = readAhead(FILE_READS_AHEAD, async (at) => {
+    const file = tables[at];
+    return file === undefined ? null : { file, content: await files.read(file) };
+  });
   let harmless: FileDamage | null = null;
-  for (const [at, file] of tables.entries()) {
-    const current = next;
-    next = readAhead(files, tables[at + 1]);
-    const content = await current;
+  for await (const { file, content } of contents) {
     const damage = content === null ? { offset: 0, what: MISSING } : findTableDamage(content);
     const fileDamage = damage === null ? null : { file, offset: damage.offset, what: damage.what };
     if (fileDamage !== null && !isBloomFilterDamage(fileDamage)) return fileDamage;
     harmless ??= fileDamage;
   }
   return harmless;
-}
-
-/** Starts reading a table early. The empty `catch` prevents an unhandled rejection if the result is never awaited. */
-function readAhead(files: DatabaseFiles, table: string | undefined): Promise<Uint8Array | null> {
-  const content = table === undefined ? Promise.resolve(null) : files.read(table);
-  content.catch(() => {});
-  return content;
 }
 
 /**

@@ -10,12 +10,13 @@ import { ENVELOPE_FORMAT } from '../../wire/log/envelope.ts';
 import { unsupportedFormatError } from '../contract/errors.ts';
 import { type ChainPoint, isSameChainPoint } from '../contract/hash-chain.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
+import { readAhead } from '../contract/read-ahead.ts';
 import { BLOCK_VERSION, decodeBlock, type LogBlock } from './block-codec.ts';
 import { blockKey, firstIndexOf, keyAfter, LAST_KEY } from './keys.ts';
 import { decodeStateRecord } from './log-records.ts';
 import { STATE_VERSION } from './state-record.ts';
 
-const PAGE_BYTES = 256 * 1024;
+const PAGE_BYTES = 1024 * 1024;
 
 /** Why the scan stopped. `detail` becomes part of a message for the operator. */
 export type ScanStopReason =
@@ -47,16 +48,21 @@ export async function scanLog(
   wantedIndexes: readonly LogIndex[],
 ): Promise<LogScan> {
   const findings = new LogScanner(base, membership, wantedIndexes);
-  for (let from = blockKey(base.index + 1); ; ) {
+  let from = blockKey(base.index + 1);
+  const pages = readAhead(1, async () => {
     const page = await engine.page(from, LAST_KEY, PAGE_BYTES);
+    const last = page.at(-1);
+    if (last === undefined) return null;
+    from = keyAfter(last.key);
+    return page;
+  });
+  for await (const page of pages) {
     for (const record of page) {
       const stop = findings.scanRecord(record);
       if (stop !== null) return findings.result(stop);
     }
-    const last = page.at(-1);
-    if (last === undefined) return findings.result({ kind: 'end' });
-    from = keyAfter(last.key);
   }
+  return findings.result({ kind: 'end' });
 }
 
 class LogScanner {

@@ -31,8 +31,11 @@ export class SnapshotDecoder {
   readonly #manifest: SnapshotManifest;
   readonly #reader = new StateRowReader();
   readonly #restorer: StateRestorer;
+  readonly #progress: StateOptions['progress'];
+  #chunkCount = 0;
 
-  constructor(manifest: SnapshotManifest, { stateLimits, newMemory }: StateOptions) {
+  constructor(manifest: SnapshotManifest, { stateLimits, newMemory, progress }: StateOptions) {
+    this.#progress = progress;
     this.#manifest = manifest;
     this.#restorer = new StateRestorer(stateLimits, newMemory());
   }
@@ -42,6 +45,10 @@ export class SnapshotDecoder {
     this.#treatErrorsAsCorruption(() => {
       for (const row of this.#reader.push(chunk)) this.#restorer.add(row);
     });
+    this.#chunkCount += 1;
+    this.#progress?.(
+      `loading the snapshot, ${Math.floor((100 * this.#chunkCount) / this.#manifest.chunks.length)} %`,
+    );
   }
 
   /** Returns the restored state machine. Throws CORRUPT unless its index and digest match the snapshot's manifest. */
@@ -87,4 +94,6 @@ export interface StateOptions {
    * do not fit into memory.
    */
   newMemory(this: void): MemoryOptions;
+  /** Called after each chunk with a line that says how much of a snapshot is loaded. */
+  readonly progress?: ((line: string) => void) | undefined;
 }

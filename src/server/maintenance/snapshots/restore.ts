@@ -6,7 +6,7 @@ import { createStateMachine } from '../../../kv/index.ts';
 import type { StateMachine } from '../../../kv/index.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
-import type { SnapshotStore } from '../../../storage/index.ts';
+import { FILE_READS_AHEAD, readAhead, type SnapshotStore } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import type { Genesis, SnapshotManifest } from '../../../wire/messages/peer-protocol.ts';
@@ -41,7 +41,12 @@ export async function restoreState(
   for (const manifest of store.manifests) {
     if (manifest.last.index < logBase) break;
     try {
-      return await decodeSnapshot(manifest, options, (index) => store.read(manifest.id, index));
+      return await decodeSnapshot(
+        manifest,
+        options,
+        (index) => store.read(manifest.id, index),
+        FILE_READS_AHEAD,
+      );
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
       warn(`${error.message}; an older one is used`);
@@ -72,14 +77,17 @@ export async function decodeSnapshot(
   manifest: SnapshotManifest,
   options: StateOptions,
   read: (index: number) => Promise<Uint8Array | null>,
+  concurrentReads = 1,
 ): Promise<RestoredState> {
   const state = new SnapshotDecoder(manifest, options);
   try {
-    for (const index of manifest.chunks.keys()) {
+    const chunks = readAhead(concurrentReads, async (index) => {
+      if (index >= manifest.chunks.length) return null;
       const chunk = await read(index);
       if (chunk === null) throw new QuorateError('CORRUPT', `the snapshot ${manifest.id} has lost its data`);
-      state.add(chunk);
-    }
+      return chunk;
+    });
+    for await (const chunk of chunks) state.add(chunk);
     return { machine: state.finish(), last: manifest.last };
   } catch (error) {
     state.abandon();

@@ -160,7 +160,7 @@ export async function writeFirstSnapshot(
   const last = { index: machine.appliedIndex, term };
   const name = `${last.index}-${toHex(randomBytes(4))}`;
   const writers = stores.map((store) => store.begin(name));
-  const capture = machine.capture();
+  const capture = machine.capture('as stored');
   const chunkBytes = stores[0]?.chunkBytes ?? SNAPSHOT_CHUNK_BYTES;
   for (const chunk of encodeChunks(capture.pages(), chunkBytes)) {
     interrupt?.throwIfAborted();

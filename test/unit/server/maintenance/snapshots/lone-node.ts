@@ -113,8 +113,11 @@ export class LoneNode {
     return node;
   }
 
-  static async open(voters: readonly string[], disk: MemoryDisk): Promise<LoneNode> {
-    const clock = new ManualClock();
+  static async open(
+    voters: readonly string[],
+    disk: MemoryDisk,
+    clock = new ManualClock(),
+  ): Promise<LoneNode> {
     const directory = await openDataDirectory({
       path: '/data',
       nodeId: 'n1',

@@ -1,0 +1,21 @@
+/** Logs how far a slow start has come. */
+import type { HostClock } from '../runtime/host/node-host.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+
+const INTERVAL_MS = 2_000;
+
+/** Logs what `describe` returns every two seconds, until it returns null or the returned function is called. */
+export function logStartProgress(
+  clock: Pick<HostClock, 'schedule'>,
+  log: Pick<Logger, 'info'>,
+  describe: () => string | null,
+): () => void {
+  const report = (): void => {
+    const step = describe();
+    if (step === null) return;
+    log.info({}, `starting: ${step}`);
+    cancel = clock.schedule(INTERVAL_MS, report);
+  };
+  let cancel = clock.schedule(INTERVAL_MS, report);
+  return () => cancel();
+}

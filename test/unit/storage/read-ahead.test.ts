@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { readAhead } from '../../../src/storage/index.ts';
+import { turn } from './memory-disk.ts';
+
+test('reads run ahead, a failure is thrown in its place, and no read outlasts the iteration', async () => {
+  const seen: (readonly number[])[] = [];
+  let [begun, ended] = [0, 0];
+  const results = readAhead(3, async (position) => {
+    begun += 1;
+    if (position === 2) throw new Error('damaged');
+    await turn();
+    ended += 1;
+    return position;
+  });
+  await expect(async () => {
+    for await (const position of results) seen.push([position, begun]);
+  }).rejects.toThrow('damaged');
+  expect(seen).toEqual([
+    [0, 4],
+    [1, 5],
+  ]);
+  expect(ended).toBe(4);
+});
