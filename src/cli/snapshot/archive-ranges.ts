@@ -13,6 +13,7 @@ import { loadRestorePoint, type RestoreTarget } from '../../server/restore/archi
 import type { BackupSource } from '../../server/restore/backups/new-cluster.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
+import type { ProgressLine } from '../terminal/progress-line.ts';
 
 /** A restored state that is older than its target by more than this gets a warning. */
 const USUAL_LAG_MS = 5_000;
@@ -51,7 +52,7 @@ export interface ArchiveLocation {
 }
 
 export function archiveSource(
-  stderr: Writable,
+  line: ProgressLine,
   location: ArchiveLocation,
   target: RestoreTarget,
   interrupt: AbortSignal,
@@ -59,7 +60,7 @@ export function archiveSource(
   const isFolder = location.kind === 'folder';
   const folder = new LocalArchiveFolder(isFolder ? location.path : path.dirname(location.path));
   const snapshot = isFolder ? undefined : path.basename(location.path);
-  const warn = (message: string): void => void stderr.write(`warning: ${message}\n`);
+  const warn = (message: string): void => line.notice(`warning: ${message}`);
   return async (state) => {
     const point = await loadRestorePoint(folder, {
       target,
@@ -71,9 +72,7 @@ export function archiveSource(
     });
     const { machine, clusterId, receivedAtMs } = point;
     const when = receivedAtMs === null ? '' : `, as received at ${formatTime(receivedAtMs)}`;
-    stderr.write(
-      `loaded revision ${machine.revision} of cluster ${clusterId}${when}, from ${point.snapshot}\n`,
-    );
+    line.notice(`loaded revision ${machine.revision} of cluster ${clusterId}${when}, from ${point.snapshot}`);
     const lagMs = target.type === 'time' && receivedAtMs !== null ? target.timeMs - receivedAtMs : 0;
     if (lagMs > USUAL_LAG_MS) {
       warn(

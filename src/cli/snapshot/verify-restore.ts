@@ -17,6 +17,7 @@ import { name, peers } from '../../server/config/setting-kinds.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { type NamedValues, printNamedValues } from '../terminal/named-values.ts';
+import { ProgressLine, SLOW_COMMAND_MS } from '../terminal/progress-line.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { archiveSource, verifyArchive, warnOfNewerWrites } from './archive-ranges.ts';
 import { standardInputSource } from './standard-streams.ts';
@@ -27,6 +28,7 @@ async function isFolder(file: string): Promise<boolean> {
 
 async function restoreSourceOf(
   io: Io,
+  line: ProgressLine,
   file: string,
   flags: RestoreFlags,
   interrupt: AbortSignal,
@@ -34,7 +36,7 @@ async function restoreSourceOf(
   const target = targetOf(flags);
   const { history } = flags;
   if (await isFolder(file))
-    return archiveSource(io.stderr, { path: file, kind: 'folder', history }, target, interrupt);
+    return archiveSource(line, { path: file, kind: 'folder', history }, target, interrupt);
   if (target.type === 'end' && history === undefined) {
     if (file !== '-') await warnOfNewerWrites(io.stderr, file, interrupt);
     return sourceOf(io, file, interrupt);
@@ -46,7 +48,7 @@ async function restoreSourceOf(
     );
   // Reports a file that is missing or is no snapshot.
   await using _ = await openBackup(file);
-  return archiveSource(io.stderr, { path: file, kind: 'snapshot file', history }, target, interrupt);
+  return archiveSource(line, { path: file, kind: 'snapshot file', history }, target, interrupt);
 }
 
 function targetOf({ revision, time }: RestoreFlags): RestoreTarget {
@@ -89,7 +91,8 @@ export async function restoreSnapshot(
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
   const ids = parsedMembers.map(({ id }) => id);
-  const backup = await restoreSourceOf(io, file, flags, interrupt);
+  const line = new ProgressLine(io.stderr, SLOW_COMMAND_MS);
+  const backup = await restoreSourceOf(io, line, file, flags, interrupt);
   const options = {
     backup,
     output,
@@ -98,8 +101,11 @@ export async function restoreSnapshot(
     bumpRevision,
     keepsTimes,
     interrupt,
+    progress: (text: string) => line.progress(text),
   };
-  const made = await restoreNewCluster(options).catch(rethrowWithOutputHint);
+  const made = await restoreNewCluster(options)
+    .catch(rethrowWithOutputHint)
+    .finally(() => line[Symbol.dispose]());
   const { genesis, start, directories, restored } = made;
   await out.printMany(
     ['NODE', 'DIRECTORY', 'CLUSTER', 'REVISION'],

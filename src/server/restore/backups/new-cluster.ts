@@ -31,7 +31,7 @@ export interface LoadedSnapshot extends LoadedBackup {
 /** Loads a backup from something else than a single file. */
 export type BackupSource<T = LoadedBackup> = (options: StateOptions) => Promise<T>;
 
-export interface NewClusterOptions extends Pick<RestoreOptions, 'keepsTimes'> {
+export interface NewClusterOptions extends Pick<RestoreOptions, 'keepsTimes' | 'progress'> {
   /** The path of a backup file, or another source. */
   readonly backup: string | BackupSource;
   /** The directory of member `n1` will be `<output>/n1`. */
@@ -62,10 +62,10 @@ export interface NewCluster extends RestoredCluster {
  * FORMAT_UNSUPPORTED, INVALID_ARGUMENT, DATA_DIR_UNUSABLE or IO_FAILED, and then leaves nothing behind.
  */
 export async function restoreNewCluster(options: NewClusterOptions): Promise<NewCluster> {
-  const { output, members } = options;
+  const { output, members, progress } = options;
   const ids = members.map(({ id }) => id);
   await StagingFolder.assertMissingOrEmpty(output, ids);
-  return await withScratchFile(output, (state) => restoreWithStateOptions(options, state));
+  return await withScratchFile(output, (state) => restoreWithStateOptions(options, { ...state, progress }));
 }
 
 async function restoreWithStateOptions(options: NewClusterOptions, state: StateOptions): Promise<NewCluster> {

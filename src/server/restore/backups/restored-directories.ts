@@ -23,6 +23,9 @@ import { genesisMembership } from '../../cluster/members/genesis-members.ts';
 import { encodeChunks } from '../../maintenance/snapshots/chunks.ts';
 import type { BackupManifest } from './backup-file.ts';
 
+/** The chunks of one write share a sync. */
+const CHUNKS_PER_WRITE = 16;
+
 export interface RestoreOptions {
   /** The state of the backup. The restore changes it; the caller closes it afterwards. */
   readonly machine: StateMachine;
@@ -41,6 +44,8 @@ export interface RestoreOptions {
   readonly bumpRevision?: number | undefined;
   readonly randomBytes: (count: number) => Uint8Array;
   readonly interrupt?: AbortSignal | undefined;
+  /** Called after each chunk with a line that says how far the restore has come. */
+  readonly progress?: ((line: string) => void) | undefined;
 }
 
 export interface RestoredCluster {
@@ -155,16 +160,33 @@ async function writeDirectories(
 export async function writeFirstSnapshot(
   stores: readonly SnapshotStore[],
   { clusterId, term, membership }: Pick<SnapshotManifest, 'clusterId' | 'term' | 'membership'>,
-  { machine, randomBytes, interrupt }: Pick<RestoreOptions, 'machine' | 'randomBytes' | 'interrupt'>,
+  {
+    machine,
+    randomBytes,
+    interrupt,
+    progress,
+  }: Pick<RestoreOptions, 'machine' | 'randomBytes' | 'interrupt' | 'progress'>,
 ): Promise<SnapshotManifest> {
   const last = { index: machine.appliedIndex, term };
   const name = `${last.index}-${toHex(randomBytes(4))}`;
   const writers = stores.map((store) => store.begin(name));
   const capture = machine.capture('as stored');
   const chunkBytes = stores[0]?.chunkBytes ?? SNAPSHOT_CHUNK_BYTES;
-  for (const chunk of encodeChunks(capture.pages(), chunkBytes)) {
-    interrupt?.throwIfAborted();
-    if (chunk !== null) await Promise.all(writers.map((writer) => writeChunk(writer, chunk)));
+  let writing: Promise<unknown> = Promise.resolve();
+  let bytes = 0;
+  try {
+    for (const batch of encodeChunks(capture.pages(), CHUNKS_PER_WRITE * chunkBytes)) {
+      interrupt?.throwIfAborted();
+      if (batch === null) continue;
+      // The next batch is encoded into the same buffer while this one is written.
+      const copy = batch.slice();
+      await writing;
+      writing = Promise.all(writers.map((writer) => writeChunks(writer, copy)));
+      bytes += copy.length;
+      progress?.(`writing the new snapshot, ${Math.floor(bytes / 2 ** 20)} MiB`);
+    }
+  } finally {
+    await writing;
   }
   const { clusterTimeMs, revision, compactRevision, digest } = capture;
   const facts = {
@@ -192,8 +214,8 @@ function rosterOf(members: readonly PeerEndpoint[], { voters }: Genesis): readon
   }));
 }
 
-async function writeChunk(writer: SnapshotWriter, chunk: Uint8Array): Promise<void> {
+async function writeChunks(writer: SnapshotWriter, chunks: Uint8Array): Promise<void> {
   await new Promise<void>((resolve, reject) => {
-    writer.write(chunk, (error) => (error === null ? resolve() : reject(error)));
+    writer.write(chunks, (error) => (error === null ? resolve() : reject(error)));
   });
 }

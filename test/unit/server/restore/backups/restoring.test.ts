@@ -72,6 +72,30 @@ test('a restore creates a data directory for each member of one new cluster, all
   expect(await readdir(path.join(folder, 'new', 'cluster'))).toEqual(members);
 });
 
+test('a restore reports its progress, and writes a state that needs several writes', async () => {
+  const store = new Store();
+  for (const key of 'abcdefghi') store.run(put(key, key.repeat(2 ** 20)));
+  await writeFile(backup, await backupOf(store.machine));
+  const lines: string[] = [];
+  const { directories, start } = await restoreNewCluster({
+    backup,
+    output: path.join(folder, 'new'),
+    clusterName: 'orders',
+    members: [{ id: 'n1', address: { host: 'n1', port: 7401 } }],
+    progress: (line) => lines.push(line),
+  });
+  expect(lines.slice(-4)).toEqual([
+    'loading the snapshot, 100 %',
+    ...[4, 8, 9].map((mib) => `writing the new snapshot, ${mib} MiB`),
+  ]);
+  const directory = await openFolder(directories[0] ?? '', 'n1');
+  const { baseIndex } = await directory.openLog(MEMBERS);
+  const options = { ...offlineStateOptions(folder), genesis: null };
+  const { machine } = await restoreState(directory.snapshots, baseIndex, options, expect.unreachable);
+  expect(machine.digest()).toBe(start.digest);
+  machine.close();
+});
+
 function setClock(time: string): void {
   vi.setSystemTime(time);
   onTestFinished(() => void vi.useRealTimers());
