@@ -65,7 +65,6 @@ test('only a call that has certainly changed nothing gets the answer that client
 
   const unknown = { code: 14, message: expect.stringContaining('request timed out') };
   await expect(connection.call(rpcs.PUT, KEY)).rejects.toMatchObject(unknown);
-  expect(await waiting).toMatchObject(unknown);
   await expect(connection.call(rpcs.PUT, KEY)).rejects.toMatchObject(TRY_ELSEWHERE);
   await expect(connection.call(rpcs.DELETE, KEY)).rejects.toMatchObject(TRY_ELSEWHERE);
   const onlyReads = { success: [{ request_range: KEY }] };
@@ -73,6 +72,30 @@ test('only a call that has certainly changed nothing gets the answer that client
   await expect(connection.call(rpcs.GRANT, { TTL: 5 })).rejects.toMatchObject(TRY_ELSEWHERE);
   await expect(connection.call(rpcs.RANGE, KEY)).rejects.toMatchObject(NO_LEADER);
   expect(await (await post(leader, 'kv/put', '{"key":"YQ=="}')).json()).toMatchObject(NO_LEADER);
+  await leader.stop();
+  expect(await waiting).toMatchObject(unknown);
+});
+
+test('a call that waits for a lock keeps its place without a majority, unless it requires a leader', async () => {
+  await using cluster = await startCluster();
+  const leader = await cluster.leader();
+  const followers = await cluster.followers();
+  using connection = new EtcdConnection(leader.client);
+  const name = bytes('job');
+  const { key } = await connection.call(rpcs.LOCK, { name });
+  const outcomes: Promise<unknown>[] = [];
+  for (const metadata of [{}, REQUIRE_LEADER]) {
+    outcomes.push(connection.call(rpcs.LOCK, { name }, metadata).catch((error: unknown) => error));
+    await waitFor('the watch of the waiting call', async () => {
+      const metrics = await (await fetch(`http://${leader.client}/metrics`)).text();
+      return metrics.includes(`mvcc_watcher_total ${outcomes.length}\n`) ? true : undefined;
+    });
+  }
+  for (const follower of followers) follower.pause();
+  expect(await outcomes[1]).toMatchObject(NO_LEADER);
+  for (const follower of followers) follower.resume();
+  await (await cluster.connect()).delete(key);
+  expect(await outcomes[0]).toHaveProperty('key');
 });
 
 test('the first call to a starting node succeeds, and without a majority it reads the local state', async () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
-import { DELETE, PUT, WATCH } from '../support/etcd/methods.ts';
+import { DELETE, MEMBER_REMOVE, PUT, STATUS, WATCH } from '../support/etcd/methods.ts';
 import { EtcdClient } from './support/client.ts';
 import { inWords, WatchStream } from './support/watch-stream.ts';
 
@@ -93,23 +93,48 @@ test('all events of a large revision are in one response, unless the client acce
   expect(parts.reduce((sum, count) => sum + count, 0)).toBe(12);
 });
 
-test('a watch ends when its node has lost the majority, so that the client creates it elsewhere', {
-  tags: ['long'],
-}, async () => {
-  await using cluster = await startCluster();
-  const leader = await cluster.leader();
-  const [left, ...others] = cluster.nodes.filter((node) => node !== leader);
-  using connection = new EtcdConnection(left?.client ?? '');
-  const requiring = connection.open(WATCH, { hasleader: 'true' });
-  const plain = connection.open(WATCH);
-  for (const stream of [requiring, plain]) {
-    stream.send({ create_request: ALL });
-    expect((await stream.responses[Symbol.asyncIterator]().next()).value).toMatchObject({ created: true });
-  }
-  await Promise.all([leader, ...others].map(async (node) => await node.kill9()));
-  expect(await requiring.status).toEqual({ code: 14, message: 'etcdserver: no leader' });
-  expect(await plain.status).toEqual({ code: 14, message: 'etcdserver: leader changed' });
-});
+test.each(['killed', 'paused'])(
+  'only a watch that requires a leader ends while the majority is %s',
+  { tags: ['long'] },
+  async (fault) => {
+    await using cluster = await startCluster();
+    const [left = expect.unreachable('two followers')] = await cluster.followers();
+    const others = cluster.nodes.filter((node) => node !== left);
+    using connection = new EtcdConnection(left.client);
+    const requiring = await createWatch(connection, { hasleader: 'true' });
+    const before = await createWatch(connection);
+    await Promise.all(others.map((node) => (fault === 'killed' ? cluster.kill9(node) : cluster.pause(node))));
+    expect(await requiring.status).toEqual({ code: 14, message: 'etcdserver: no leader' });
+    const during = await createWatch(connection);
+
+    await Promise.all(others.map((node) => (fault === 'killed' ? node.start() : cluster.resume(node))));
+    await (await cluster.connect()).put('a', '1');
+    for (const { responses } of [before, during])
+      expect((await responses.next()).value).toMatchObject({ events: [{ type: 'PUT' }] });
+  },
+);
+
+test.each(['leader', 'follower'])(
+  'a watch ends on a %s that is removed, because no event would follow',
+  { tags: ['long'] },
+  async (role) => {
+    await using cluster = await startCluster();
+    const [follower = expect.unreachable('two followers')] = await cluster.followers();
+    using connection = new EtcdConnection((role === 'leader' ? await cluster.leader() : follower).client);
+    const { status } = await createWatch(connection);
+    const { header } = await connection.call(STATUS, {});
+    await connection.call(MEMBER_REMOVE, { ID: header?.member_id });
+    expect(await status).toEqual({ code: 14, message: 'etcdserver: server stopped' });
+  },
+);
+
+async function createWatch(connection: EtcdConnection, metadata = {}) {
+  const stream = connection.open(WATCH, metadata);
+  const responses = stream.responses[Symbol.asyncIterator]();
+  stream.send({ create_request: ALL });
+  expect((await responses.next()).value).toMatchObject({ created: true, canceled: false });
+  return { responses, status: stream.status };
+}
 
 test('a watch begins in the past, but not before the compacted revision', async () => {
   await using cluster = await startCluster({ nodes: 1 });

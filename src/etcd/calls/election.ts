@@ -3,7 +3,7 @@ import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lock.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
-import { watchChanges } from '../link/watch-changes.ts';
+import { watchChanges } from './watch-changes.ts';
 import { executeWrite } from './kv/put-delete-compact.ts';
 import {
   joinQueue,

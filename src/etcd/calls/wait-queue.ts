@@ -14,7 +14,7 @@ import type { KeyValue } from '../schema/kv.ts';
 import { RangeRequest, type RangeResponse } from '../schema/kv.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/etcd-errors.ts';
-import { watchChanges } from '../link/watch-changes.ts';
+import { watchChanges } from './watch-changes.ts';
 import { runLeaseOrFenceQuery } from './run-query.ts';
 import { executeWrite } from './kv/put-delete-compact.ts';
 import { grantLease } from './leases.ts';

@@ -1,5 +1,5 @@
 /** Implements etcd's method `Watch.Watch`, which multiplexes any number of watches over one stream. */
-import { setImmediate, setTimeout } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { QuorateError } from '../../wire/errors.ts';
 import type { PartialMessage } from '../protobuf/message.ts';
 import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/watch.ts';
@@ -7,14 +7,11 @@ import { etcdError } from '../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { isReversedRange, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
 import { PENDING_BYTES } from '../link/node-link.ts';
-import { currentRevision } from './revision.ts';
+import { currentRevision, localRevision } from './revision.ts';
 import { StreamFailure } from './stream-failure.ts';
 import { NO_WATCH, ActiveWatch, watchRejection, type WatchResponseStream } from './active-watch.ts';
 
 type SendResponse = (response: PartialMessage<WatchResponse>) => Promise<void>;
-
-/** The delay before a stream fails for lack of a leader. Without it, clients would retry in a tight loop. */
-const NO_LEADER_DELAY_MS = 1_000;
 
 /** Serves the stream until the client cancels the call, or the node cannot continue. */
 export async function watch(
@@ -27,12 +24,22 @@ export async function watch(
     await Promise.race([watches.processRequests(requests), watches.failure.promise]);
     // The client has closed its side of the stream. Keep sending events until it cancels the call.
     await Promise.race([waitForAbort(call.signal), watches.failure.promise]);
-  } catch (error) {
-    if (call.requiresLeader || !QuorateError.is(error) || error.code !== 'NO_QUORUM') throw error;
-    await setTimeout(NO_LEADER_DELAY_MS, undefined, { signal: call.signal });
-    throw etcdError('leaderChanged');
   } finally {
     void watches.close();
+  }
+}
+
+/**
+ * Returns the current revision. If no leader confirms it, returns that of this node, as etcd always does. The watch may
+ * then report changes from before its creation, but misses none.
+ */
+async function revisionForNewWatch(call: CallContext): Promise<number> {
+  try {
+    return await currentRevision(call);
+  } catch (error) {
+    const isUnconfirmed = QuorateError.is(error) && (error.code === 'NO_QUORUM' || error.code === 'TIMEOUT');
+    if (call.requiresLeader || !isUnconfirmed) throw error;
+    return await localRevision(call);
   }
 }
 
@@ -91,7 +98,7 @@ class WatchMultiplexer implements WatchResponseStream {
       const request = copyRequestKeys(received);
       // A watch without a start revision begins after the current revision. Requests are served one at a time, so start
       // reading that revision now. The reads for many requests then run concurrently.
-      const now = request.create_request === undefined ? null : currentRevision(this.call);
+      const now = request.create_request === undefined ? null : revisionForNewWatch(this.call);
       now?.catch(() => {});
       waiting += 1;
       const release = this.call.link.reserveRequestBytes(PENDING_BYTES + keyBytesOf(request));

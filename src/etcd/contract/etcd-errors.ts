@@ -101,7 +101,6 @@ export const ETCD_ERRORS = {
   notLeader: [FAILED_PRECONDITION, 'etcdserver: not leader'],
   badTransferee: [FAILED_PRECONDITION, 'etcdserver: bad leader transferee'],
   noLeader: [UNAVAILABLE, 'etcdserver: no leader'],
-  leaderChanged: [UNAVAILABLE, 'etcdserver: leader changed'],
   /** etcd has no such error. With this status code its clients try again. */
   importing: [UNAVAILABLE, `etcdserver: ${IMPORTING_MESSAGE}`],
   stopped: [UNAVAILABLE, 'etcdserver: server stopped'],

@@ -48,7 +48,7 @@ export class NoLeaderTimeout {
     return `no leader for ${(leaderlessMs / 1000).toFixed(1)} s: fewer than a majority of the nodes can reach each other`;
   }
 
-  /** Fails waiting requests and watches with NO_QUORUM. Many watches take several turns. */
+  /** Fails waiting requests and the SDK's watches with NO_QUORUM. Many watches take several turns. */
   #rejectWaiting(now: Millis): void {
     const { writes, reads, clients } = this.#parts;
     const rejection = this.rejection(now);

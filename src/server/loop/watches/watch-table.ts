@@ -39,6 +39,16 @@ export class WatchTable {
     yield* this.#watches.get(connection)?.values() ?? [];
   }
 
+  /** Yields the watches of WebSocket clients. A connection of an adapter takes one step, however many watches it has. */
+  *ofWebSockets(): Generator<ServerWatch> {
+    for (const watches of this.#watches.values()) {
+      for (const watch of watches.values()) {
+        if (watch.isLocal) break;
+        yield watch;
+      }
+    }
+  }
+
   *all(): Generator<ServerWatch> {
     for (const watches of this.#watches.values()) yield* watches.values();
   }

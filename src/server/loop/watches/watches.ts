@@ -137,7 +137,7 @@ export class Watches {
 
   /**
    * Opens a watch, or sends the client a rejection. `leaderless` is the error message if the cluster is known to have
-   * no leader. Called between event-loop turns.
+   * no leader; see `failSomeWatches`. Called between event-loop turns.
    */
   open(sender: RequestOrigin, message: OpenWatchRequest, leaderless: string | null, now: Millis): void {
     const { connection, principal, isLocal = false } = sender;
@@ -147,7 +147,7 @@ export class Watches {
     const rejection =
       this.#parts.authorizeWatch?.(connection, toLatin1Range(message.range)) ??
       checkImport(from, this.#machine) ??
-      checkNewWatch(message, others, leaderless, changes, this.#limits) ??
+      checkNewWatch(message, others, isLocal ? null : leaderless, changes, this.#limits) ??
       this.#memory.rejectionOf(sender, message.range);
     if (rejection !== null) return this.#sendFailure(connection, id, rejection);
     const group = this.#groups.join(message.range, message.filter, message.previous);
@@ -257,9 +257,12 @@ export class Watches {
     this.#progressRequests.delete(watch);
   }
 
-  /** Fails watches, because the node cannot serve them. Returns false if some remain for a later turn. */
+  /**
+   * Fails watches of the SDK, which then looks for a node with a leader. Those of etcd's clients stay, because many of
+   * these clients never create a watch again. Returns false if some remain for a later turn.
+   */
   failSomeWatches(code: ErrorCode, message: string): boolean {
-    for (const watch of this.#table.all()) {
+    for (const watch of this.#table.ofWebSockets()) {
       if (!this.#tryChargeMaintenance()) return false;
       this.#removeAndFail(watch, { code, message });
     }
