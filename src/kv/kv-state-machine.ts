@@ -172,6 +172,10 @@ class KvStateMachine implements StateMachine {
     return this.#state.unfinished.tally;
   }
 
+  get putCount(): number {
+    return this.#state.putCount;
+  }
+
   get addedHistoryBytes(): number {
     return this.#state.tables.history.events.appendedBytes;
   }

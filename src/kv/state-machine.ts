@@ -106,6 +106,9 @@ export interface StateMachine {
   /** The bytes that were ever added to the history of this state machine, including those that are compacted. */
   readonly addedHistoryBytes: number;
 
+  /** The puts that this state machine has executed, including those of transactions that failed afterwards. */
+  readonly putCount: number;
+
   /**
    * Predicts how many keys an operation would delete, compare or scan if it ran now, but at most `max`.
    * Counts only the keys in ranges and the keys of a revoked lease; single keys count as 0. For a transaction, counts

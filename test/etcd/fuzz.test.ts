@@ -36,7 +36,10 @@ test('requests of every method with extreme values get the responses of etcd', {
     if ('FUZZ_CALLS' in process.env) process.stdout.write(`${lines.join('\n')}\n`);
   }
   expect(fuzzer.differences.slice(0, 5)).toEqual([]);
-  expect([...METHODS_BY_GRPC_PATH.keys()].filter((path) => !fuzzer.calls.has(path))).toEqual([]);
+  // etcd 3.5 lacks this method; range-stream.test.ts compares it.
+  expect([...METHODS_BY_GRPC_PATH.keys()].filter((path) => !fuzzer.calls.has(path))).toEqual([
+    '/etcdserverpb.KV/RangeStream',
+  ]);
 });
 
 test('each rejection that the fuzzer accepts has a row in docs/guide/etcd.md', () => {

@@ -10,7 +10,7 @@ import type { Db } from '../../src/client/index.ts';
 import { quorate } from '../process/cli/cli-process.ts';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
-import { AUTHENTICATE, DELETE, PUT, RANGE, TXN } from '../support/etcd/methods.ts';
+import { AUTHENTICATE, DELETE, PUT, RANGE, RANGE_STREAM, TXN } from '../support/etcd/methods.ts';
 import { bytes, keys, ops, put } from './support/requests.ts';
 
 const LETTERS = ['a', 'b', 'c'];
@@ -51,13 +51,19 @@ function requestsFor(
     get: {
       reads: [key],
       writes: [],
-      sends: [() => sdk.get(key), () => http('GET', key), () => grpc.call(RANGE, keys(key), login)],
+      sends: [
+        () => sdk.get(key),
+        () => http('GET', key),
+        () => grpc.call(RANGE, keys(key), login),
+        () => grpc.call(RANGE_STREAM, keys(key), login),
+      ],
     },
     scan: {
       reads: prefix,
       writes: [],
       sends: [
         () => sdk.count({ prefix: key }),
+        () => grpc.call(RANGE_STREAM, keys(key, end), login),
         () => http('GET', `?prefix=${key}`),
         () => grpc.call(RANGE, keys(key, end), login),
       ],

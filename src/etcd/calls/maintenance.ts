@@ -33,6 +33,9 @@ export async function status(
     raftAppliedIndex: cluster.appliedIndex,
     errors: cluster.notReady === null ? [] : [`etcdserver: ${cluster.notReady}`],
     isLearner: cluster.members.some(({ id, isLearner }) => id === memberId && isLearner),
+    storageVersion: ETCD_VERSION.etcdcluster,
+    dbSizeQuota: cluster.quotaBytes ?? 0,
+    downgradeInfo: { enabled: false },
   };
 }
 

@@ -45,6 +45,8 @@ export interface EtcdCluster {
   readonly appliedIndex: number;
   /** The total size of all stored values, including those of earlier revisions. */
   readonly valueBytes: number;
+  /** An estimate of the `valueBytes` at which this node is full; null if it is unknown. */
+  readonly quotaBytes: number | null;
   /** False while this node joins, and once its removal has begun. */
   readonly isMember: boolean;
   /** Why the node does not serve; null if it does, also while committed entries wait to be applied. */

@@ -8,6 +8,7 @@ import * as leases from '../calls/leases.ts';
 import * as lock from '../calls/lock.ts';
 import * as maintenance from '../calls/maintenance.ts';
 import { readRange } from '../calls/kv/range.ts';
+import { streamRange } from '../calls/kv/range-stream.ts';
 import { txn } from '../calls/kv/txn.ts';
 import { watch } from '../calls/watch.ts';
 import * as access from '../schema/auth.ts';
@@ -23,6 +24,7 @@ type MethodEntry = readonly [name: string, gateway: string | null, method: EtcdM
 
 const KV: readonly MethodEntry[] = [
   ['KV/Range', '/kv/range', unaryMethod(schema.RangeRequest, schema.RangeResponse, readRange)],
+  ['KV/RangeStream', null, streamingMethod(schema.RangeRequest, schema.RangeStreamResponse, streamRange)],
   ['KV/Put', '/kv/put', writingMethod(schema.PutRequest, schema.PutResponse, kv.put)],
   [
     'KV/DeleteRange',

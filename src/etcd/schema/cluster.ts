@@ -49,6 +49,9 @@ export const StatusResponse = message({
   errors: repeated(8, string),
   dbSizeInUse: field(9, int64),
   isLearner: field(10, bool),
+  storageVersion: field(11, string),
+  dbSizeQuota: field(12, int64),
+  downgradeInfo: optional(13, message({ enabled: field(1, bool), targetVersion: field(2, string) })),
 });
 
 export const HashResponse = message({ header: optional(1, ResponseHeader), hash: field(2, uint32) });

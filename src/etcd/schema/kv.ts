@@ -62,6 +62,9 @@ export const RangeResponse = message({
 });
 export type RangeResponse = MessageOf<typeof RangeResponse>;
 
+export const RangeStreamResponse = message({ range_response: optional(1, RangeResponse) });
+export type RangeStreamResponse = MessageOf<typeof RangeStreamResponse>;
+
 export const PutRequest = message({
   key: field(1, bytes),
   value: field(2, bytes),

@@ -200,6 +200,7 @@ function executePut(
   const revision = state.allocateRevision();
   const deadlineMs = ttlMs === 'keep' ? deadlineOf(records, row) : deadlineAfter(state, ttlMs);
   records.put(text, row, key, value, revision, lifetimeOf(lease, deadlineMs));
+  state.putCount += 1;
   return { type: 'put', revision, previous: returnPrevious ? current : null };
 }
 

@@ -47,6 +47,8 @@ export class KvState extends ApplyProgress {
   readonly values: ValueBlocks;
   /** Records when revisions were reached, so that a leader can compact history by age. Not replicated. */
   readonly times = new RevisionTimes();
+  /** See `StateMachine.putCount`. Not replicated. */
+  putCount = 0;
   /**
    * The remaining work of a partly applied log entry. Finish it before applying the next entry or reading the state.
    */

@@ -64,6 +64,8 @@ interface AdminCore extends Pick<RunningCore, 'post' | 'meters'> {
   /** Returns null if this node does not know when the revision was created. */
   ageOf(revision: Revision): RevisionAge | null;
   queueDepths(): QueueDepths;
+  readonly putCount: number;
+  readonly watchCount: number;
 }
 
 /** What administration needs from the node. */
@@ -225,6 +227,8 @@ export class NodeAdmin {
         descriptors: descriptors?.stats ?? null,
         peers: peers?.traffic ?? [],
         grpc: etcd.traffic,
+        putCount: this.node.core()?.putCount ?? 0,
+        watchCount: this.node.core()?.watchCount ?? 0,
         queues: depths === undefined || rules === null ? null : queueMetrics(depths, rules.rightsOf(caller)),
         lastDrillAt: this.drills.lastAt,
         lastBackupAt: this.lastBackup?.atMs ?? 0,

@@ -187,6 +187,14 @@ export class NodeCore implements RunningCore {
     return { minMs: nowMs - period.untilMs, maxMs: nowMs - period.fromMs };
   }
 
+  get putCount(): number {
+    return this.machine.putCount;
+  }
+
+  get watchCount(): number {
+    return this.loop.clients.watches.count;
+  }
+
   queueDepths(): QueueDepths {
     return this.machine.queueDepths(Math.max(this.raft.clusterTimeMs, this.machine.clusterTimeMs));
   }

@@ -85,6 +85,18 @@ const DERIVED: readonly MetricDefinition[] = [
     value: ({ status }) => Math.max(0, status.lastIndex - status.appliedIndex),
   },
   {
+    name: 'etcd_mvcc_put_total',
+    type: 'counter',
+    help: 'Puts of all clients that this node has executed, including those in transactions.',
+    value: ({ putCount }) => putCount,
+  },
+  {
+    name: 'etcd_debugging_mvcc_watcher_total',
+    type: 'gauge',
+    help: 'Open watches of all clients on this node.',
+    value: ({ watchCount }) => watchCount,
+  },
+  {
     name: 'etcd_mvcc_db_total_size_in_bytes',
     type: 'gauge',
     help: 'Values in memory and on the disk, with their history. Clients of etcd see it as the size of the database.',
@@ -214,7 +226,9 @@ function perMethod(
   return ({ grpc }) =>
     [...grpc.methods].flatMap(([path, method]) => {
       const [, service = '', name = ''] = path.split('/');
-      const streamType = name === 'Snapshot' || name === 'Observe' ? 'server_stream' : 'bidi_stream';
+      const streamType = ['Snapshot', 'Observe', 'RangeStream'].includes(name)
+        ? 'server_stream'
+        : 'bidi_stream';
       const type = method.isUnary ? 'unary' : streamType;
       return samplesOf(method, { grpc_method: name, grpc_service: service, grpc_type: type });
     });

@@ -14,6 +14,8 @@ export interface MetricSources {
   readonly descriptors: DescriptorStats | null;
   readonly peers: readonly PeerTraffic[];
   readonly grpc: GrpcTraffic;
+  readonly putCount: number;
+  readonly watchCount: number;
   /** Null until the node has loaded its state. */
   readonly queues: QueueMetrics | null;
   /** When the last fault drill began, in milliseconds since 1970; 0 for never. */

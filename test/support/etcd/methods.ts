@@ -25,6 +25,7 @@ function rpc<Request, Response>(
 }
 
 export const RANGE = rpc('KV/Range', '/kv/range', kv.RangeRequest, kv.RangeResponse);
+export const RANGE_STREAM = rpc('KV/RangeStream', '', kv.RangeRequest, kv.RangeStreamResponse);
 export const PUT = rpc('KV/Put', '/kv/put', kv.PutRequest, kv.PutResponse);
 export const DELETE = rpc('KV/DeleteRange', '/kv/deleterange', kv.DeleteRangeRequest, kv.DeleteRangeResponse);
 export const TXN = rpc('KV/Txn', '/kv/txn', kv.TxnRequest, kv.TxnResponse);

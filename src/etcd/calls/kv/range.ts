@@ -187,7 +187,7 @@ function limitsBeforeSorting(request: RangeRequest): boolean {
   return request.sort_order === 'NONE' && !hasRevisionFilter(request);
 }
 
-function hasRevisionFilter(request: RangeRequest): boolean {
+export function hasRevisionFilter(request: RangeRequest): boolean {
   const { min_mod_revision: minMod, max_mod_revision: maxMod } = request;
   const { min_create_revision: minCreate, max_create_revision: maxCreate } = request;
   return minMod !== 0 || maxMod !== 0 || minCreate !== 0 || maxCreate !== 0;

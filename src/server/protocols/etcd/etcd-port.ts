@@ -22,6 +22,7 @@ import { type GrpcTraffic, MethodMetrics } from '../../runtime/metrics/grpc-metr
 import type { IoLane } from '../../scheduling/io-lane.ts';
 import { AsyncWorkMeter } from '../../scheduling/async-work-meter.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
+import { quotaBytes } from '../../status/etcd-metrics.ts';
 import { notReadyReason, withoutBacklog } from '../../status/readiness.ts';
 import { createClusterActions } from './etcd-actions.ts';
 import type { RunningCore } from '../../runtime/core/running-core.ts';
@@ -204,6 +205,7 @@ export class EtcdPort implements EtcdNode {
       commitIndex: status.commitIndex,
       appliedIndex: status.appliedIndex,
       valueBytes: values.memoryBytes + values.coldBytes,
+      quotaBytes: quotaBytes(status),
       isMember: status.hasVote || status.isReplica,
       notReady: notReadyReason(withoutBacklog(status), null),
       membersOutOfSpace: Array.from(full, (name) => etcdMemberId(name, status)),

@@ -34,6 +34,8 @@ function requests(
         readLog: () => expect.unreachable(),
         clientUsage: () => [],
         ageOf: () => null,
+        putCount: 0,
+        watchCount: 0,
         queueDepths: () => expect.unreachable(),
         takeSnapshot: () => Promise.reject(new Error('nobody asks for one')),
         meters: new NodeMetrics(),

@@ -23,6 +23,8 @@ function scrape({ machine }: Store, rules = 'auth off'): string {
     takeSnapshot: () => expect.unreachable(),
     clientUsage: () => [],
     ageOf: () => null,
+    putCount: 0,
+    watchCount: 0,
     queueDepths: () => machine.queueDepths(NOW_MS),
     meters: new NodeMetrics(),
     raft: { status: () => ({ peers: [] }) },

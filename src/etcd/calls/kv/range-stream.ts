@@ -1,0 +1,59 @@
+/**
+ * Implements `KV.RangeStream` of etcd 3.7. Merged, its responses equal the response of `KV.Range`. Each has one page of
+ * records, and the last has the header, `more` and `count`. A page is read when the client has taken the one before.
+ */
+import { type CallContext, responseHeader } from '../../contract/call-context.ts';
+import { EtcdError, etcdError, GRPC } from '../../contract/etcd-errors.ts';
+import type { PartialMessage } from '../../protobuf/message.ts';
+import { toList } from '../../protobuf/streamed.ts';
+import type { RangeRequest, RangeResponse, RangeStreamResponse } from '../../schema/kv.ts';
+import { toKeyRange, toKeyValue } from './key-ranges.ts';
+import { hasRevisionFilter, readRange, validateRange } from './range.ts';
+import { ResponseMemory } from './response-memory.ts';
+import { RevisionReader } from './revision-reader.ts';
+
+export async function streamRange(
+  requests: AsyncIterable<RangeRequest>,
+  send: (response: PartialMessage<RangeStreamResponse>) => Promise<void>,
+  call: CallContext,
+): Promise<void> {
+  for await (const request of requests) {
+    const error = validateRange(request) ?? checkStreamable(request);
+    if (error !== null) throw error;
+    for await (const part of readParts(request, call)) await send({ range_response: part });
+    return;
+  }
+  throw etcdError('emptyKey');
+}
+
+/** Returns etcd's error for the options that only `KV.Range` has, or null. */
+function checkStreamable(request: RangeRequest): EtcdError | null {
+  if (request.sort_target !== 'KEY' || request.sort_order === 'DESCEND')
+    return new EtcdError(GRPC.UNIMPLEMENTED, 'RangeStream does not support custom sort orders');
+  return hasRevisionFilter(request)
+    ? new EtcdError(GRPC.UNIMPLEMENTED, 'RangeStream does not support revision filters')
+    : null;
+}
+
+async function* readParts(
+  request: RangeRequest,
+  call: CallContext,
+): AsyncGenerator<PartialMessage<RangeResponse>> {
+  const keys = toKeyRange(request.key, request.range_end);
+  if (keys === null || keys.end === null || request.count_only) {
+    const { header, kvs, count } = await readRange(request, call);
+    yield { header, kvs: await toList(kvs ?? []), count };
+    return;
+  }
+  const reader = new RevisionReader(call, { at: request.revision, isSerializable: request.serializable });
+  const maxRecords = request.limit > 0 ? request.limit : Infinity;
+  const options = { maxRecords, reverse: false, keysOnly: request.keys_only, filter: undefined };
+  const records = new ResponseMemory(call).stream(() => reader.pages(keys, options), toKeyValue);
+  let sent = 0;
+  for await (const kvs of records.pages()) {
+    if (kvs.length > 0) yield { kvs };
+    sent += kvs.length;
+  }
+  const count = sent < maxRecords ? sent : await reader.count(keys);
+  yield { header: responseHeader(call, reader), more: count > sent, count };
+}
