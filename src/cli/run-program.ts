@@ -11,6 +11,7 @@ import { configureCommander, rewriteHelpCommand, toUsageError } from './command/
 import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
 import { resolveConnection } from './command/resolve-connection.ts';
 import { restoreFullHelp } from './command/short-help.ts';
+import { hintForEtcdFlag } from './start/etcd-flags.ts';
 import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
 import type { RunWithClient } from './command/context.ts';
 import { withoutLogin } from '../wire/names/endpoints.ts';
@@ -44,9 +45,7 @@ export async function runProgram(addCommands: AddCommands, argv: readonly string
   } catch (thrown) {
     if (thrown instanceof CommanderError && thrown.exitCode === 0) return EXIT.ok;
     const error =
-      thrown instanceof CommanderError
-        ? toUsageError(thrown, usageHint(program, argv))
-        : toQuorateError(thrown);
+      thrown instanceof CommanderError ? usageErrorOf(thrown, program, argv) : toQuorateError(thrown);
     printError(error);
     return exitCodeOf(error);
   } finally {
@@ -110,11 +109,13 @@ function isCancellation(error: unknown): boolean {
   return !QuorateError.is(error) || error.code === 'ABORTED' || error.code === 'CLOSED';
 }
 
-/** Returns the hint for a usage error: which `--help` to read. */
-function usageHint(program: Command, argv: readonly string[]): string {
+/** Returns a usage error whose hint says which `--help` to read, or which setting replaces a flag of etcd. */
+function usageErrorOf(error: CommanderError, program: Command, argv: readonly string[]): QuorateError {
   const { command, path } = splitLine(program, argv[0] === 'help' ? argv.slice(1) : argv);
   const listed = command.commands.length === 0 ? 'options' : 'commands';
-  return `${[program.name(), ...path].join(' ')} --help lists the ${listed}`;
+  const help = `${[program.name(), ...path].join(' ')} --help lists the ${listed}`;
+  const takesSettings = path[0] === 'start' || path[0] === 'config';
+  return toUsageError(error, help, takesSettings ? hintForEtcdFlag : undefined);
 }
 
 /** Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what failed. */

@@ -40,8 +40,15 @@ export function rewriteHelpCommand(program: Command, words: readonly string[]): 
   return [...path, '--help'];
 }
 
-/** Converts a Commander error to INVALID_ARGUMENT. `help` is appended to the hint and says where to read more. */
-export function toUsageError(error: CommanderError, help: string): QuorateError {
+/**
+ * Converts a Commander error to INVALID_ARGUMENT. `help` is appended to the hint and says where to read more.
+ * `hintForOption` may return a better hint for the name of an unknown option.
+ */
+export function toUsageError(
+  error: CommanderError,
+  help: string,
+  hintForOption?: (name: string) => string | null,
+): QuorateError {
   if (error.code === 'commander.help') {
     return new QuorateError('INVALID_ARGUMENT', 'no command was given', { cause: error });
   }
@@ -51,7 +58,9 @@ export function toUsageError(error: CommanderError, help: string): QuorateError 
   const dashes = dashed ? 'a value that begins with a dash comes after --; ' : '';
   const isSplit = error.code === 'commander.excessArguments' && !sentence.includes('Expected 0');
   const quotes = isSplit ? 'put quotes around a value that has spaces; ' : '';
-  const hint = (suggestion === '' ? dashes + quotes : suggestion) + help;
+  const unknown = /^unknown option '--?([\w-]+)/u.exec(sentence)?.[1];
+  const optionHint = unknown === undefined ? null : hintForOption?.(unknown);
+  const hint = optionHint ?? (suggestion === '' ? dashes + quotes : suggestion) + help;
   return new QuorateError('INVALID_ARGUMENT', rewordCommanderError(sentence), {
     cause: error,
     details: { hint },

@@ -1,0 +1,62 @@
+/** What takes the place of each flag of etcd 3.5 to 3.7. Flags with the same name in both programs are not listed. */
+
+/** A pattern for the names of some flags, and the advice for them. The first match counts. */
+const COUNTERPARTS: readonly (readonly [pattern: string, advice: string])[] = [
+  ['name', 'use --id'],
+  ['data-dir|wal-dir', 'use --data with a new folder; quorate import etcd copies the keys'],
+  ['config-file', 'use --config with a JSON file; quorate config print lists its keys'],
+  ['listen-client(-http)?-urls', 'use --client HOST:PORT'],
+  ['advertise-client-urls', 'use --advertise HOST:PORT'],
+  ['listen-peer-urls', 'use --peer HOST:PORT'],
+  [
+    'initial-cluster|initial-advertise-peer-urls|discovery(-.+)?',
+    'use --peers NAME=HOST:PORT,… with all members, including this node',
+  ],
+  ['initial-cluster-token', 'use --cluster'],
+  [
+    'initial-cluster-state',
+    'leave it out: run quorate init for a new cluster, or quorate member add for an existing one',
+  ],
+  ['force-new-cluster', 'use quorate recover'],
+  [
+    'listen-metrics-urls|metrics|enable-grpc-gateway',
+    'leave it out: the --client port serves metrics, probes and the JSON gateway',
+  ],
+  ['heartbeat-interval', 'use --heartbeat-ms'],
+  ['election-timeout', 'use --min-election-timeout-ms and --max-election-timeout-ms'],
+  ['watch-progress-notify-interval', 'use --watch-progress-ms'],
+  ['auto-compaction-(mode|retention)', 'use --history-kept-ms or --history-kept-revisions'],
+  ['snapshot-(count|catchup-entries)|max-(snapshots|wals)', 'use --snapshot-log-bytes'],
+  ['quota-backend-bytes', 'there is no quota; --disk-reserve-bytes says how much of the disk stays free'],
+  ['client-cert-auth', 'use --require-client-certificate, with --tls'],
+  [
+    '(peer-)?((client-)?(cert|key)-file|trusted-ca-file|auto-tls|client-cert-auth)|self-signed-cert-validity',
+    'use --tls with a folder of certificates, which quorate certs makes',
+  ],
+  ['(client|peer)-crl-file', 'use quorate access revoke'],
+  ['cors', 'use --allowed-origins'],
+  ['host-whitelist', 'use --allowed-hosts'],
+  [
+    'debug|logger|log-(outputs|format|rotation-config-json)|enable-log-rotation',
+    'use --log-level; the log is JSON on standard error',
+  ],
+];
+
+const WITHOUT_COUNTERPART = [
+  '(experimental|backend|compaction|grpc-keepalive|raft|socket-reuse|distributed-tracing|warning)-.+',
+  'auth-token(-ttl)?|bcrypt-cost|cipher-suites|tls-(min|max)-version',
+  '(client|peer)-cert-allowed-(cn|hostname)|peer-skip-client-san-verification',
+  '(compact-hash|corrupt|downgrade)-check-time|bootstrap-defrag-threshold-megabytes|memory-mlock|unsafe-no-fsync',
+  'pre-vote|initial-election-tick-advance|strict-reconfig-check|max-learners',
+  'enable-(v2|pprof|distributed-tracing)|v2-deprecation|feature-gates|proxy(-.+)?',
+];
+
+/** Returns the hint for a flag of etcd, given without its dashes; null if etcd has no such flag. */
+export function hintForEtcdFlag(name: string): string | null {
+  const matches = (pattern: string): boolean => new RegExp(`^(experimental-)?(${pattern})$`, 'u').test(name);
+  const advice = COUNTERPARTS.find(([pattern]) => matches(pattern))?.[1];
+  if (advice !== undefined) return `--${name} is a flag of etcd; ${advice}`;
+  return WITHOUT_COUNTERPART.some(matches)
+    ? `--${name} is a flag of etcd that has no counterpart; leave it out`
+    : null;
+}
