@@ -52,7 +52,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
   CONFLICT: 'read the key again and retry if the change still applies',
   LOCK_LOST:
     'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is refused once the lock is lost',
-  COMPACTED: 'history is kept for an hour or a million revisions unless settings say otherwise',
+  COMPACTED: 'history keeps at most a million revisions or 1 GiB unless settings say otherwise',
   DATA_LOCKED: 'another process uses this folder; every node needs its own --data',
   MEMBER_RUNNING:
     'two processes run with the same --id: stop one of them; its data directory was not changed',

@@ -34,8 +34,8 @@ export interface HistoryInfo {
   /** Returns the revision to compact to, so that history holds about `keptBytes`; 0 if it holds less. */
   revisionKeeping(keptBytes: number): Revision;
   /**
-   * Returns the revision that the store had at the given time, accurate to about ten seconds; 0 if unknown. The result
-   * differs between nodes, so use it only to decide what to propose, never to apply an entry.
+   * Returns the revision that the store had at the given time, accurate to ten seconds or a hundredth of its age; 0 if
+   * unknown. The result differs between nodes, so use it only to decide what to propose, never to apply an entry.
    */
   revisionAt(clusterTimeMs: number): Revision;
 }

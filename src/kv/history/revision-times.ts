@@ -3,7 +3,7 @@
  * local to each node; only the `compact` operation that the leader proposes is replicated.
  *
  * One sample of (time, revision) is stored every ten seconds, if the revision has changed. When there are more than
- * 1,024 samples, every second sample is dropped and the interval doubles, so memory use is bounded.
+ * 4,096 samples, the old ones are thinned out. Recent ones stay, because a full store keeps only half a minute of history.
  *
  * For people, who ask when a key changed, it also keeps finer periods of revisions, with a similar bound.
  */
@@ -30,11 +30,12 @@ interface OpenPeriod {
 const PERIOD_MS = 1_000;
 const MAX_PERIODS = 4_096;
 const STEP_MS = 10_000;
-const MAX_SAMPLES = 1_024;
+const MAX_SAMPLES = 4_096;
+/** Thinning makes no gap longer than this share of its age. That leaves fewer than 3,300 samples of a hundred years. */
+const MAX_GAP_SHARE = 1 / 100;
 
 export class RevisionTimes {
   #samples: RevisionSample[] = [];
-  #stepMs = STEP_MS;
   #nextMs = 0;
   #periods: OpenPeriod[] = [];
   /** The revision before the latest entry, and the time of that entry. No revision has a time before the first entry. */
@@ -48,11 +49,18 @@ export class RevisionTimes {
     this.#latestMs = clusterTimeMs;
     if (clusterTimeMs < this.#nextMs || this.#samples.at(-1)?.revision === revision) return;
     this.#samples.push({ clusterTimeMs, revision });
-    if (this.#samples.length > MAX_SAMPLES) {
-      this.#samples = this.#samples.filter((_, index) => index % 2 === 0);
-      this.#stepMs *= 2;
-    }
-    this.#nextMs = clusterTimeMs + this.#stepMs;
+    if (this.#samples.length > MAX_SAMPLES) this.#thinSamples(clusterTimeMs);
+    this.#nextMs = clusterTimeMs + STEP_MS;
+  }
+
+  #thinSamples(nowMs: number): void {
+    let lastKeptMs = Number.NEGATIVE_INFINITY;
+    this.#samples = this.#samples.filter(({ clusterTimeMs }, index, all) => {
+      const nextMs = all[index + 1]?.clusterTimeMs ?? nowMs;
+      if (nextMs - lastKeptMs <= MAX_GAP_SHARE * (nowMs - nextMs)) return false;
+      lastKeptMs = clusterTimeMs;
+      return true;
+    });
   }
 
   #addToPeriod(firstRevision: Revision, timeMs: number): void {

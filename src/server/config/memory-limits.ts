@@ -5,8 +5,8 @@
  *       64 MiB      1 GiB     values
  *      204 MiB    768 MiB     clients: two thirds for unread responses and incomplete requests, one third for watches
  */
-import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
-import { divideMemory } from './memory-shares.ts';
+import { DEFAULT_HISTORY, DEFAULT_LIMITS } from '../../wire/defaults.ts';
+import { divideMemory, IDLE_BYTES } from './memory-shares.ts';
 import * as kinds from './setting-kinds.ts';
 import type { Setting } from './setting-types.ts';
 import type { NodeLimits } from './settings.ts';
@@ -42,6 +42,14 @@ export function memoryBudgetFor(memoryBytes: number): number {
     GIB,
     Math.max(divideMemory(memoryBytes).minValues, Math.floor((memoryBytes - 896 * MIB) / 2)),
   );
+}
+
+/**
+ * Returns the default limit for history: 40 MiB with 256 MiB of memory, and 232 MiB with 1 GiB. Any rate of writes
+ * reaches it in the end, and a history of small values is all in memory.
+ */
+export function historyBytesFor(memoryBytes: number): number {
+  return Math.min(DEFAULT_HISTORY.keptBytes, Math.max(MIB, Math.floor((memoryBytes - IDLE_BYTES) / 4)));
 }
 
 export const CLIENT_MEMORY_BYTES: Setting<number> = {

@@ -11,7 +11,7 @@
 const MIB = 1_024 * 1_024;
 
 /** The memory of an idle node: Node.js, its code and LevelDB. */
-const IDLE_BYTES = 96 * MIB;
+export const IDLE_BYTES = 96 * MIB;
 
 /** The least memory that a node needs if no stored value may be larger than `SMALL_VALUE_BYTES`. */
 const MIN_MEMORY_BYTES = 128 * MIB;

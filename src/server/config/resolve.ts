@@ -3,6 +3,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { DEFAULT_HISTORY } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isLoopback } from '../../wire/names/networks.ts';
 import { messageOf } from '../../wire/thrown.ts';
@@ -66,9 +67,9 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     memoryBytes,
     memoryBudgetBytes: given.get(memory.MEMORY_BUDGET_BYTES) ?? memory.memoryBudgetFor(memoryBytes),
     history: {
-      keptMs: given.require(table.HISTORY_KEPT_MS),
+      keptMs: given.get(table.HISTORY_KEPT_MS) ?? DEFAULT_HISTORY.keptMs,
       keptRevisions: given.require(table.HISTORY_KEPT_REVISIONS),
-      keptBytes: given.require(table.HISTORY_KEPT_BYTES),
+      keptBytes: given.get(table.HISTORY_KEPT_BYTES) ?? memory.historyBytesFor(memoryBytes),
     },
     snapshotLogBytes: given.require(table.SNAPSHOT_LOG_BYTES),
     allowedOrigins: given.require(table.ALLOWED_ORIGINS),

@@ -277,9 +277,9 @@ export const HISTORY_KEPT_MS: Setting<number> = {
   kind: kinds.integer('ms', 10_000, 30 * DAY_MS),
   group: 'history',
   about:
-    'How long earlier revisions remain readable, for example to examine an incident. Limited to 30 seconds while ' +
+    'Age at which earlier revisions are discarded, even if the history is small. Limited to 30 seconds while ' +
     'disks are full. The leader’s setting applies.',
-  fallback: { type: 'value', value: DEFAULT_HISTORY.keptMs },
+  fallback: { type: 'derived', from: 'no limit' },
 };
 
 export const HISTORY_KEPT_REVISIONS: Setting<number> = {
@@ -288,7 +288,7 @@ export const HISTORY_KEPT_REVISIONS: Setting<number> = {
   group: 'history',
   about:
     'Maximum number of revisions that remain readable. Limits the space that old values take: beyond this number, ' +
-    'the oldest revisions are discarded even if --history-kept-ms has not passed. The leader’s setting applies.',
+    'the oldest revisions are discarded. The leader’s setting applies.',
   fallback: { type: 'value', value: DEFAULT_HISTORY.keptRevisions },
 };
 
@@ -299,7 +299,10 @@ export const HISTORY_KEPT_BYTES: Setting<number> = {
   about:
     'Size of the history above which the oldest revisions are discarded. A change counts with its key, the value that ' +
     'it replaced or deleted, and about 100 bytes. At most an eighth of the free disk space above the reserve. The leader’s setting applies.',
-  fallback: { type: 'value', value: DEFAULT_HISTORY.keptBytes },
+  fallback: {
+    type: 'derived',
+    from: 'about a quarter of the memory of the machine or container, and at most 1 GiB',
+  },
 };
 
 export const SNAPSHOT_LOG_BYTES: Setting<number> = {

@@ -11,6 +11,7 @@ import {
 import type { SettingsInput } from '../../../src/server/config/sources.ts';
 import { closestSpelling } from '../../../src/server/config/spelling.ts';
 import { toFlagName, toEnvName } from '../../../src/server/config/flag-and-env-names.ts';
+import { sharedSettings } from '../../../src/server/cluster/members/link-options.ts';
 import { SETTINGS } from '../../../src/server/config/setting-definitions.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { authenticatorWith } from '../../support/authenticator.ts';
@@ -78,7 +79,7 @@ test('a node with only the required settings has the documented defaults', () =>
     memoryBudgetBytes: 1_073_741_824,
     snapshotLogBytes: 67_108_864,
     watchProgressMs: 5_000,
-    history: { keptMs: 3_600_000, keptRevisions: 1_000_000, keptBytes: 1_024 ** 3 },
+    history: { keptMs: Infinity, keptRevisions: 1_000_000, keptBytes: 1_024 ** 3 },
     allowedOrigins: [],
     allowedHosts: [],
     trustedProxies: [],
@@ -397,4 +398,16 @@ test('a configuration file that cannot be read or is not a JSON object is refuse
   } finally {
     await rm(folder, { recursive: true });
   }
+});
+
+test('a small machine keeps less history by default, and its peers do not warn of that', () => {
+  const small = { flags: ENOUGH, memoryBytes: 1 << 30 };
+  const { settings } = resolveSettings(small);
+  expect(settings.history.keptBytes).toBe(232 << 20);
+  expect(sharedSettings(settings)).toEqual(sharedSettings(resolveSettings({ flags: ENOUGH }).settings));
+  const flags = { ...ENOUGH, historyKeptBytes: 1 << 30, historyKeptMs: 60_000 };
+  expect(resolveSettings({ ...small, flags }).settings.history).toMatchObject({
+    keptBytes: 1 << 30,
+    keptMs: 60_000,
+  });
 });

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 
 import { dueCompactRevision } from '../../../src/kv/index.ts';
 import { RevisionTimes } from '../../../src/kv/history/revision-times.ts';
+import { DEFAULT_HISTORY } from '../../../src/wire/defaults.ts';
 import { compact, put, Store } from './store.ts';
 
 /** One put per second: second s creates revision s + 2. */
@@ -45,4 +46,21 @@ test('the revision at a given time is still found precisely after weeks without 
   for (let second = 0; second < 100; second += 1) times.record(weeksMs + second * 1_000, 8 + second);
   expect(times.revisionAt(weeksMs - 1)).toBe(7);
   expect(times.revisionAt(weeksMs + 65_000)).toBeGreaterThanOrEqual(8 + 50);
+});
+
+test('by default, a small history is kept however old it is', () => {
+  const store = afterSeconds(100);
+  store.runAt(365 * 24 * 3_600_000, put('k', 'a year later'));
+  expect(dueCompactRevision(store.machine.history, DEFAULT_HISTORY)).toBe(null);
+});
+
+test('after a month without a compaction, a full store still finds the revision of half a minute ago', () => {
+  const times = new RevisionTimes();
+  const seconds = 30 * 24 * 3_600;
+  for (let second = 0; second <= seconds; second += 10) times.record(second * 1_000, second);
+  for (const age of [30, 3_600, seconds / 2]) {
+    const error = seconds - age - times.revisionAt((seconds - age) * 1_000);
+    expect(error).toBeGreaterThanOrEqual(0);
+    expect(error).toBeLessThanOrEqual(age / 100);
+  }
 });

@@ -1,9 +1,10 @@
 /** Builds the options for peer connections, including the identity that this node sends in the handshake. */
 import type { IdentityRecord } from '../../../storage/index.ts';
 import type { PeerIdentity, PeerLinksOptions } from '../../../transport/index.ts';
-import { maxPeerFrameBytes } from '../../../wire/defaults.ts';
+import { DEFAULT_HISTORY, maxPeerFrameBytes } from '../../../wire/defaults.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
+import { historyBytesFor } from '../../config/memory-limits.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import { type NodeHost, randomUint32 } from '../../runtime/host/node-host.ts';
 
@@ -21,9 +22,13 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
     maxKeyBytes,
     maxValueBytes,
     maxRequestBytes,
-    historyKeptMs: history.keptMs,
+    historyKeptMs: history.keptMs === Infinity ? 'unset' : history.keptMs,
     historyKeptRevisions: history.keptRevisions,
-    historyKeptBytes: history.keptBytes,
+    // Machines with different memory have different defaults, which deserves no warning.
+    historyKeptBytes:
+      history.keptBytes === historyBytesFor(settings.memoryBytes)
+        ? DEFAULT_HISTORY.keptBytes
+        : history.keptBytes,
     // The text of `auditWrites` may be long, so only its beginning is sent to other nodes for comparison.
     ...(auditWrites.length === 0 ? {} : { auditWrites: auditWrites.join(' ').slice(0, MAX_SHOWN_LENGTH) }),
     ...(auditReads.length === 0 ? {} : { auditReads: auditReads.join(' ').slice(0, MAX_SHOWN_LENGTH) }),
