@@ -17,7 +17,7 @@
 import { invariant } from '../contract/assert.ts';
 import { type HistoryEventListener, type EventNumber, EventRing } from './event-ring.ts';
 import { KeyHashTable } from '../tables/key-hash-table.ts';
-import { keyAfter, type TextRange } from '../tables/key-text.ts';
+import { inRange, keyAfter, type TextRange } from '../tables/key-text.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';
@@ -51,6 +51,10 @@ export const NO_COMPACT_REVISION: Revision = 0;
 
 /** The work that `freeCompactedEvents` allows for each event. A key of 600 bytes needs that much. */
 const MAX_FREE_US = 8;
+
+/** The most events that `recentlyDeletedKeys` examines, and the largest share of the history that they may be. */
+const MAX_RECENT_EVENTS = 256;
+const MAX_RECENT_SHARE = 1 / 16;
 
 export class KeyHistory {
   readonly events: EventRing;
@@ -140,6 +144,23 @@ export class KeyHistory {
       rest = reverse ? { start: rest.start, end: last } : { start: keyAfter(last), end: rest.end };
     }
     return found.slice(0, max);
+  }
+
+  /**
+   * Lists the absent keys of the range that the event `from` or a later one has deleted; null if there are too many such
+   * events. A scan of a recent revision needs only these, whereas `deletedKeys` has every past holder of a lock.
+   */
+  *recentlyDeletedKeys(range: TextRange, from: EventNumber): Generator<unknown, string[] | null> {
+    const { events } = this;
+    const readable = events.next - events.firstEventAfterRevision(this.#compactRevision);
+    if (events.next - from > Math.min(MAX_RECENT_EVENTS, MAX_RECENT_SHARE * readable)) return null;
+    const found: string[] = [];
+    for (let event = from; event < events.next; event += 1) {
+      const text = events.keyTextOf(event);
+      if (inRange(text, range) && this.deletionEventOf(text) === event) found.push(text);
+      yield;
+    }
+    return found;
   }
 
   /** Returns at most `max` deleted keys of the range in order, including compacted keys that are not freed yet. */

@@ -3,8 +3,16 @@
  * current state. A historical scan merges the current keys with the deleted keys.
  */
 import { withRemainingMs } from '../../ops/expiry.ts';
+import type { EventNumber } from '../history/event-ring.ts';
 import type { KeyHistory } from '../history/history.ts';
-import { keyAfter, keyToLatin1, latin1ToBytes, type TextRange, toLatin1Range } from '../tables/key-text.ts';
+import {
+  inRange,
+  keyAfter,
+  keyToLatin1,
+  latin1ToBytes,
+  type TextRange,
+  toLatin1Range,
+} from '../tables/key-text.ts';
 import type {
   Bytes,
   Failure,
@@ -75,7 +83,7 @@ export function runHistoricalQuery(
     const found = view.records.readBeforeEvent(boundary, text, key, wanted);
     return found && withRemainingMs(found, view.nowMs);
   };
-  if (read.type === 'scan') return scanAtRevision(view, find, read, limits);
+  if (read.type === 'scan') return scanAtRevision(view, { find, boundary }, read, limits);
   return getAtRevision(find, read.keys, new ResponseBudget(view.limits));
 }
 
@@ -127,12 +135,16 @@ function maxKeysExamined({ maxPageRecords }: PageLimits): number {
 
 function* scanAtRevision(
   view: ReadView,
-  find: RecordLookup,
+  { find, boundary }: { readonly find: RecordLookup; readonly boundary: EventNumber },
   query: ScanQuery,
   limits: PageLimits,
 ): Generator<unknown, HistoricalResult> {
   const range = toLatin1Range(query.range);
-  const texts = yield* listCurrentAndDeletedKeys(view, range, query, 2);
+  const listing = {
+    reverse: query.reverse,
+    recent: yield* view.history.recentlyDeletedKeys(range, boundary),
+  };
+  const texts = yield* listCurrentAndDeletedKeys(view, range, listing, 2);
   const { limit, countOnly } = query;
   const maxRecords = limit === 0 ? limits.maxPageRecords : Math.min(limit, limits.maxPageRecords);
   const found: KvRecord[] = [];
@@ -155,7 +167,7 @@ function* scanAtRevision(
     const rest = query.reverse
       ? { start: range.start, end: text }
       : { start: keyAfter(text), end: range.end };
-    for (const next of yield* listCurrentAndDeletedKeys(view, rest, query, examined)) texts.push(next);
+    for (const next of yield* listCurrentAndDeletedKeys(view, rest, listing, examined)) texts.push(next);
   }
   const more = examined < texts.length;
   const resume = more ? latin1ToBytes(texts[examined - 1] ?? '') : null;
@@ -164,16 +176,17 @@ function* scanAtRevision(
 
 /**
  * Returns the first `max` keys of the range in the direction of the scan, including deleted keys that history still
- * has.
+ * has. If `recent` is not null, it has all deleted keys that the scan needs.
  */
 function* listCurrentAndDeletedKeys(
   { records, history }: ReadView,
   within: TextRange,
-  { reverse }: ScanQuery,
+  { reverse, recent }: { readonly reverse: boolean; readonly recent: readonly string[] | null },
   max: number,
 ): Generator<unknown, string[]> {
   const present = records.keys(within, reverse, max);
-  const deleted = yield* history.deletedKeys(within, reverse, max);
+  const deleted =
+    recent?.filter((text) => inRange(text, within)) ?? (yield* history.deletedKeys(within, reverse, max));
   if (deleted.length === 0) return present;
   const all = [...present, ...deleted].toSorted();
   return (reverse ? all.toReversed() : all).slice(0, max);

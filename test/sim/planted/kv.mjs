@@ -370,8 +370,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'A historical scan only returns keys that still exist. Keys that were deleted since then are missing in backups and in later pages.',
     file: 'src/kv/records/historical-reads.ts',
-    find: 'const deleted = yield* history.deletedKeys(within, reverse, max);',
-    replace: 'const deleted = yield* history.deletedKeys(within, reverse, 0);',
+    find: 'if (deleted.length === 0) return present;',
+    replace: 'if (deleted.length >= 0) return present;',
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {

@@ -177,6 +177,16 @@ test.each([false, true])(
   },
 );
 
+test('a scan at a recent revision does not examine the keys that were deleted long before', () => {
+  const store = new Store();
+  store.run(...Array.from({ length: 5_000 }, (_, at) => put(`k${at}`, '')), remove(ALL));
+  store.run(put('a', '1'), put('x', '1'), put('y', '1'), put('z', '1'));
+  const { revision } = store.machine;
+  store.run(remove(one('y')), put('y', '2'), remove(between('x', 'z')), put('x', '2'), put('b', '2'));
+  expect(stateAt(store, revision)).toBe('a=1 x=1 y=1 z=1');
+  expect(stateAt(store, 0)).toBe('a=1 b=2 x=2 z=1');
+});
+
 test('looking up the revision at a given time never returns a revision that was created after that time', () => {
   const store = new Store();
   for (let second = 0; second <= 100; second++) store.runAt(second * 1_000, put('k', String(second)));
