@@ -58,7 +58,15 @@ export async function listMembers(
     peer: peerUrls.map((url) => url.replace(/^https?:\/\//u, '')).join(),
     client: '',
   }));
-  const rows = [...list.members, ...awaited];
+  const rows = [
+    ...list.members.map(({ id, role, peer, client, lastClient }) => ({
+      id,
+      role,
+      peer,
+      client: lastClient ?? client,
+    })),
+    ...awaited,
+  ];
   await out.printMany(
     ['ID', 'ROLE', 'PEER', 'CLIENT'],
     rows.map(({ id, role, peer, client }) => ({

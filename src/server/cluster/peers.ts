@@ -10,6 +10,7 @@ import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type {
   Genesis,
+  NamedAddress,
   PeerHello,
   PeerMessage,
   JoinRequest,
@@ -326,7 +327,8 @@ export class Peers {
    * voters) yet, it now joins the cluster. Otherwise it only updates its membership. The second case includes a new
    * node that received the genesis record while it waited for the confirmation.
    */
-  #onAdmitted(genesis: Genesis, membership: MembershipAt): void {
+  #onAdmitted(genesis: Genesis, membership: MembershipAt, clients: readonly NamedAddress[]): void {
+    this.#rememberClients(clients.filter(({ id }) => !this.lastClients.has(id)));
     if (this.#identity.genesis === null && this.founding.isFresh)
       return this.#effects.admitted(genesis, membership);
     this.members
@@ -377,10 +379,10 @@ export class Peers {
     return [...former, ...this.members.others].filter(({ address }) => !isOurs(formatEndpoint(address)));
   }
 
-  #rememberClient(name: string, client: string): void {
-    if (this.lastClients.get(name) === client) return;
+  #rememberClients(clients: readonly NamedAddress[]): void {
+    if (clients.every(({ id, address }) => this.lastClients.get(id) === address)) return;
     for (const id of this.lastClients.keys()) if (!this.members.hasName(id)) this.lastClients.delete(id);
-    this.lastClients.set(name, client);
+    for (const { id, address } of clients) this.lastClients.set(id, address);
     this.#directory
       .saveLastClients([...this.lastClients].map(([id, address]) => ({ id, address })))
       .catch((error: unknown) => this.#effects.failed(error));
@@ -395,7 +397,7 @@ export class Peers {
   #onLinkUp(name: string, hello: PeerHello): void {
     const peer = memberId(name, hello.incarnation);
     this.#connected.set(name, { peer, client: hello.client });
-    this.#rememberClient(name, hello.client);
+    this.#rememberClients([{ id: name, address: hello.client }]);
     this.#setLinkFailure(name, null);
     this.linked.set(peer, hello.client);
     this.members.onLinkUp(peer, hello.zone);

@@ -8,7 +8,12 @@ import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
-import type { Genesis, LogHistoryMessage, JoinRequest } from '../../wire/messages/peer-protocol.ts';
+import type {
+  Genesis,
+  NamedAddress,
+  LogHistoryMessage,
+  JoinRequest,
+} from '../../wire/messages/peer-protocol.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { systemClock } from '../sockets/clock.ts';
@@ -27,7 +32,12 @@ const PAUSE_MS = 1_000;
 
 export interface JoinRequesterHandlers {
   /** Called when a peer answers that this node is a member of its cluster. */
-  onAdmitted(genesis: Genesis, membership: Membership, index: LogIndex): void;
+  onAdmitted(
+    genesis: Genesis,
+    membership: Membership,
+    index: LogIndex,
+    clients: readonly NamedAddress[],
+  ): void;
   /** Called when a peer has refused the request or cannot decide it yet. */
   onRejected(peer: string, reason: string, code: ErrorCode): void;
   /** Called when a peer answers that it has another history than this node. */
@@ -106,7 +116,7 @@ export class JoinRequester {
     const [message] = decoded?.ok === true ? decoded.value : [];
     socket.close(CLOSE_GOING_AWAY);
     if (message?.type === 'admitted')
-      this.#handlers.onAdmitted(message.genesis, message.membership, message.index);
+      this.#handlers.onAdmitted(message.genesis, message.membership, message.index, message.clients);
     if (message?.type === 'outline' || message?.type === 'forked')
       this.#handlers.onHistoryReport(peer, message);
     if (message?.type === 'successor' && address !== null)

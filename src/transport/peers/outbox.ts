@@ -113,7 +113,7 @@ export function estimatedBytes(message: PeerMessage): number {
         HEAD_BYTES,
       );
     case 'admitted':
-      return HEAD_BYTES + (message.membership.roster?.length ?? 0) * RESULT_BYTES;
+      return HEAD_BYTES + ((message.membership.roster?.length ?? 0) + message.clients.length) * RESULT_BYTES;
     case 'genesis':
     case 'successor':
       return (

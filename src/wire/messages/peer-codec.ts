@@ -387,7 +387,15 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
       maxLevel: count,
     },
   },
-  admitted: { tag: 34, fields: { genesis, membership, index: count } },
+  admitted: {
+    tag: 34,
+    fields: {
+      genesis,
+      membership,
+      index: count,
+      clients: list(record<NamedAddress>({ id: name, address: name })),
+    },
+  },
   leaderRequest: {
     tag: 50,
     fields: { request: hexId, task: leaderTask, principal: principalShape, credential, timeoutMs: count },

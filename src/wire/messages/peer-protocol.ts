@@ -40,6 +40,8 @@ export type PeerMessage =
       readonly genesis: Genesis;
       readonly membership: Membership;
       readonly index: LogIndex;
+      /** The last client addresses that the sender knows. A new node cannot ask a member that is down for its own. */
+      readonly clients: readonly NamedAddress[];
     }
   /** Answers a `joinRequest` from a predecessor of the cluster that `genesis` has founded. The receiver must retire. */
   | { readonly type: 'successor'; readonly genesis: Genesis }

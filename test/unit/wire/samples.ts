@@ -450,6 +450,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   },
   admitted: {
     type: 'admitted',
+    clients: [{ id: 'n2', address: 'b:7400' }],
     genesis: {
       clusterId: '0123456789abcdef0123456789abcdef',
       clusterName: 'orders',

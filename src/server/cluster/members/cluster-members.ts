@@ -19,7 +19,12 @@ import { formatEndpoint, parseEndpoint } from '../../../wire/names/endpoints.ts'
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { memberRecord } from '../../../wire/log/membership-codec.ts';
 import { incarnationOf, memberId, nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { Genesis, PeerMessage, JoinRequest } from '../../../wire/messages/peer-protocol.ts';
+import type {
+  Genesis,
+  PeerMessage,
+  JoinRequest,
+  NamedAddress,
+} from '../../../wire/messages/peer-protocol.ts';
 import {
   INITIAL_FEATURE_LEVEL,
   describeRequiredRelease,
@@ -387,7 +392,8 @@ export class ClusterMembers {
       );
     const id = memberId(name, incarnation);
     const present = membersOf(committed.membership).filter((each) => nodeNameOf(each) === name);
-    if (present.includes(id)) return { type: 'admitted', genesis, ...committed };
+    if (present.includes(id))
+      return { type: 'admitted', genesis, ...committed, clients: this.#clientsExcept(name) };
     if (core !== null && present.some((each) => core.loop.view.linkIdOf(each) !== null))
       return reject(
         'MEMBER_RUNNING',
@@ -407,6 +413,10 @@ export class ClusterMembers {
     if (typeof next === 'string') return reject('WRONG_NODE', next);
     proposeMembership(core, next);
     return reject('WRONG_NODE', `${name} is being added`);
+  }
+
+  #clientsExcept(name: string): readonly NamedAddress[] {
+    return this.#directory.identity.lastClients.filter(({ id }) => id !== name && this.hasName(id));
   }
 
   /** Mentions `quorate recover` only if too many voters have come back without their data for any election to succeed. */

@@ -22,7 +22,12 @@ import type {
 } from '../../../transport/index.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
-import type { Genesis, LogHistoryMessage, JoinRequest } from '../../../wire/messages/peer-protocol.ts';
+import type {
+  Genesis,
+  LogHistoryMessage,
+  JoinRequest,
+  NamedAddress,
+} from '../../../wire/messages/peer-protocol.ts';
 
 export interface JoinSchedulerOptions {
   readonly clock: Clock;
@@ -39,7 +44,7 @@ export interface JoinSchedulerOptions {
 }
 
 export interface JoinSchedulerEffects {
-  admitted(genesis: Genesis, membership: MembershipAt): void;
+  admitted(genesis: Genesis, membership: MembershipAt, clients: readonly NamedAddress[]): void;
   /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
   replaced(reason: string): void;
   /** Called with a log message whenever a peer gives a new reason why this node cannot join yet. */
@@ -176,8 +181,8 @@ export class JoinScheduler {
     this.#active = null;
     if (peers.length === 0) return;
     const handlers: JoinRequesterHandlers = {
-      onAdmitted: (genesis, membership, index) => {
-        if (!this.#isStopped) this.#effects.admitted(genesis, { membership, index });
+      onAdmitted: (genesis, membership, index, clients) => {
+        if (!this.#isStopped) this.#effects.admitted(genesis, { membership, index }, clients);
       },
       onRejected: (peer, reason, code) => this.#onRejected(peer, reason, code),
       onHistoryReport: (peer, report) => this.#effects.reported(peer, report),

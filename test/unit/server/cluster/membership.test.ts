@@ -271,6 +271,7 @@ describe('a member that is added by its peer address', () => {
     expect(decodeMembership(encodeMembership(membership))).toEqual(membership);
     const message = {
       type: 'admitted',
+      clients: [],
       genesis: { clusterId: 'a'.repeat(32), clusterName: 'c', voters: [] },
       membership,
       index: 1,
