@@ -54,13 +54,7 @@ test('only a call that has certainly changed nothing gets the answer that client
   await using cluster = await startCluster();
   const leader = await cluster.leader();
   using connection = new EtcdConnection(leader.client);
-  const name = bytes('job');
-  await connection.call(rpcs.LOCK, { name });
-  const waiting = connection.call(rpcs.LOCK, { name }).catch((error: unknown) => error);
-  await waitFor('the second key of the lock', async () => {
-    const { count } = await connection.call(rpcs.RANGE, { key: name, range_end: bytes('k') });
-    return count === 2 ? true : undefined;
-  });
+  await connection.call(rpcs.PUT, KEY);
   for (const follower of await cluster.followers()) follower.pause();
 
   const unknown = { code: 14, message: expect.stringContaining('request timed out') };
@@ -72,8 +66,21 @@ test('only a call that has certainly changed nothing gets the answer that client
   await expect(connection.call(rpcs.GRANT, { TTL: 5 })).rejects.toMatchObject(TRY_ELSEWHERE);
   await expect(connection.call(rpcs.RANGE, KEY)).rejects.toMatchObject(NO_LEADER);
   expect(await (await post(leader, 'kv/put', '{"key":"YQ=="}')).json()).toMatchObject(NO_LEADER);
-  await leader.stop();
-  expect(await waiting).toMatchObject(unknown);
+});
+
+test('a call that has joined the queue of a lock does not get that answer when its node is removed', async () => {
+  await using cluster = await startCluster();
+  using connection = new EtcdConnection((await cluster.leader()).client);
+  const name = bytes('job');
+  await connection.call(rpcs.LOCK, { name });
+  const waiting = connection.call(rpcs.LOCK, { name }).catch((error: unknown) => error);
+  await waitFor('the second key of the lock', async () => {
+    const { count } = await connection.call(rpcs.RANGE, { key: name, range_end: bytes('k') });
+    return count === 2 ? true : undefined;
+  });
+  const { header } = await connection.call(rpcs.STATUS, {});
+  await connection.call(rpcs.MEMBER_REMOVE, { ID: header?.member_id });
+  expect(await waiting).toMatchObject({ code: 14, message: expect.stringContaining('request timed out') });
 });
 
 test('a call that waits for a lock keeps its place without a majority, unless it requires a leader', async () => {
