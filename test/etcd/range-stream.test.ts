@@ -63,8 +63,12 @@ test('the merged responses of RangeStream equal the response of Range', async ()
     expect(await outcomeOf(merged(connection, request)), JSON.stringify(request)).toEqual(
       await outcomeOf(connection.call(RANGE, request)),
     );
-  expect(await outcomeOf(merged(connection, keys('k', 'l', { sort_order: 'DESCEND' })))).toBe('12 RangeStream does not support custom sort orders');
-  expect(await outcomeOf(merged(connection, keys('k', 'l', { min_mod_revision: 1 })))).toBe('12 RangeStream does not support revision filters');
+  expect(await outcomeOf(merged(connection, keys('k', 'l', { sort_order: 'DESCEND' })))).toBe(
+    '12 RangeStream does not support custom sort orders',
+  );
+  expect(await outcomeOf(merged(connection, keys('k', 'l', { min_mod_revision: 1 })))).toBe(
+    '12 RangeStream does not support revision filters',
+  );
 });
 
 test('a stream of five times the memory for clients shows one revision while its keys are deleted', {
