@@ -14,7 +14,7 @@ import { runFenceQuery } from './fences/fence-operations.ts';
 import { keyToLatin1, toLatin1Range } from './tables/key-text.ts';
 import { runLeaseQuery } from './leases/lease-operations.ts';
 import { type DueCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
-import type { Principal } from './contract/principal.ts';
+import type { Principal, Sender } from './contract/principal.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -256,9 +256,19 @@ class KvStateMachine implements StateMachine {
   }
 
   queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
-  queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs?: number): Resumable<AnyQueryResult>;
-  queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs = 0): Resumable<AnyQueryResult> {
-    const work = this.#runQuery(query, limits, clusterTimeMs);
+  queryInSteps(
+    query: AnyQuery,
+    limits: PageLimits,
+    clusterTimeMs?: number,
+    sender?: Sender,
+  ): Resumable<AnyQueryResult>;
+  queryInSteps(
+    query: AnyQuery,
+    limits: PageLimits,
+    clusterTimeMs = 0,
+    sender: Sender = { principal: 'node' },
+  ): Resumable<AnyQueryResult> {
+    const work = this.#runQuery(query, limits, clusterTimeMs, sender);
     return 'next' in work ? this.#stepQuery(work) : work;
   }
 
@@ -273,9 +283,14 @@ class KvStateMachine implements StateMachine {
     }
   }
 
-  #runQuery(query: AnyQuery, limits: PageLimits, clusterTimeMs: number): Resumable<AnyQueryResult> {
+  #runQuery(
+    query: AnyQuery,
+    limits: PageLimits,
+    clusterTimeMs: number,
+    sender: Sender,
+  ): Resumable<AnyQueryResult> {
     this.#state.unfinished.finish();
-    if (isLeaseQuery(query)) return runLeaseQuery(this.#state, query, limits, clusterTimeMs);
+    if (isLeaseQuery(query)) return runLeaseQuery(this.#state, query, limits, clusterTimeMs, sender);
     if (isFenceQuery(query)) return runFenceQuery(this.#state, query, limits);
     if (isSessionQuery(query)) return runSessionQuery(this.#state, query, limits, clusterTimeMs);
     const view = this.#state.readView('value', clusterTimeMs);

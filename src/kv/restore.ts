@@ -107,7 +107,7 @@ export class StateRestorer {
   #addPlaceholderLeaseIfMissing(id: bigint): void {
     const { leases } = this.#state.tables;
     if (id === NO_LEASE || leases.find(id) !== null) return;
-    leases.grant({ id, ttlMs: 0, deadlineMs: 0, isInherited: false }, 'node');
+    leases.grant({ id, ttlMs: 0, deadlineMs: 0, isInherited: false, isShared: false }, 'node');
     this.#endedLeases.set(id, true);
   }
 

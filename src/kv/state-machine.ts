@@ -1,7 +1,7 @@
 import type { AccessState } from './access/access-state.ts';
 import type { RevisionPeriod } from './history/revision-times.ts';
 import type { Logbook } from './logbook/logbook-table.ts';
-import type { Principal } from './contract/principal.ts';
+import type { Principal, Sender } from './contract/principal.ts';
 import type { ImportProgress } from './contract/state-row.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
 import type { DueCounts, NewClusterIdentity } from './state/new-cluster.ts';
@@ -168,10 +168,15 @@ export interface StateMachine {
    * steps. No log entry may be applied until the generator has finished.
    *
    * The remaining time of keys, leases and sessions is measured from `clusterTimeMs`, if that is later than the last
-   * entry.
+   * entry. Of a lease, the result has only what `sender` may know; the default is the node itself.
    */
   queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
-  queryInSteps(query: AnyQuery, limits: PageLimits, clusterTimeMs?: number): Resumable<AnyQueryResult>;
+  queryInSteps(
+    query: AnyQuery,
+    limits: PageLimits,
+    clusterTimeMs?: number,
+    sender?: Sender,
+  ): Resumable<AnyQueryResult>;
 
   /** A summary of the stored history. The leader passes it to `dueCompactRevision` to decide what to compact. */
   readonly history: HistoryInfo;

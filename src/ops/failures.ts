@@ -27,8 +27,7 @@ export type Failure =
   | SessionFailure
   | { readonly code: 'LEASE_EXISTS'; readonly lease: bigint }
   | QuotaFailure
-  /** At the write's place in the log, its sender lacks a right, or has no valid credential. */
-  | { readonly code: 'PERMISSION_DENIED' }
+  /** At the write's place in the log, its sender has no valid credential. */
   | { readonly code: 'UNAUTHENTICATED' }
   /** `reason` is a `ChangeRejectionReason` of kv/access/changes.ts. */
   | { readonly code: 'ACCESS_CHANGE_REJECTED'; readonly reason: string; readonly subject: string }
@@ -54,7 +53,12 @@ type QuotaExceeded<Code extends string> = Code extends string
   : never;
 
 export type StepFailure =
-  /** A condition of the write was false. `current` is the key's current record; null if the key does not exist. */
+  /** At the write's place in the log, its sender lacks a right to its keys, or to the keys of its lease. */
+  | { readonly code: 'PERMISSION_DENIED' }
+  /**
+   * A condition of the write was false, or the key of a sequential put exists. `current` is the key's current record;
+   * null if the key does not exist, or the sender may not read it.
+   */
   | { readonly code: 'CONFLICT'; readonly current: KvRecord | null }
   /** The write's fencing token is missing or stale. `current` is the lock holder's token; null without a holder. */
   | { readonly code: 'FENCED'; readonly current: Revision | null }

@@ -13,7 +13,12 @@ export const leaseGrant = defineOp({
   since: 2,
   priority: 'normal',
   permission: 'writer',
-  request: { id: 'int64', ttlMs: 'ttlMs' },
+  request: {
+    id: 'int64',
+    ttlMs: 'ttlMs',
+    /** If set, the rights to the lease's keys decide who may use it, as in etcd. Otherwise only its owner may. */
+    shared: 'shared',
+  },
   response: { lease: 'int64', ttlMs: 'count' },
 });
 

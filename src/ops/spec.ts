@@ -26,6 +26,7 @@ export interface BasicRequestFieldTypes {
   valueOrKeep: Bytes | 'keep';
   lease: bigint | 'keep';
   sequential: true;
+  shared: true;
   compares: readonly Compare[];
   /** A time to live, from 100 to 2^40 milliseconds. */
   ttlMs: number;
@@ -94,6 +95,7 @@ export type OptionalFieldType =
   | 'fence'
   | 'lease'
   | 'sequential'
+  | 'shared'
   | 'secret'
   | 'keyTtlMs'
   | 'keyTtlMsOrKeep'
@@ -144,7 +146,7 @@ export type OperationPriority = 'sheddable' | 'normal' | 'keepAlive' | 'renewal'
  *
  *   keys     a principal with the rights to all keys that the request touches
  *   writer   a principal that may write some key. For leases and sessions: they take memory, and serve only writes
- *   owner    every principal. The state machine checks who owns the lease or session
+ *   owner    every principal. The state machine checks who may use the lease or session
  *   admin    a principal with the right `all`, because the operation affects all clients. It is always audited
  *   leader   no client, with or without rules
  */

@@ -74,8 +74,8 @@ test('a principal uses only its own keys and leases, and the trail has each writ
     expect(await node.call('app', method, request), method).toBe(DENIED);
 
   const inspected = await node.http('reader', '/v3/lease/timetolive', { ID: 7, keys: true });
-  expect(JSON.parse(inspected.text)).toMatchObject({ TTL: '-1' });
-  expect(await node.call('reader', 'Lease/LeaseRevoke', { 1: 7 })).toMatch(/lease not found/u);
+  expect(inspected).toMatchObject({ status: 403 });
+  expect(await node.call('reader', 'Lease/LeaseRevoke', { 1: 7 })).toBe(DENIED);
   const watch = node.open('reader', 'Watch/Watch').send({ 1: { 1: 'other/a', 3: 1 } });
   await watch.receives(DENIED);
   expect(await node.http('reader', '/v3/kv/range', { key: base64('app/a') })).toMatchObject({ status: 200 });

@@ -201,7 +201,7 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     if (isKnown) await both.ask(sender, rpc.TXN, {});
     await both.ask(sender, rpc.COMPACT, { revision: 1 });
     await both.ask(sender, rpc.WATCH, { create_request: keys('secret/7') });
-    for (const ID of isKnown ? [404n] : [lease, 404n]) {
+    for (const ID of [lease, 404n]) {
       await both.ask(sender, rpc.REVOKE, { ID });
       await both.ask(sender, rpc.KEEP_ALIVE, { ID });
       await both.ask(sender, rpc.TIME_TO_LIVE, { ID });
@@ -268,27 +268,25 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     same();
   });
 
-  test("a listed difference: another user's lease does not exist, whatever its keys", async () => {
-    await both.ask('app', rpc.GRANT, { ID: 9n, TTL: 600 });
-    await both.ask('app', rpc.PUT, put('app/a', '', { lease: 9n }));
-    for (const [user, code] of [
-      ['peer', 0],
-      ['none', 7],
-    ] as const) {
-      const inspected = await both.askWithoutComparing(user, rpc.TIME_TO_LIVE, { ID: 9n });
-      expect(inspected).toMatchObject([{ grantedTTL: '600' }, { TTL: '-1' }]);
-      const [, renewed] = await both.askWithoutComparing(user, rpc.KEEP_ALIVE, { ID: 9n });
-      expect(Object(renewed).result).toEqual({ header: expect.anything(), ID: '9' });
-      expect(codesOf(await both.askWithoutComparing(user, rpc.LEASES, {}))).toEqual([code, 7]);
+  test.for(['app/a', 'w', 'secret/9'])('the rights to the key %s decide who uses its lease', async (key) => {
+    for (const user of ['app', 'peer', 'reader', 'none', 'all']) {
+      await both.ask('app', rpc.GRANT, { ID: 9n, TTL: 600 });
+      await both.ask(user, rpc.KEEP_ALIVE, { ID: 9n });
+      await both.ask('root', rpc.PUT, put(key, '', { lease: 9n }));
+      await both.ask(user, rpc.TIME_TO_LIVE, { ID: 9n });
+      await both.ask(user, rpc.TIME_TO_LIVE, { ID: 9n, keys: true });
+      await both.ask(user, rpc.KEEP_ALIVE, { ID: 9n });
+      await both.ask(user, rpc.PUT, put('app/b', '', { lease: 9n }));
+      await both.ask(user, rpc.TXN, { success: [ops.put('app/c', '', { lease: 9n })] });
+      await both.ask(user, rpc.REVOKE, { ID: 9n });
+      await both.ask('root', rpc.REVOKE, { ID: 9n });
     }
-    expect(codesOf(await both.askWithoutComparing('none', rpc.REVOKE, { ID: 9n }))).toEqual([7, 5]);
-    await both.ask('root', rpc.REVOKE, { ID: 9n });
-    await both.ask('app', rpc.GRANT, { ID: 11n, TTL: 600 });
-    expect(codesOf(await both.askWithoutComparing('peer', rpc.REVOKE, { ID: 11n }))).toEqual([0, 5]);
     same();
   });
 
-  test('the other listed differences', async () => {
+  test('the listed differences', async () => {
+    // The list of leases needs the right `observe`.
+    expect(codesOf(await both.askWithoutComparing('all', rpc.LEASES, {}))).toEqual([0, 7]);
     // A user who may write nothing gets no lease.
     expect(codesOf(await both.askWithoutComparing('reader', rpc.GRANT, { ID: 10n, TTL: 600 }))).toEqual([
       0, 7,

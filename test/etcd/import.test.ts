@@ -153,7 +153,7 @@ test('an interrupted import refuses clients after a restart, and can be given up
   await expect(as('app')('get a')).rejects.toThrow('permission denied');
   expect(await as('app')(`lease keep-alive --once ${LEASE.toString(16)}`)).toContain('TTL(600)');
   expect(await as('app')(`lease timetolive --keys ${LEASE.toString(16)}`)).toContain('app/held');
-  await expect(as('other')(`lease revoke ${LEASE.toString(16)}`)).rejects.toThrow('lease not found');
+  await expect(as('other')(`lease revoke ${LEASE.toString(16)}`)).rejects.toThrow('permission denied');
 });
 
 test('a snapshot keeps the revision of a deletion that was compacted, and a damaged one is refused', async () => {

@@ -209,14 +209,17 @@ export class Leases {
     return writeResponseOf('leaseRevoke', response).deleted;
   }
 
-  /** Returns the state and the keys of a lease; undefined if there is no such lease. */
+  /**
+   * Returns the state and the keys of a lease; undefined if there is no such lease. A client that may not read all of
+   * the keys gets none, and a `keyCount` of 0.
+   */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
     checkOptionNames('call', options);
     const query = { type: 'leaseInspect', id: checkInt64('a lease', lease), after: null } as const;
     const { result } = readResponseOf('leaseInspect', await this.#calls.read(options, () => query));
     return result.lease === null
       ? undefined
-      : withBigintJson({ ...result.lease, keys: result.keys.map(keyText) });
+      : withBigintJson({ ...result.lease, keys: (result.keys ?? []).map(keyText) });
   }
 
   async limit(options: CallOptions = NO_OPTIONS): Promise<LeaseLimit> {

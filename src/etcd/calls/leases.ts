@@ -28,7 +28,7 @@ export async function grantLease(
 ): Promise<PartialMessage<MessageOf<typeof schema.LeaseGrantResponse>>> {
   if (ttl > MAX_TTL) throw etcdError('leaseTtlTooLarge');
   const ttlMs = 1_000 * Math.min(Math.max(ttl, MIN_TTL), MAX_QUORATE_TTL);
-  const response = await executeWrite('leaseGrant', { type: 'leaseGrant', id, ttlMs }, call);
+  const response = await executeWrite('leaseGrant', { type: 'leaseGrant', id, ttlMs, shared: true }, call);
   return {
     header: responseHeader(call, response),
     ID: response.lease,
@@ -106,16 +106,21 @@ export async function timeToLive(
   const header = responseHeader(call, response);
   if (result.lease === null) return { header, ID: id, TTL: -1 };
   const { remainingMs, ttlMs, keyCount } = result.lease;
-  const keys =
-    wantsKeys && result.keys.length < keyCount ? await readAllKeys(id, result.keys, call) : result.keys;
+  const page = wantsKeys ? requireReadable(result.keys) : [];
+  const keys = wantsKeys && page.length < keyCount ? await readAllKeys(id, page, call) : page;
   if (keys === null) return { header, ID: id, TTL: -1 };
   return {
     header,
     ID: id,
     TTL: Math.floor(remainingMs / 1_000),
     grantedTTL: Math.ceil(ttlMs / 1_000),
-    keys: wantsKeys ? keys : [],
+    keys,
   };
+}
+
+function requireReadable(keys: readonly Bytes[] | null): readonly Bytes[] {
+  if (keys === null) throw etcdError('permissionDenied');
+  return keys;
 }
 
 /**
@@ -139,7 +144,7 @@ async function readAllKeys(
       const query = { type: 'leaseInspect', id, after: page.at(-1) ?? null } as const;
       const { result } = await runLeaseOrFenceQuery('leaseInspect', query, call);
       if (result.lease === null) return null;
-      page = result.keys;
+      page = requireReadable(result.keys);
     }
     return keys;
   } finally {

@@ -55,7 +55,7 @@ export function requiredRightsForQuery(query: AnyQuery): readonly AccessRight[] 
     case 'leaseLimit':
     case 'sessionList':
       return OBSERVE;
-    // No right is needed here: the node checks the lease's owner when it answers (clients/connections.ts).
+    // No right is needed here: the result depends on the sender's rights (leases/lease-rights.ts).
     case 'leaseInspect':
       return NOTHING;
     default:

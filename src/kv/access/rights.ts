@@ -9,15 +9,19 @@ export type Denial =
   | { readonly type: 'anonymous' | 'revoked' | 'unknownUser' }
   | { readonly type: 'missing'; readonly missing: AccessRight };
 
+export type KeyRight = 'read' | 'write';
+
 export interface Rights {
   /** The rights as the rules grant them. Their ranges may overlap. */
   readonly granted: readonly AccessRight[];
   /** Returns why a request that needs the rights in `required` is refused, or null if it is allowed. */
   check(required: readonly AccessRight[]): Denial | null;
+  /** Returns the end of a granted range that contains `key`: null if it has no end, and `key` if there is no such range. */
+  endOfGrantAt(right: KeyRight, key: string): string | null;
 }
 
 export function noRights(type: Exclude<Denial['type'], 'missing'>): Rights {
-  return { granted: [], check: () => ({ type }) };
+  return { granted: [], check: () => ({ type }), endOfGrantAt: (_, key) => key };
 }
 
 export function codeOfDenial({ type }: Denial): 'UNAUTHENTICATED' | 'PERMISSION_DENIED' {
@@ -44,7 +48,6 @@ export function rightsOfGrant(grant: Grant): readonly AccessRight[] {
   }
 }
 
-type KeyRight = 'read' | 'write';
 type RoleKeys = Readonly<Record<KeyRight, KeyRangeSet>>;
 
 /** The keys of a role are merged once for all its users, and for all versions of the rules that leave it unchanged. */
@@ -83,6 +86,14 @@ export class GrantedRights implements Rights {
   check(required: readonly AccessRight[]): Denial | null {
     for (const missing of required) if (!this.#has(missing)) return { type: 'missing', missing };
     return null;
+  }
+
+  endOfGrantAt(right: KeyRight, key: string): string | null {
+    for (const keys of this.#keys) {
+      const end = keys[right].firstGapFrom(key);
+      if (end !== key) return end;
+    }
+    return key;
   }
 
   #has(needed: AccessRight): boolean {

@@ -13,14 +13,21 @@ export type LeaseQuery =
   | { readonly type: 'leaseLimit' };
 
 export type LeaseResult =
-  /** `lease` is null if there is no such lease. `keys` is the first page of the lease's keys, in key order. */
-  | { readonly type: 'leaseInspect'; readonly lease: LeaseInfo | null; readonly keys: readonly Bytes[] }
+  /**
+   * `lease` is null if there is no such lease. `keys` is a page of the lease's keys, in key order. If the client may not
+   * read all keys of the lease, `keys` is null and `keyCount` is 0.
+   */
+  | {
+      readonly type: 'leaseInspect';
+      readonly lease: LeaseInfo | null;
+      readonly keys: readonly Bytes[] | null;
+    }
   | { readonly type: 'leaseList'; readonly leases: readonly LeaseInfo[]; readonly more: boolean }
   | { readonly type: 'leaseLimit'; readonly maxLeases: number; readonly leaseCount: number };
 
 export interface LeaseInfo {
   readonly id: bigint;
-  /** The identity of the client that the lease was granted to. */
+  /** The identity of the client that the lease was granted to; `node` if that is unknown or hidden. */
   readonly principal: Principal;
   readonly ttlMs: number;
   /**

@@ -53,6 +53,7 @@ export interface TableRows {
     readonly deadlineMs: number;
     /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
     readonly isInherited: boolean;
+    readonly isShared: boolean;
     readonly principal: Principal;
   };
   /** Missing while the limit is the default. */

@@ -31,6 +31,8 @@ const SEEDS = {
   import: 12,
   expiringRecord: 13,
   value: 14,
+  sharedLease: 15,
+  inheritedSharedLease: 16,
 } as const;
 
 /** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and its lease or deadline. */
@@ -178,6 +180,7 @@ export interface LeaseFields {
   readonly ttlMs: number;
   readonly deadlineMs: number;
   readonly isInherited: boolean;
+  readonly isShared: boolean;
 }
 
 export class LeaseHasher {
@@ -185,12 +188,13 @@ export class LeaseHasher {
   readonly #numbers = new DataView(new ArrayBuffer(LEASE_BYTES));
 
   /** Returns the hash of a lease. The result is overwritten by the next call. */
-  hash({ id, ttlMs, deadlineMs, isInherited }: LeaseFields, principal: Hash128): Hash128 {
+  hash({ id, ttlMs, deadlineMs, isInherited, isShared }: LeaseFields, principal: Hash128): Hash128 {
     this.#numbers.setBigInt64(0, id, true);
     this.#numbers.setFloat64(8, ttlMs, true);
     this.#numbers.setFloat64(16, deadlineMs, true);
     writeHash128(this.#numbers, 24, principal);
-    this.#murmur.start(isInherited ? SEEDS.inheritedLease : SEEDS.lease);
+    if (isShared) this.#murmur.start(isInherited ? SEEDS.inheritedSharedLease : SEEDS.sharedLease);
+    else this.#murmur.start(isInherited ? SEEDS.inheritedLease : SEEDS.lease);
     this.#murmur.absorb(this.#numbers, 0, LEASE_BYTES);
     return this.#murmur;
   }

@@ -2,6 +2,7 @@
  * Tracks how far the log is applied: the current entry, the current operation within it, and the store's revision. The
  * subclass `KvState` adds the tables that hold the data.
  */
+import type { Rights } from '../access/rights.ts';
 import { invariant } from '../contract/assert.ts';
 import type { Principal } from '../contract/principal.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
@@ -43,7 +44,7 @@ export class ApplyProgress {
   #ordinal = 0;
   #valueMode: ValueReadMode = 'value';
   #principal: Principal = 'node';
-  #isConfined = false;
+  #rights: Rights | null = null;
   #weight = 1;
 
   get appliedIndex(): number {
@@ -68,9 +69,9 @@ export class ApplyProgress {
     return this.#principal;
   }
 
-  /** Whether access rules restrict the current client, so that it must not see other clients' leases and sessions. */
-  get isConfined(): boolean {
-    return this.#isConfined;
+  /** The rights of the current client; null if it may do everything. */
+  get rights(): Rights | null {
+    return this.#rights;
   }
 
   /** The current client's quota weight. A client with weight n gets n times the usual quota (`PrincipalWeights`). */
@@ -112,10 +113,10 @@ export class ApplyProgress {
     ordinal: number,
     valueMode: ValueReadMode = 'value',
     { principal, weight = 1 }: RequestSender = OWN_REQUEST,
-    rights: object | null = null,
+    rights: Rights | null = null,
   ): void {
     this.#principal = principal;
-    this.#isConfined = rights !== null;
+    this.#rights = rights;
     this.#weight = weight;
     this.#ordinal = ordinal;
     this.#valueMode = valueMode;

@@ -75,7 +75,7 @@ function* applyBatch(state: ImportState, batch: OperationOf<'importBatch'>): Ste
   if (orphan !== undefined) return rejection(state, `lease ${orphan.lease} of a record was not imported`);
   let { revision } = running;
   for (const lease of batch.leases) {
-    leases.import({ ...lease, deadlineMs: NO_DEADLINE_MS, isInherited: false });
+    leases.import({ ...lease, deadlineMs: NO_DEADLINE_MS, isInherited: false, isShared: true });
     yield;
   }
   for (const record of batch.records) {

@@ -1,10 +1,16 @@
 /** Executes the operations and queries of leases. */
-import type { HandlerResult, OperationHandlers, LeaseName, ResponseOf } from '../../ops/index.ts';
+import type {
+  HandlerResult,
+  OperationHandlers,
+  OperationOf,
+  LeaseName,
+  ResponseOf,
+} from '../../ops/index.ts';
 import { ALL_KEYS, keyAfter, keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 import type { AccessTable } from '../access/access-table.ts';
 import type { LeaseLimit } from './lease-limit.ts';
-import { mayUseLease } from './lease-rights.ts';
-import type { StoredLease, LeaseTable } from './lease-table.ts';
+import { hasRightToAllKeys, type LeaseClient, maySeeLease, mayUseLease } from './lease-rights.ts';
+import { type LeaseTable, type StoredLease, UNKNOWN_LEASE_OWNER } from './lease-table.ts';
 import type {
   Failure,
   FailureResponse,
@@ -13,6 +19,7 @@ import type {
   LeaseResult,
 } from '../contract/operation-and-query-types.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
+import type { Sender } from '../contract/principal.ts';
 import type { PageLimits } from '../contract/request.ts';
 import { endKeys } from '../queues/ended-keys.ts';
 import type { QueueTables } from '../queues/stored-queue.ts';
@@ -21,45 +28,27 @@ import type { QueueTables } from '../queues/stored-queue.ts';
 type LeaseTableState = StateWithTables<LeaseTables & QueueTables & { readonly leaseLimit: LeaseLimit }>;
 type LeaseTables = { readonly leases: LeaseTable; readonly access: AccessTable };
 
-/**
- * Returns the lease, or null if it does not exist. If access rules restrict the client (`isConfined`), the leases of
- * other clients are treated as nonexistent.
- */
-function findLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | null {
+const DENIED = { code: 'PERMISSION_DENIED' } as const;
+
+/** Returns the lease, or why the client cannot use it (lease-rights.ts). */
+function findLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | Failure {
   const lease = state.tables.leases.find(id);
-  if (lease === null || !state.isConfined) return lease;
-  const { principal } = state;
-  const { owner, keys } = lease;
-  if (principal === owner.principal) return lease;
-  const rights = state.tables.access.current.rightsOf({ principal });
-  const mayUse =
-    rights === null ||
-    mayUseLease(
-      { principal, rights },
-      { owner: owner.principal, keyCount: keys.size, keys: keys.each(ALL_KEYS) },
-    );
-  return mayUse ? lease : null;
+  if (lease === null || !maySeeLease(state, lease)) return { code: 'LEASE_NOT_FOUND', lease: id };
+  return mayUseLease(state, lease) ? lease : DENIED;
 }
 
 /**
- * Returns the lease if the client may renew it and attach keys to it; otherwise null. A lease from a backup counts as
- * ended here, because it may have ended in the old cluster. It can still be inspected and revoked.
+ * Returns the lease, or why the client cannot renew it and attach keys to it. A lease from a backup counts as ended
+ * here, because it may have ended in the old cluster. It can still be inspected and revoked.
  */
-export function findRenewableLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | null {
+export function findRenewableLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | Failure {
   const lease = findLease(state, id);
-  return lease?.isInherited === true ? null : lease;
+  return 'code' in lease || !lease.isInherited ? lease : { code: 'LEASE_NOT_FOUND', lease: id };
 }
 
 export const LEASE_HANDLERS: OperationHandlers<LeaseTableState, LeaseName> = {
-  leaseGrant: (state, { id, ttlMs }) => grantLease(state, id, ttlMs),
-  *leaseRenew(state, { ids }) {
-    const ttlsMs: number[] = [];
-    for (const id of ids) {
-      if (ttlsMs.length > 0 && state.meter.isStepFull) yield;
-      ttlsMs.push(renewLease(state, id));
-    }
-    return { type: 'leaseRenew', revision: state.revision, ttlsMs };
-  },
+  leaseGrant: grantLease,
+  leaseRenew: renewLeases,
   leaseRevoke: (state, { id }) => revokeLease(state, id),
   leaseExpire: (state, { ids, term }) => expireLeases(state, ids, term),
   leaseLimitSet: (state, { maxLeases }) => {
@@ -68,29 +57,54 @@ export const LEASE_HANDLERS: OperationHandlers<LeaseTableState, LeaseName> = {
   },
 };
 
-function grantLease(state: LeaseTableState, chosen: bigint, ttlMs: number): HandlerResult<'leaseGrant'> {
+function grantLease(
+  state: LeaseTableState,
+  { id: chosen, ttlMs, shared }: OperationOf<'leaseGrant'>,
+): HandlerResult<'leaseGrant'> {
   const { leases } = state.tables;
   const lease = chosen === 0n ? state.generateLeaseOrSessionId((id) => leases.find(id) !== null) : chosen;
   if (leases.find(lease) !== null) return failureResponse(state, { code: 'LEASE_EXISTS', lease });
   const rejection = leases.quotas.checkQuota('TOO_MANY_LEASES', state);
   if (rejection !== null) return failureResponse(state, rejection);
   leases.grant(
-    { id: lease, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, isInherited: false },
+    {
+      id: lease,
+      ttlMs,
+      deadlineMs: state.clusterTimeMs + ttlMs,
+      isInherited: false,
+      isShared: shared === true,
+    },
     state.principal,
   );
   return { type: 'leaseGrant', revision: state.revision, lease, ttlMs };
 }
 
-function renewLease(state: LeaseTableState, id: bigint): number {
-  const lease = findRenewableLease(state, id);
-  if (lease === null) return 0;
-  state.tables.leases.renew(id, state.clusterTimeMs + lease.ttlMs);
-  return lease.ttlMs;
+/** Renews no lease if the client lacks the rights to one of them. */
+function* renewLeases(
+  state: LeaseTableState,
+  { ids }: OperationOf<'leaseRenew'>,
+): Generator<unknown, ResponseOf<'leaseRenew'> | FailureResponse> {
+  const ttlsMs: number[] = [];
+  for (const id of ids) {
+    if (ttlsMs.length > 0 && state.meter.isStepFull) yield;
+    const lease = findRenewableLease(state, id);
+    if (lease === DENIED) return failureResponse(state, DENIED);
+    ttlsMs.push('code' in lease ? 0 : lease.ttlMs);
+  }
+  for (const [at, id] of ids.entries()) {
+    if (at > 0 && state.meter.isStepFull) yield;
+    const ttlMs = ttlsMs[at] ?? 0;
+    if (ttlMs > 0) state.tables.leases.renew(id, state.clusterTimeMs + ttlMs);
+  }
+  return { type: 'leaseRenew', revision: state.revision, ttlsMs };
 }
 
 function revokeLease(state: LeaseTableState, id: bigint): HandlerResult<'leaseRevoke'> {
   const lease = findLease(state, id);
-  if (lease === null) return failureResponse(state, { code: 'LEASE_NOT_FOUND', lease: id });
+  if ('code' in lease) return failureResponse(state, lease);
+  // Otherwise a user without any right could end each new shared lease before it gets its first key.
+  if (state.principal !== lease.owner.principal && state.rights?.check([{ right: 'someWrite' }]))
+    return failureResponse(state, DENIED);
   const deleted = removeLease(state, lease);
   return { type: 'leaseRevoke', revision: state.revision, deleted };
 }
@@ -138,20 +152,27 @@ export function runLeaseQuery(
   query: LeaseQuery,
   limits: PageLimits,
   clusterTimeMs: number,
+  sender: Sender,
 ): LeaseResult {
   const { leases } = state.tables;
   if (query.type === 'leaseLimit')
     return { type: 'leaseLimit', maxLeases: leases.quotas.maxRows, leaseCount: leases.size };
   const nowMs = Math.max(state.clusterTimeMs, clusterTimeMs);
   if (query.type === 'leaseInspect') {
+    const rights = state.tables.access.current.rightsOf(sender);
+    const client = { principal: sender.principal, rights, meter: state.meter };
     const lease = leases.find(query.id);
-    if (lease === null) return { type: 'leaseInspect', lease: null, keys: [] };
+    if (lease === null || !maySeeLease(client, lease)) return { type: 'leaseInspect', lease: null, keys: [] };
+    const info = withoutHiddenOwner(toLeaseInfo(lease, nowMs), client);
+    // All keys decide, and not those of the page: a client could otherwise find a name by trying values of `after`.
+    if (!hasRightToAllKeys(client, 'read', lease))
+      return { type: 'leaseInspect', lease: { ...info, keyCount: 0 }, keys: null };
     const start = query.after === null ? '' : keyAfter(keyToLatin1(query.after));
     const texts = firstPage(
       lease.keys.keys({ start, end: null }, limits.maxPageRecords),
       limits.maxPageBytes,
     );
-    return { type: 'leaseInspect', lease: toLeaseInfo(lease, nowMs), keys: texts.map(latin1ToBytes) };
+    return { type: 'leaseInspect', lease: info, keys: texts.map(latin1ToBytes) };
   }
   const { limit, after } = query;
   const max = limit === 0 ? limits.maxPageRecords : Math.min(limit, limits.maxPageRecords);
@@ -160,6 +181,12 @@ export function runLeaseQuery(
   const found = ids.slice(0, max).map((id) => leases.find(id));
   const infos = found.filter((lease) => lease !== null).map((lease) => toLeaseInfo(lease, nowMs));
   return { type: 'leaseList', leases: infos, more: ids.length > max };
+}
+
+/** The names of other principals need the right `observe`. */
+function withoutHiddenOwner(info: LeaseInfo, { principal, rights }: LeaseClient): LeaseInfo {
+  const isHidden = principal !== info.principal && rights?.check([{ right: 'observe' }]);
+  return isHidden ? { ...info, principal: UNKNOWN_LEASE_OWNER } : info;
 }
 
 /** Returns the first keys, up to the one that reaches `maxBytes`. */

@@ -1,30 +1,50 @@
-/** Decides which client may use a lease while access rules restrict it. */
-import type { AccessRight } from '../access/required-rights.ts';
-import type { Rights } from '../access/rights.ts';
-import type { Principal } from '../contract/principal.ts';
-import { keyAfter } from '../tables/key-text.ts';
-import { IMPORTED_LEASE_OWNER } from './lease-table.ts';
-
-/** Every renewal of an imported lease checks its keys. One with more keys is left to principals with all rights. */
-const MAX_CHECKED_KEYS = 256;
-
 /**
- * A lease belongs to the principal that was granted it. For an imported lease that is unknown, so etcd's rule applies:
- * the client must be allowed to write all of its keys. `keys` are in Latin-1.
+ * Decides what a client may do with a lease while access rules restrict it.
+ *
+ *                                  shared lease (etcd's rule)   other lease
+ *   see that it exists, its time   every user                   its owner
+ *   renew, revoke, attach a key    may write all its keys       its owner
+ *   list its keys                  may read all its keys        its owner, if that may read all its keys
  */
-export function mayUseLease(
-  { principal, rights }: { readonly principal: Principal; readonly rights: Rights },
-  {
-    owner,
-    keyCount,
-    keys,
-  }: { readonly owner: Principal; readonly keyCount: number; readonly keys: Iterable<string> },
+import type { KeyRight, Rights } from '../access/rights.ts';
+import { type Principal, userNameOf } from '../contract/principal.ts';
+import { COST_US, type Meter } from '../cost/meter.ts';
+import type { StoredLease } from './lease-table.ts';
+
+export interface LeaseClient {
+  readonly principal: Principal;
+  /** Null if the client may do everything. */
+  readonly rights: Rights | null;
+  readonly meter: Meter;
+}
+
+/** A lease that was granted without a login counts as shared, because its holder has another principal after a login. */
+function countsAsShared({ isShared, owner }: StoredLease): boolean {
+  return isShared || userNameOf(owner.principal) === null;
+}
+
+export function maySeeLease({ principal, rights }: LeaseClient, lease: StoredLease): boolean {
+  return rights === null || principal === lease.owner.principal || countsAsShared(lease);
+}
+
+/** The client must be one that may see the lease. */
+export function mayUseLease(client: LeaseClient, lease: StoredLease): boolean {
+  return !countsAsShared(lease) || hasRightToAllKeys(client, 'write', lease);
+}
+
+/** Examines one key for each granted range that has keys of the lease, so a renewal does not cost more with more keys. */
+export function hasRightToAllKeys(
+  { rights, meter }: LeaseClient,
+  right: KeyRight,
+  { keys }: StoredLease,
 ): boolean {
-  if (owner !== IMPORTED_LEASE_OWNER) return principal === owner;
-  if (keyCount > MAX_CHECKED_KEYS) return false;
-  const writes = Array.from(
-    keys,
-    (start): AccessRight => ({ right: 'write', keys: { start, end: keyAfter(start) } }),
-  );
-  return rights.check([{ right: 'someWrite' }, ...writes]) === null;
+  if (rights === null) return true;
+  for (let start: string | null = ''; start !== null; ) {
+    const [key] = keys.keys({ start, end: null }, 1);
+    if (key === undefined) break;
+    meter.charge(COST_US.row);
+    start = rights.endOfGrantAt(right, key);
+    if (start === key) return false;
+  }
+  return true;
 }

@@ -18,8 +18,8 @@ import { type LeaseFields, LeaseHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';
 
-/** etcd does not record who was granted a lease, so an imported lease has this owner, which no client can have. */
-export const IMPORTED_LEASE_OWNER: Principal = 'node';
+/** Stands for an owner that is hidden, or that etcd did not record for an imported lease. No client has this name. */
+export const UNKNOWN_LEASE_OWNER: Principal = 'node';
 
 export interface StoredLease {
   readonly id: bigint;
@@ -27,6 +27,8 @@ export interface StoredLease {
   readonly deadlineMs: number;
   /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
   readonly isInherited: boolean;
+  /** True if the rights to its keys decide who may use the lease (lease-rights.ts). */
+  readonly isShared: boolean;
   /** The identity and quota usage of the client that the lease was granted to. */
   readonly owner: Readonly<QuotaUsage>;
   readonly keys: ReadonlyOrderedKeys;
@@ -73,12 +75,12 @@ export class LeaseTable {
 
   /** Adds a lease. `id` must not be in use. */
   grant(lease: LeaseFields, principal: Principal): void {
-    const { id, ttlMs, deadlineMs, isInherited } = lease;
+    const { id, ttlMs, deadlineMs, isInherited, isShared } = lease;
     const owner = this.quotas.add(principal);
     const hash = this.#hashOf(lease, owner);
     const { capture } = this.captured;
     const keys = new OrderedKeys(this.#meter);
-    this.#rows.set(id, { id, ttlMs, deadlineMs, isInherited, owner, hash, keys, capture });
+    this.#rows.set(id, { id, ttlMs, deadlineMs, isInherited, isShared, owner, hash, keys, capture });
     this.#order.insert(id);
     this.#deadlines.set(id, deadlineMs);
     this.digest.add(hash);
@@ -87,7 +89,7 @@ export class LeaseTable {
   /** Adds a lease of an import. If the import has brought this id before, the lease keeps its keys. */
   import(lease: LeaseFields): void {
     const row = this.#rows.get(lease.id);
-    if (row === undefined) return this.grant(lease, IMPORTED_LEASE_OWNER);
+    if (row === undefined) return this.grant(lease, UNKNOWN_LEASE_OWNER);
     this.captured.copyBeforeChange(row);
     row.ttlMs = lease.ttlMs;
     this.renew(lease.id, lease.deadlineMs);
@@ -186,7 +188,8 @@ function toSnapshotRows({
   ttlMs,
   deadlineMs,
   isInherited,
+  isShared,
   owner,
 }: StoredLease): readonly TableRows['leases'][] {
-  return [{ type: 'lease', id, ttlMs, deadlineMs, isInherited, principal: owner.principal }];
+  return [{ type: 'lease', id, ttlMs, deadlineMs, isInherited, isShared, principal: owner.principal }];
 }

@@ -193,8 +193,9 @@ function executePut(
     readsCurrent && row !== undefined ? readCurrentRecord(state, row, key, returnPrevious) : null;
   if (!areConditionsMet(conditions, current)) return conflictResponse(state, row, key);
   const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;
-  if (wanted !== 'keep' && wanted !== NO_LEASE && findRenewableLease(state, wanted) === null) {
-    return failureResponse(state, { code: 'LEASE_NOT_FOUND', lease: wanted });
+  if (wanted !== 'keep' && wanted !== NO_LEASE) {
+    const found = findRenewableLease(state, wanted);
+    if ('code' in found) return failureResponse(state, found);
   }
   if (value === 'keep' && row === undefined) return conflictResponse(state, row, key);
   const revision = state.allocateRevision();
@@ -222,7 +223,9 @@ function readCurrentRecord(
  * this uses `get` rather than `read`: only `get` moves frequently read values from disk back into memory.
  */
 function conflictResponse(state: KvState, row: RowNumber | undefined, key: Bytes): FailureResponse {
-  const found = row === undefined ? null : state.tables.records.get(row, key, state.valueMode);
+  // A sequential put can conflict although it needs no right to read.
+  const denial = state.rights?.check([{ right: 'read', keys: toLatin1Range({ start: key, end: null }) }]);
+  const found = row === undefined || denial ? null : state.tables.records.get(row, key, state.valueMode);
   const current = found && withRemainingMs(found, state.clusterTimeMs);
   return failureResponse(state, { code: 'CONFLICT', current });
 }

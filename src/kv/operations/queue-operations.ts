@@ -70,8 +70,7 @@ function* retry(
 function take(state: KvState, request: Take): FailureResponse | Generator<unknown, TakeResponse> {
   const { revision } = state;
   const lease = findRenewableLease(state, request.lease);
-  if (lease === null)
-    return { type: 'failure', revision, failure: { code: 'LEASE_NOT_FOUND', lease: request.lease } };
+  if ('code' in lease) return { type: 'failure', revision, failure: lease };
   const queue = new StoredQueue(state, keyToLatin1(request.key));
   const row = queue.find('worker', workerIdOf(lease.id));
   const last = row === undefined ? null : state.tables.records.read(row, NO_VALUE, 'nothing');

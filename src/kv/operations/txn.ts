@@ -192,14 +192,14 @@ function asStepFailure(failure: Failure): StepFailure {
     case 'SEQUENCE_ACKNOWLEDGED':
     case 'RESOLVED_NEVER':
     case 'TOO_MANY_UNACKNOWLEDGED':
-    case 'PERMISSION_DENIED':
     case 'UNAUTHENTICATED':
     case 'ACCESS_CHANGE_REJECTED':
     case 'IMPORTING':
     case 'IMPORT_REJECTED':
       throw new InvariantError(
-        'a transaction step must not fail with a session, quota, grant or access error',
+        'a transaction step must not fail with a session, quota, grant or login error',
       );
+    case 'PERMISSION_DENIED':
     case 'CONFLICT':
     case 'FENCED':
     case 'NOT_A_COUNTER':

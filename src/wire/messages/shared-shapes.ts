@@ -243,6 +243,7 @@ const stepFailures = {
   LEASE_NOT_FOUND: { tag: 12, fields: { lease: int64 } },
   RESULT_TOO_LARGE: { tag: 15, fields: { limit: count } },
   TOO_MANY_OPERATIONS: { tag: 27, fields: { limit: count } },
+  PERMISSION_DENIED: { tag: 20, fields: {} },
   FENCED: { tag: 16, fields: { current: nullable(count) } },
 };
 
@@ -261,7 +262,6 @@ const failure = taggedUnionShape<'code', Failure>('code', {
   TOO_MANY_LEASES: { tag: 14, fields: quota },
   TOO_MANY_FENCES: { tag: 17, fields: quota },
   TOO_MANY_SESSIONS: { tag: 18, fields: quota },
-  PERMISSION_DENIED: { tag: 20, fields: {} },
   UNAUTHENTICATED: { tag: 21, fields: {} },
   ACCESS_CHANGE_REJECTED: { tag: 22, fields: { reason: freeText, subject: freeText } },
   IMPORTING: { tag: 25, fields: {} },
@@ -352,7 +352,7 @@ export const queryResult: Shape<AnyQueryResult> = unionByTypeShape<AnyQueryResul
   historical: { tag: 3, fields: historicalResult },
   failure: { tag: 4, fields: { failure } },
   txn: { tag: 5, fields: txnResponse },
-  leaseInspect: { tag: 6, fields: { lease: nullable(leaseInfo), keys: list(bytes) } },
+  leaseInspect: { tag: 6, fields: { lease: nullable(leaseInfo), keys: nullable(list(bytes)) } },
   leaseList: { tag: 7, fields: { leases: list(leaseInfo), more: bool } },
   fenceVerify: { tag: 8, fields: { holds: bool, current: nullable(count) } },
   fenceList: { tag: 9, fields: { fences: list(ownedFence), more: bool } },

@@ -21,6 +21,7 @@ import {
   FLAG_PREVIOUS,
   FLAG_RANGE,
   FLAG_SEQUENTIAL,
+  FLAG_SHARED,
   FLAG_TTL,
 } from './header.ts';
 import { toLatin1 } from './txn-check.ts';
@@ -220,6 +221,7 @@ const READERS: {
   fence: (from) =>
     from.flag(FLAG_FENCE) ? { waitQueue: from.key(), token: from.count('fencing token') } : undefined,
   returnPrevious: (from) => from.flag(FLAG_PREVIOUS),
+  shared: (from) => (from.flag(FLAG_SHARED) ? true : undefined),
   sequential: (from, { flags, conditions }) => {
     if (!from.flag(FLAG_SEQUENTIAL)) return undefined;
     // The key is always new, so there is nothing to compare, keep or return.

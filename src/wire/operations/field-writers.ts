@@ -15,7 +15,7 @@
  *   keyTtlMs(OrKeep)      with flag 128: 8 bytes milliseconds. 0 keeps the deadline
  *   fence                 with flag 32: the lock's key prefix, encoded like a key, and 8 bytes fencing token
  *   returnPrevious        flag 1
- *   sequential            flag 16
+ *   sequential, shared    flag 16
  *   conditions            in the header
  *   compares, steps       see txn-codec.ts
  */
@@ -30,6 +30,7 @@ import {
   FLAG_PREVIOUS,
   FLAG_RANGE,
   FLAG_SEQUENTIAL,
+  FLAG_SHARED,
   FLAG_TTL,
 } from './header.ts';
 import { type OperationEncoder, writeCompare, writeRange, writeStep } from './txn-codec.ts';
@@ -117,6 +118,7 @@ const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<FieldValue<T>> } 
   },
   returnPrevious: (_, isSet) => (isSet ? FLAG_PREVIOUS : 0),
   sequential: (_, isSet) => (isSet ? FLAG_SEQUENTIAL : 0),
+  shared: (_, isSet) => (isSet ? FLAG_SHARED : 0),
   conditions: () => 0,
   compares: listWriter(writeCompare),
   steps: listWriter(writeStep),

@@ -23,6 +23,8 @@ export const FLAG_SEQUENTIAL = 16;
 export const FLAG_FENCE = 32;
 export const FLAG_KEEP_VALUE = 64;
 export const FLAG_TTL = 128;
+/** All bits are taken, so this one has a second meaning in the grant of a lease. */
+export const FLAG_SHARED = 16;
 
 const TYPE_OF_TAG: (OpName | undefined)[] = [];
 for (const type of Object.keys(OPS).filter((name): name is OpName => name in OPS))

@@ -4,7 +4,7 @@
  *
  *   1 scalars    applied index, cluster time, revision, oldest readable revision, the cluster's first revision, the
  *                offset of generated ids; always and only the first row
- *   2 lease      id, time to live, deadline, 1 if it comes from a backup and else 0, owner
+ *   2 lease      id, time to live, deadline, flags (1 comes from a backup, 2 shared), owner
  *   3 session    secret id, public number, time to live, deadline, last acknowledged sequence number, owner
  *   4 response   session id, sequence number, and as a value a frame (frame.ts) with the stored response or nil
  *   5 record     create revision, modification revision, version, lease, key, value
@@ -171,7 +171,7 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         id: reader.int64(),
         ttlMs: readCount(reader),
         deadlineMs: readCount(reader),
-        isInherited: readFlag(reader),
+        ...readLeaseFlags(reader),
         principal: readPrincipal(reader),
       };
     case KIND.session:
@@ -266,10 +266,10 @@ function readCount(reader: ByteReader): number {
   return value;
 }
 
-function readFlag(reader: ByteReader): boolean {
-  const value = readCount(reader);
-  if (value > 1) throw corruptSnapshotError(`a flag is ${value}, expected 0 or 1`);
-  return value === 1;
+function readLeaseFlags(reader: ByteReader): { readonly isInherited: boolean; readonly isShared: boolean } {
+  const flags = readCount(reader);
+  if (flags > 3) throw corruptSnapshotError(`the flags of a lease are ${flags}, expected 0 to 3`);
+  return { isInherited: (flags & 1) !== 0, isShared: (flags & 2) !== 0 };
 }
 
 function readPrincipal(reader: ByteReader): Principal {

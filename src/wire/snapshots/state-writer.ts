@@ -85,7 +85,7 @@ export class StateRowWriter {
         this.#writeId(row.id);
         this.#writeCount(row.ttlMs);
         this.#writeCount(row.deadlineMs);
-        this.#writeCount(row.isInherited ? 1 : 0);
+        this.#writeCount((row.isInherited ? 1 : 0) + (row.isShared ? 2 : 0));
         this.#writePrincipal(row.principal);
         return EMPTY_BYTES;
       case 'leaseLimit':

@@ -100,7 +100,7 @@ export class Reference {
     for (const record of records.values()) digest.add(new RecordHasher().hash(record));
     this.#addChanges(digest);
     for (const lease of leases.values())
-      digest.add(new LeaseHasher().hash({ ...lease, isInherited: false }, node));
+      digest.add(new LeaseHasher().hash({ ...lease, isInherited: false, isShared: false }, node));
     for (const [prefix, waitQueue] of fences)
       digest.add(new FenceHasher().hash(textBytes(prefix), textBytes(waitQueue), node));
     this.#addSessions(digest);

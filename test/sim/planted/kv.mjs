@@ -325,8 +325,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'With access rules, a principal can use the leases of others. It ends them, and with them deletes keys that it may not write.',
     file: 'src/kv/leases/lease-operations.ts',
-    find: 'return mayUse ? lease : null;',
-    replace: 'return lease;',
+    find: 'lease === null || !maySeeLease(state, lease)',
+    replace: 'lease === null',
     finder: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {
@@ -440,8 +440,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'A lease that had ended after the backup can be renewed in the restored cluster, and blocks its lock for ever.',
     file: 'src/kv/leases/lease-operations.ts',
-    find: 'return lease?.isInherited === true ? null : lease;',
-    replace: 'return lease;',
+    find: '!lease.isInherited ? lease',
+    replace: 'true ? lease',
     finder: { test: 'test/unit/kv/new-cluster.test.ts' },
   },
   {

@@ -115,6 +115,7 @@ const FIELDS: { readonly [T in keyof FieldTypes]: Arbitrary<FieldTypes[T] | unde
   ),
   fence: orOmitted(fc.record({ waitQueue: key, token: count })),
   returnPrevious: fc.boolean(),
+  shared: orOmitted(fc.constant(true as const)),
   sequential: orOmitted(fc.constant(true as const)),
   conditions: fc.oneof(fc.constant([]), fc.array(condition, { maxLength: 3 })),
   // `txnOf` generates transactions, because it limits their depth.

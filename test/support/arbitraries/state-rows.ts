@@ -23,6 +23,7 @@ const otherRow: Arbitrary<StateRow> = fc.oneof(
     id: int64,
     ttlMs: count,
     deadlineMs: count,
+    isShared: fc.boolean(),
     isInherited: fc.boolean(),
     principal,
   }),

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Principal } from '../../../src/kv/index.ts';
 import type { Operation, OperationResponse } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { applyRules } from '../../support/access-rules.ts';
-import { bytes, request, Store } from './store.ts';
+import { bytes, PAGE, request, Store } from './store.ts';
 
 const OWNER = 'user:app';
 const OTHER = 'user:other';
@@ -53,4 +53,55 @@ test('a principal with restricted rights is answered as if the session of anothe
     failure: { code: 'SESSION_EXPIRED' },
   });
   expect(as(store, 'user:app', { type: 'sessionClose', id })).toMatchObject({ closed: true });
+});
+
+test.for<[string, Principal, { shared?: true }]>([
+  ['from before logins were required', 'address:10.0.0.1', {}],
+  ['without a known owner', 'node', {}],
+  ['that another user shares', OTHER, { shared: true }],
+])('the rights to its 1,000 keys decide who uses a lease %s', ([, grantee, options]) => {
+  const store = new Store();
+  as(store, grantee, { type: 'leaseGrant', id: LEASE, ttlMs: 1_000, ...options });
+  store.run(...Array.from({ length: 1_000 }, (_, at) => put(`${at % 2 === 0 ? 'a' : 'c'}/${at}`, LEASE)));
+  store.run(applyRules('user app write a/* write c/*'));
+  const step = {
+    type: 'put',
+    key: bytes('a/0'),
+    value: 'keep',
+    conditions: [],
+    returnPrevious: false,
+    lease: LEASE,
+  } as const;
+  const uses: readonly Operation[] = [
+    { type: 'leaseRenew', ids: [404n, LEASE] },
+    step,
+    { type: 'txn', when: [], do: [step], otherwise: [] },
+    { type: 'leaseRevoke', id: LEASE },
+  ];
+  const useAll = (): unknown[] => uses.map((operation) => as(store, OWNER, operation));
+
+  store.run(put('b', LEASE));
+  const failure = { code: 'PERMISSION_DENIED' };
+  expect(useAll()).toMatchObject([{ failure }, { failure }, { failure: { cause: failure } }, { failure }]);
+  store.run(put('b', 0n));
+  expect(useAll()).toMatchObject([
+    { ttlsMs: [0, 1_000] },
+    { type: 'put' },
+    { type: 'txn' },
+    { deleted: 1_000 },
+  ]);
+});
+
+test('a user who may only read can renew a shared lease without keys, but neither revoke it nor learn its owner', () => {
+  const store = new Store();
+  as(store, OWNER, { type: 'leaseGrant', id: LEASE, ttlMs: 1_000, shared: true });
+  store.run(applyRules('user other read *'));
+  expect(as(store, OTHER, { type: 'leaseRenew', ids: [LEASE] })).toMatchObject({ ttlsMs: [1_000] });
+  expect(as(store, OTHER, { type: 'leaseRevoke', id: LEASE })).toMatchObject({
+    failure: { code: 'PERMISSION_DENIED' },
+  });
+  const query = { type: 'leaseInspect', id: LEASE, after: null } as const;
+  expect(store.machine.queryInSteps(query, PAGE, 0, { principal: OTHER })).toMatchObject({
+    lease: { principal: 'node' },
+  });
 });

@@ -20,7 +20,15 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
     compactRevision: 2,
     origin: { revision: 1, idOffset: 9n },
   },
-  lease: { type: 'lease', id: -5n, ttlMs: 1_000, deadlineMs: 2 ** 33, isInherited: true, principal },
+  lease: {
+    type: 'lease',
+    id: -5n,
+    ttlMs: 1_000,
+    deadlineMs: 2 ** 33,
+    isInherited: true,
+    isShared: false,
+    principal,
+  },
   session: {
     type: 'session',
     id: session,

@@ -1,6 +1,5 @@
 import type {
   AnyQuery,
-  AnyQueryResult,
   Bytes,
   Compare,
   KeyRange,
@@ -18,8 +17,6 @@ import { releaseOfLevel } from '../../../wire/versions.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import { decodeChanges } from '../../../kv/access/change-codec.ts';
 import { requiredRights } from '../../../kv/access/required-rights.ts';
-import { mayUseLease } from '../../../kv/leases/lease-rights.ts';
-import { keyToLatin1 } from '../../../kv/tables/key-text.ts';
 import type { Sender } from '../../../kv/contract/principal.ts';
 import { describeDenial, type RequestRejection } from './rejections.ts';
 import type { NodeLimits } from '../../config/settings.ts';
@@ -194,25 +191,4 @@ function checkKey({ length }: Bytes, { maxKeyBytes }: NodeLimits): RequestReject
   if (length === 0) return invalidArgument('a key cannot be empty');
   if (length <= maxKeyBytes) return null;
   return { code: 'KEY_TOO_LARGE', message: `a key of ${length} bytes; the limit is ${maxKeyBytes}` };
-}
-
-/**
- * Returns the result of a read, or "no such lease" if it describes a lease that the sender may not see. Only the lease's
- * owner and principals with all rights may see a lease, because the result lists its keys. The check runs after the
- * read, because only the read reveals the owner.
- */
-export function withoutHiddenLease(
-  found: AnyQueryResult,
-  sender: Sender,
-  access: AccessState,
-): AnyQueryResult {
-  if (found.type !== 'leaseInspect' || found.lease === null) return found;
-  const rights = access.rightsOf(sender);
-  if (rights === null) return found;
-  const { principal: owner, keyCount } = found.lease;
-  const maySee = mayUseLease(
-    { principal: sender.principal, rights },
-    { owner, keyCount, keys: found.keys.map(keyToLatin1) },
-  );
-  return maySee ? found : { type: 'leaseInspect', lease: null, keys: [] };
 }

@@ -37,11 +37,7 @@ import {
   describeDenial,
   type RequestRejection,
 } from '../../access/authorization/rejections.ts';
-import {
-  checkQuery,
-  checkWriteRequest,
-  withoutHiddenLease,
-} from '../../access/authorization/request-checks.ts';
+import { checkQuery, checkWriteRequest } from '../../access/authorization/request-checks.ts';
 import { checkImportForQuery } from '../reads/import-check.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import { toReadRequest, RequestTable, toWriteRequest } from '../requests/request-table.ts';
@@ -437,9 +433,8 @@ export class ClientConnections {
   }
 
   /** Sends the result of a read to its client. Returns the cost of the response, or 0 if it was not sent. */
-  respondToRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): Micros {
+  respondToRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, result: AnyQueryResult): Micros {
     if (!this.#settle(request)) return 0;
-    const result = withoutHiddenLease(found, request, this.#machine.access);
     if (result.type === 'failure') this.#meters.recordFailure(result.failure);
     this.#admission.recordLatency(request);
     const { connection, id } = request;

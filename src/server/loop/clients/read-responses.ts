@@ -30,7 +30,7 @@ export function createReadResponses(
       // A query changes nothing, and the caller has finished the last entry. So the state survives an exception here.
       let work: Resumable<AnyQueryResult>;
       try {
-        work = machine.queryInSteps(request.query, limits, raft.clusterTimeMs);
+        work = machine.queryInSteps(request.query, limits, raft.clusterTimeMs, request);
       } catch (error) {
         return fail(error);
       }

@@ -174,9 +174,9 @@ export class RequestAuditor {
   recordResponse(request: WriteRequest, sender: AuditedSender, response: OperationResponse): void {
     const { revision } = response;
     if (response.type !== 'failure') return this.#writeAuditRecord(request, { outcome: 'applied', revision });
-    if (isDenial(response.failure.code) || !this.#open.has(request))
-      return this.#recordDenial(request, sender, response.failure.code);
-    const { code, outcome } = errorFromFailure(response.failure);
+    const { code } = response.failure.code === 'TXN_FAILED' ? response.failure.cause : response.failure;
+    if (isDenial(code) || !this.#open.has(request)) return this.#recordDenial(request, sender, code);
+    const { outcome } = errorFromFailure(response.failure);
     this.#writeAuditRecord(request, { outcome, revision, code });
   }
 
@@ -186,7 +186,9 @@ export class RequestAuditor {
   }
 
   /** Records a write that the leader or the state machine has refused. This node's rules tell which right it lacks. */
-  #recordDenial(request: WriteRequest, sender: AuditedSender, code: string): void {
+  #recordDenial(request: WriteRequest, sender: AuditedSender, code: ErrorCode): void {
+    if (this.#open.get(request)?.audit === 'rejected')
+      return this.#writeAuditRecord(request, { outcome: 'not-applied', code });
     this.#close(request);
     const rights = code === 'PERMISSION_DENIED' ? this.#machine.access.rightsOf(request) : null;
     const denial = rights?.check(requiredRights(decodeWrite(request)));
@@ -214,7 +216,10 @@ export class RequestAuditor {
     const action = this.#close(request);
     if (action === undefined) return;
     const { isLeaseUnknown = false, ...known } = action;
-    if (!isLeaseUnknown || result.outcome !== 'not-applied') this.#trail.record({ ...known, ...result });
+    if (isLeaseUnknown && result.outcome === 'not-applied') return;
+    // Only the outcome tells whether a restricted principal was allowed to revoke the lease of another.
+    const audit = known.audit === 'rejected' && result.outcome !== 'not-applied' ? 'write' : known.audit;
+    this.#trail.record({ ...known, ...result, audit });
   }
 
   #close(request: ClientRequest): PendingAuditRecord | undefined {
@@ -250,7 +255,7 @@ export class RequestAuditor {
    * Classifies the revocation of a lease for the audit trail:
    *
    *   the principal's own lease     `write`, because the keys of the lease are deleted; only if `auditWrites` is set
-   *   another principal's lease     `admin`, or `recordRejection` if the access rules confine the principal to its own leases
+   *   another principal's lease     `admin`. If access rules restrict the principal: `rejected`, or `write` if it succeeds
    *   a lease unknown here       `admin`. The lease has expired, or this node has not applied its grant yet
    */
   #revocationSubjectOf(id: bigint, request: WriteRequest, writes: SelectedKeys | null): AuditSubject | null {
@@ -258,7 +263,7 @@ export class RequestAuditor {
     const isConfined = this.#machine.access.rightsOf(request) !== null;
     const owner = this.#machine.leaseOwner(id);
     if (owner === null) {
-      // If the access rules let the principal revoke only its own leases (`isConfined`), the revocation counts as an
+      // If the access rules restrict the principal (`isConfined`), the revocation counts as an
       // ordinary write. Ordinary writes are audited only if the setting `auditWrites` selects some keys.
       if (isConfined && writes === null) return null;
       return { audit: isConfined ? 'write' : 'admin', target: `lease ${id}`, isLeaseUnknown: true };

@@ -85,7 +85,7 @@ const leaseOfPut: JsonShape<PutOperation['lease']> = {
   decode: (json, path) => (json === undefined || json === 'keep' ? json : bigint.decode(json, path)),
 };
 
-const sequential: JsonShape<PutOperation['sequential']> = {
+const trueOrOmitted: JsonShape<true | undefined> = {
   encode: (value) => value,
   decode: (json, path) => (optionalFlag.decode(json, path) ? true : undefined),
 };
@@ -180,7 +180,8 @@ const REQUEST_FIELDS: {
   returnPrevious: optionalFlag,
   fence,
   lease: leaseOfPut,
-  sequential,
+  sequential: trueOrOmitted,
+  shared: trueOrOmitted,
   compares: withDefault(compares, []),
   steps: withDefault(list(txnStep), []),
 };
@@ -222,6 +223,7 @@ export const queryShape: JsonShape<Query> = union<'type', Query>('type', {
 const stepFailureFields = {
   CONFLICT: { current: optionalRecord },
   NOT_A_COUNTER: {},
+  PERMISSION_DENIED: {},
   COUNTER_OVERFLOW: { value: bigint },
   COMPACTED: { compactRevision: number },
   FUTURE_REVISION: { revision: number },

@@ -41,6 +41,7 @@ const FIELDS: {
   returnPrevious: () => [true, false],
   fence: () => [undefined, { waitQueue: RANGE.start, token: 2 }],
   lease: () => [undefined, ID],
+  shared: () => [undefined, true],
   sequential: () => [undefined, true],
   compares: () => [[]],
   steps: () => [[]],

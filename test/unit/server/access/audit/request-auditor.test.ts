@@ -137,6 +137,14 @@ describe('rejections', () => {
       { audit: 'rejected', ...APP, target: 'lease 1 of user:ops', code: 'LEASE_NOT_FOUND' },
     ]);
   });
+
+  it('do not include the allowed revocation of a shared lease, which is a write', () => {
+    const node = new Node();
+    node.do(OPS, { type: 'leaseGrant', id: 1n, ttlMs: 10_000, shared: true });
+    expect(node.do(APP, { type: 'leaseRevoke', id: 1n })).toMatchObject([
+      { audit: 'write', ...APP, target: 'lease 1 of user:ops', outcome: 'applied' },
+    ]);
+  });
 });
 
 describe('sessions', () => {
