@@ -42,6 +42,16 @@ test('a lock passes to the next one in the wait queue, but not to a client that 
   expect(textOf((await third).key)).toBe('job/12');
 });
 
+test('a leader that proclaims without naming its lease still ends with that lease', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  using connection = new EtcdConnection((await cluster.leader()).client);
+  await grant(connection, 16n);
+  const { leader } = await connection.call(rpc.CAMPAIGN, { name, lease: 16n });
+  await connection.call(rpc.PROCLAIM, { leader: { ...leader, lease: 0n }, value: name });
+  await connection.call(rpc.REVOKE, { ID: 16n });
+  await expect(connection.call(rpc.LEADER, { name })).rejects.toThrow('election: no leader');
+});
+
 test('observers see every leader of an election and what it proclaims', async () => {
   await using cluster = await startCluster();
   using connection = new EtcdConnection(cluster.nodes[0]?.client ?? '');

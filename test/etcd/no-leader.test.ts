@@ -105,6 +105,26 @@ test('a call that waits for a lock keeps its place without a majority, unless it
   expect(await outcomes[0]).toHaveProperty('key');
 });
 
+test('a renewal waits for the next leader, whether it was sent before or after the loss of the last', async () => {
+  await using cluster = await startCluster();
+  using connection = new EtcdConnection((await cluster.leader()).client);
+  const { ID } = await connection.call(rpcs.GRANT, { TTL: 60 });
+  const renew = async (): Promise<unknown> => {
+    const stream = connection.open(rpcs.KEEP_ALIVE);
+    stream.send({ ID });
+    const first = stream.responses[Symbol.asyncIterator]().next();
+    return await first.then(({ value }): unknown => value, String);
+  };
+  const followers = await cluster.followers();
+  for (const follower of followers) follower.pause();
+  const before = renew();
+  await expect(connection.call(rpcs.RANGE, KEY)).rejects.toMatchObject(NO_LEADER);
+  const after = renew();
+  await expect(connection.call(rpcs.RANGE, KEY)).rejects.toMatchObject(NO_LEADER);
+  for (const follower of followers) follower.resume();
+  expect([await before, await after]).toMatchObject([{ TTL: 60 }, { TTL: 60 }]);
+});
+
 test('the first call to a starting node succeeds, and without a majority it reads the local state', async () => {
   await using cluster = await startCluster();
   const [node = expect.unreachable('two followers')] = await cluster.followers();

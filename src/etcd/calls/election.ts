@@ -43,10 +43,12 @@ function notLeaderError(): EtcdError {
 }
 
 async function setLeaderValue(
-  { key, rev, lease }: Waiter,
+  { key, rev, lease: given }: Waiter,
   value: Uint8Array,
   call: CallContext,
 ): Promise<{ readonly revision: number; readonly term: number }> {
+  // A key without a lease would stay for ever, and the other candidates would wait for it.
+  const lease = given === 0n ? 'keep' : given;
   const response = await executeWrite(
     'txn',
     {

@@ -1,5 +1,6 @@
 /** Implements etcd's `Lease` service. etcd measures a lease's TTL in seconds, and Quorate in milliseconds. */
 import type { Bytes, LeaseInfo } from '../../kv/contract/operation-and-query-types.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { PartialMessage, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lease.ts';
 import { etcdError } from '../contract/etcd-errors.ts';
@@ -86,12 +87,50 @@ async function renewLease(
   { ID: id }: MessageOf<typeof schema.LeaseKeepAliveRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.LeaseKeepAliveResponse>>> {
-  const response = await executeWrite('leaseRenew', { type: 'leaseRenew', ids: [id] }, call);
+  const response = await repeatAtNextLeader(call, (timeoutMs) =>
+    executeWrite(
+      'leaseRenew',
+      { type: 'leaseRenew', ids: [id] },
+      { link: call.link, writes: call.writes, timeoutMs },
+    ),
+  );
   return {
     header: responseHeader(call, response),
     ID: id,
     TTL: Math.ceil((response.ttlsMs[0] ?? 0) / 1_000),
   };
+}
+
+/** Bounds the work for a renewal that fails at once although the node knows a leader. */
+const MAX_RENEWAL_ATTEMPTS = 5;
+
+/**
+ * Repeats a renewal that has found no leader or has lost it, until the call's timeout. etcd does so too, and programs
+ * therefore take one failed renewal for the loss of their lock. A renewal that is applied twice does no harm.
+ */
+async function repeatAtNextLeader<T>(
+  call: CallContext,
+  renew: (timeoutMs: number) => Promise<T>,
+): Promise<T> {
+  const { clock, leader } = call.node;
+  const deadlineMs = clock.now() + call.timeoutMs;
+  const remainingMs = (): number => Math.max(1, Math.floor(deadlineMs - clock.now()));
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await renew(remainingMs());
+    } catch (error) {
+      if (attempt === MAX_RENEWAL_ATTEMPTS || !isCausedByFailover(error)) throw error;
+      const hasLeader = await leader.waitForLeader(remainingMs(), clock);
+      // Thousands of renewals can continue at the same moment.
+      await call.link.turn();
+      if (!hasLeader || call.signal.aborted) throw error;
+    }
+  }
+}
+
+function isCausedByFailover(error: unknown): boolean {
+  if (!QuorateError.is(error) || error.code === 'TIMEOUT') return false;
+  return error.code === 'NO_QUORUM' || error.outcome === 'unknown';
 }
 
 export async function timeToLive(

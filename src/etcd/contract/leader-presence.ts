@@ -9,13 +9,14 @@
  *
  * etcd refuses a new call during an election too. Here it waits, so that a transfer of leadership fails no call.
  */
+import type { Clock } from '../../transport/index.ts';
 import { type EtcdError, etcdError } from './etcd-errors.ts';
 
 export type LeaderState = 'known' | 'awaited' | 'lost' | 'no state';
 
 export class LeaderPresence {
   #state: LeaderState = 'no state';
-  /** One for each open call that requires a leader, at most. */
+  /** One for each open call that requires a leader, and for each renewal that waits for one. */
   readonly #listeners = new Set<(state: LeaderState) => void>();
 
   update(state: LeaderState): void {
@@ -37,6 +38,23 @@ export class LeaderPresence {
         resolve(state);
       };
       this.#listeners.add(listener);
+    });
+  }
+
+  /** Resolves with true as soon as the node knows a leader; with false after `timeoutMs`, or if the node has no state. */
+  async waitForLeader(timeoutMs: number, { schedule }: Clock): Promise<boolean> {
+    return await new Promise((resolve) => {
+      const finish = (): void => {
+        cancel();
+        this.#listeners.delete(listener);
+        resolve(this.#state === 'known');
+      };
+      const listener = (state: LeaderState): void => {
+        if (state === 'known' || state === 'no state') finish();
+      };
+      const cancel = schedule(timeoutMs, finish);
+      this.#listeners.add(listener);
+      listener(this.#state);
     });
   }
 

@@ -5,6 +5,7 @@ import type { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
 import type { EtcdError } from './etcd-errors.ts';
+import type { Clock } from '../../transport/index.ts';
 import type { LeaderPresence } from './leader-presence.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
 
@@ -29,6 +30,7 @@ export interface EtcdNode {
   /** The interval of progress notifications to a quiet watch that asks for them. */
   readonly watchProgressMs: number;
   readonly leader: LeaderPresence;
+  readonly clock: Clock;
   /** Whether clients need a login. */
   readonly needsCredentials: boolean;
 }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { readRange } from '../../../src/etcd/calls/kv/range.ts';
 import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
+import { systemClock } from '../../../src/transport/sockets/clock.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { toList } from '../../../src/etcd/protobuf/streamed.ts';
@@ -41,6 +42,7 @@ test('the header of a range has the revision of its records, although keys chang
     revision: unused,
     watchProgressMs: 0,
     leader: new LeaderPresence(),
+    clock: systemClock,
     needsCredentials: false,
     limits: DEFAULT_LIMITS,
   };

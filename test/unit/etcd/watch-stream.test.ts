@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { watch } from '../../../src/etcd/calls/watch.ts';
 import type { CallContext } from '../../../src/etcd/contract/call-context.ts';
 import { CallWrites } from '../../../src/etcd/contract/call-writes.ts';
+import { systemClock } from '../../../src/transport/sockets/clock.ts';
 import { LeaderPresence } from '../../../src/etcd/contract/leader-presence.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
@@ -53,6 +54,7 @@ function callOver(link: NodeLink): CallContext {
     revision: unused,
     watchProgressMs: 0,
     leader: new LeaderPresence(),
+    clock: systemClock,
     needsCredentials: false,
     limits: DEFAULT_LIMITS,
   };

@@ -36,7 +36,7 @@ class Leases extends Store {
 
   keysOf(id: bigint): string[] {
     const result = this.machine.query({ type: 'leaseInspect', id, after: null }, PAGE);
-    return result.type === 'leaseInspect' ? result.keys?.map(text) : [];
+    return result.type === 'leaseInspect' ? (result.keys ?? []).map(text) : [];
   }
 
   list(after: bigint | null, limit: number): Extract<LeaseResult, { type: 'leaseList' }> {

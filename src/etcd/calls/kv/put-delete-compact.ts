@@ -33,7 +33,7 @@ type SuccessResponse = Exclude<OperationResponse, { type: 'failure' }>;
 export async function executeWrite<Type extends SuccessResponse['type']>(
   type: Type,
   operation: Operation,
-  { link, timeoutMs, writes }: CallContext,
+  { link, timeoutMs, writes }: Pick<CallContext, 'link' | 'timeoutMs' | 'writes'>,
 ): Promise<Extract<SuccessResponse, { type: Type }> & { readonly term: number }> {
   const { response, term } = await writes.track(link.write({ operation, timeoutMs }));
   if (hasType(response, type)) return { term, ...response };

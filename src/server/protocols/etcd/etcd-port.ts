@@ -63,6 +63,7 @@ const GRPC_CODES_BY_STATUS: ReadonlyMap<number, EtcdError['code']> = new Map([
 
 export class EtcdPort implements EtcdNode {
   readonly leader = new LeaderPresence();
+  readonly clock: EtcdNode['clock'];
   readonly #deps: EtcdPortDeps;
   readonly #waiting: WaitingConnections;
   readonly #methods = new Map(
@@ -78,6 +79,7 @@ export class EtcdPort implements EtcdNode {
 
   constructor(owner: EtcdPortDeps) {
     this.#deps = owner;
+    this.clock = owner.clock;
     this.#waiting = new WaitingConnections(owner.clock);
   }
 

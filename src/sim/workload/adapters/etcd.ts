@@ -279,6 +279,7 @@ function createCallContext({
       revision: throwUnsupported,
       watchProgressMs: 0,
       leader: new LeaderPresence(),
+      clock: { now: throwUnsupported, schedule: throwUnsupported },
       needsCredentials: false,
     },
   };
