@@ -4,7 +4,6 @@ import { invariant } from '../contract/assert.ts';
 import type { TableRows } from '../contract/state-row.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashAccess } from '../digest/state-hash.ts';
-import type { StateWithTables } from '../entry/apply-progress.ts';
 import { AccessState } from './access-state.ts';
 import { decodeChanges, encodeChanges } from './change-codec.ts';
 import type { AccessChange, ChangeRejection } from './changes.ts';
@@ -114,7 +113,10 @@ class ItemTotals {
 }
 
 export function executeAccessChange(
-  { tables: { access }, revision }: StateWithTables<{ readonly access: AccessTable }>,
+  {
+    tables: { access },
+    revision,
+  }: { readonly tables: { readonly access: AccessTable }; readonly revision: number },
   operation: OperationOf<'accessChange'>,
 ): HandlerResult<'accessChange'> {
   const rejection = access.change(operation);

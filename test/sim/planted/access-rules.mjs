@@ -42,9 +42,9 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-lease-shows-keys',
     effect: 'A lease is shown to every principal, with the names of its keys.',
-    file: 'src/server/access/authorization/request-checks.ts',
-    find: 'return maySee ? found :',
-    replace: 'return maySee || true ? found :',
+    file: 'src/server/loop/clients/read-responses.ts',
+    find: 'raft.clusterTimeMs, request)',
+    replace: 'raft.clusterTimeMs)',
     finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
   {

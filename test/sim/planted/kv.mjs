@@ -343,8 +343,8 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     effect:
       'A renewal adds the TTL to the remaining time, so a lease outlives its owner by the sum of its renewals.',
     file: 'src/kv/leases/lease-operations.ts',
-    find: 'state.tables.leases.renew(id, state.clusterTimeMs + lease.ttlMs);',
-    replace: 'state.tables.leases.renew(id, lease.deadlineMs + lease.ttlMs);',
+    find: 'state.tables.leases.renew(id, state.clusterTimeMs + ttlMs);',
+    replace: 'state.tables.leases.renew(id, (state.tables.leases.find(id)?.deadlineMs ?? 0) + ttlMs);',
     finder: { simulator: { snapshots: 'never', minutes: 0.2 } },
   },
   {

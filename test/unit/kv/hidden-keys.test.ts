@@ -125,7 +125,7 @@ test.for(FOR_USERS)('the operation %s reveals no hidden name or value', ([type, 
     drafts = drafts.flatMap((draft) => values.map((value) => ({ ...draft, [name]: value })));
   }
   const valid = drafts.flatMap((draft) => {
-    const decoded = decodeOperation(encodeOperation(draft as Operation), DEFAULT_LIMITS);
+    const decoded = decodeOperation(encodeOperation(Object(draft)), DEFAULT_LIMITS);
     return decoded.ok ? [decoded.value] : [];
   });
   expect(valid).not.toEqual([]);
