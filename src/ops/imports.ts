@@ -1,7 +1,7 @@
 /**
  * The operations that fill a cluster without writes with the data of another store (docs/guide/etcd.md).
  *
- *   importBegin ─► importBatch … ─► importFinish     the cluster serves the data, at the revision of the source
+ *   importBegin ─► importBatch … ─► importFinish     the cluster serves the data, at the revision after the source's
  *                                └► importAbort      the cluster is empty again
  *
  * In between, the cluster refuses reads, watches, and writes of keys and leases. The importer draws a random `id`. It
@@ -59,7 +59,7 @@ export const importBatch = defineOp({
 
 /**
  * Ends the import, if the cluster has `leaseCount` leases and records with the hash `digest`, in hexadecimal. The store
- * takes the revision `revision`, and all history up to it counts as compacted. Every lease gets its full time to live.
+ * takes the revision after `revision`, and its history begins there. Every lease gets its full time to live.
  * `ifAccessRevision` and `accessChanges` are the fields of an `accessChange`, which takes effect together with the rest.
  */
 export const importFinish = defineOp({

@@ -36,7 +36,7 @@ export interface ImportProgress {
   readonly phase: 'running' | 'finished' | 'aborted';
   readonly id: bigint;
   readonly batchCount: number;
-  /** While the import runs, the highest revision of its records. Afterwards, the revision at which it left the store. */
+  /** While the import runs, the highest revision of its records. Afterwards, the last one before history begins. */
   readonly revision: Revision;
 }
 

@@ -166,9 +166,9 @@ export class ApplyProgress {
     this.#revision = revision;
   }
 
-  /** Moves a store without writes to the revision of the store that it has imported. */
+  /** Moves a store without writes to the revision at which its import ends. */
   takeImportedRevision(revision: Revision): void {
-    invariant(this.#revision === EMPTY_STORE_REVISION, 'only a store without writes may import a revision');
+    invariant(revision >= this.#revision, 'an import must not lower the revision');
     this.#revision = revision;
   }
 

@@ -1,5 +1,8 @@
 /**
- * Executes the operations of an import. The store stays at its first revision until the import finishes.
+ * Executes the operations of an import. The revision of the store does not change while an import runs.
+ *
+ * An import ends at a new revision that has no changes, and history begins there. So a client can read and watch from
+ * the revision of any response. The source's last revision would not do: a watch from it would miss its changes.
  *
  * A snapshot in progress reads earlier records from history, so each imported change needs a history event. These
  * events belong to the first revision, which is compacted: no client can read them, and no snapshot contains them.
@@ -28,6 +31,8 @@ type Steps<N extends ImportName> = Extract<HandlerResult<N>, Generator>;
 
 /** The deadline of a lease while the import runs, because its holder cannot renew it yet. */
 const NO_DEADLINE_MS = Number.MAX_SAFE_INTEGER;
+/** The revision of an empty store after an import. */
+const EMPTY_IMPORT_REVISION = EMPTY_STORE_REVISION + 1;
 export const NOT_RUNNING = 'this import was given up, or another one has replaced it';
 
 export const IMPORT_HANDLERS: OperationHandlers<ImportState, ImportName> = {
@@ -46,10 +51,10 @@ function* beginImport(state: ImportState, { id }: OperationOf<'importBegin'>): S
   const { revision } = state;
   if (imports.last?.id === id)
     return imports.isRunning ? { type: 'importBegin', revision } : rejection(state, NOT_RUNNING);
-  if (revision !== EMPTY_STORE_REVISION)
+  if (revision > (imports.last === null ? EMPTY_STORE_REVISION : EMPTY_IMPORT_REVISION))
     return rejection(state, `the cluster has had writes: its revision is ${revision}`);
   if (!imports.isRunning && leases.size > 0) return rejection(state, 'the cluster has leases');
-  imports.set({ phase: 'running', id, batchCount: 0, revision });
+  imports.set({ phase: 'running', id, batchCount: 0, revision: EMPTY_STORE_REVISION });
   yield* discardData(state);
   return { type: 'importBegin', revision };
 }
@@ -120,10 +125,10 @@ function* finishImport(state: ImportState, finish: OperationOf<'importFinish'>):
     leases.renew(lease, state.clusterTimeMs + (leases.find(lease)?.ttlMs ?? 0));
     yield;
   }
-  state.takeImportedRevision(revision);
-  compactAllHistory(state);
-  imports.set({ ...running, phase: 'finished', revision });
-  return { type: 'importFinish', revision };
+  // A watch that has seen the empty store begins at the next revision, and must not go on as if no key had come.
+  const replaced = revision === EMPTY_STORE_REVISION ? revision : Math.max(revision, state.revision + 1);
+  endImport(state, { ...running, phase: 'finished', revision: replaced });
+  return { type: 'importFinish', revision: state.revision };
 }
 
 /** Discards the data of the running import, if there is one. */
@@ -131,7 +136,13 @@ export function* abortImport(state: ImportState): Generator<unknown, void> {
   const { imports } = state.tables;
   if (imports.last?.phase !== 'running') return;
   yield* discardData(state);
-  imports.set({ ...imports.last, phase: 'aborted', revision: state.revision });
+  endImport(state, { ...imports.last, phase: 'aborted', revision: EMPTY_STORE_REVISION });
+}
+
+function endImport(state: ImportState, ended: ImportProgress): void {
+  state.takeImportedRevision(ended.revision + 1);
+  state.tables.history.compact(state.revision);
+  state.tables.imports.set(ended);
 }
 
 function* discardData(state: ImportState): Generator<unknown, void> {
@@ -144,8 +155,8 @@ function* discardData(state: ImportState): Generator<unknown, void> {
   compactAllHistory(state);
 }
 
-function compactAllHistory({ tables, revision }: ImportState): void {
-  tables.history.compact(revision + 1);
+function compactAllHistory({ tables }: ImportState): void {
+  tables.history.compact(EMPTY_IMPORT_REVISION);
 }
 
 function runningImport({ tables: { imports } }: ImportState, id: bigint): ImportProgress | null {

@@ -66,7 +66,7 @@ export class ImportInvariants {
       this.#states.find(({ model }) => model.lastImport?.phase === 'finished')?.model ?? EMPTY_STATE;
     const [actual, expected] = [finished, source].map((state) =>
       show([
-        state.revision,
+        state.lastImport?.revision ?? state.revision,
         state.leases.values().map(({ id, ttlMs }) => [id, ttlMs]),
         describe(recordsOf(state)),
       ]),

@@ -11,9 +11,10 @@ const REJECTED = { code: 'IMPORT_REJECTED', reason: '' } as const;
 export const IMPORT_ROWS: OperationModels<ImportName> = {
   importBegin: {
     step(state, { id }) {
-      const response = { type: 'importBegin', revision: 1 } as const;
+      const response = { type: 'importBegin', revision: state.revision } as const;
       if (state.lastImport?.id === id) return isImporting(state) ? { state, response } : REJECTED;
-      if (state.revision > 1 || (!isImporting(state) && state.leases.size > 0)) return REJECTED;
+      const hasWrites = state.revision > (state.lastImport === null ? 1 : 2);
+      if (hasWrites || (!isImporting(state) && state.leases.size > 0)) return REJECTED;
       const lastImport = { phase: 'running', id, batchCount: 0, revision: 1 } as const;
       return { state: { ...emptied(state), lastImport }, response };
     },
@@ -21,7 +22,7 @@ export const IMPORT_ROWS: OperationModels<ImportName> = {
   },
   importBatch: {
     step(before, batch) {
-      const response = { type: 'importBatch', revision: 1 } as const;
+      const response = { type: 'importBatch', revision: before.revision } as const;
       const { lastImport: last } = before;
       if (last?.phase !== 'running' || last.id !== batch.id || batch.number > last.batchCount + 1)
         return REJECTED;
@@ -48,21 +49,22 @@ export const IMPORT_ROWS: OperationModels<ImportName> = {
       if (last.phase === 'finished')
         return { state: before, response: { type: 'importFinish', revision: before.revision } };
       if (revision < last.revision || leaseCount !== before.leases.size) return REJECTED;
-      const lastImport = { ...last, phase: 'finished', revision } as const;
-      let state: ModelState = { ...before, revision, compactRevision: revision + 1, lastImport };
+      const next = revision === 1 ? 2 : Math.max(revision, before.revision + 1) + 1;
+      const lastImport = { ...last, phase: 'finished', revision: next - 1 } as const;
+      let state: ModelState = { ...before, revision: next, compactRevision: next, lastImport };
       for (const lease of before.leases.values()) state = withLease(state, lease.id, lease.ttlMs);
-      return { state, response: { type: 'importFinish', revision } };
+      return { state, response: { type: 'importFinish', revision: next } };
     },
     workload: [],
   },
   importAbort: {
     step(before) {
-      const { lastImport: last, revision } = before;
+      const { lastImport: last } = before;
       const wasRunning = last?.phase === 'running';
       const state: ModelState = wasRunning
-        ? { ...emptied(before), lastImport: { ...last, phase: 'aborted', revision } }
+        ? { ...emptied(before), revision: 2, lastImport: { ...last, phase: 'aborted', revision: 1 } }
         : before;
-      return { state, response: { type: 'importAbort', revision, wasRunning } };
+      return { state, response: { type: 'importAbort', revision: state.revision, wasRunning } };
     },
     workload: [],
   },

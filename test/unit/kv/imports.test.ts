@@ -38,14 +38,30 @@ async function importing(store = new Store(), id = 1n) {
   return { store, writer, sent };
 }
 
-test('a finished import has the records and the revision of its source, and no history', async () => {
+test('a finished import has the records of its source, and its history begins at the next revision', async () => {
   const { store, writer } = await importing();
   await writer.finish(20, NO_CHANGES);
   expect(store.get('b')).toEqual(record('b', 8, 5n));
-  expect(store.historical(19, { type: 'get', keys: [] })).toMatchObject({ failure: { code: 'COMPACTED' } });
-  expect(store.response(put('a', 'next'))).toMatchObject({ revision: 21 });
+  expect(store.historical(20, { type: 'get', keys: [] })).toMatchObject({ failure: { code: 'COMPACTED' } });
+  expect(store.response(put('a', 'next'))).toMatchObject({ revision: 22 });
   expect(store.get('a')).toMatchObject({ createRevision: 3, version: 3 });
 });
+
+test.each(['finished', 'given up'])(
+  'after an import was %s, the revision of the store can be read and watched',
+  async (end) => {
+    const { store, writer } = await importing();
+    if (end === 'finished') await writer.finish(20, NO_CHANGES);
+    else store.run({ type: 'importAbort' });
+    const { revision } = store.machine;
+    store.run(put('a', 'next'));
+    expect(store.historical(revision, { type: 'get', keys: [bytes('a')] })).toMatchObject({
+      result: { records: [end === 'finished' ? record('a', 7) : null] },
+    });
+    expect(checkImport(revision, store.machine)).toBeNull();
+    await expect(importing(store, 2n)).rejects.toThrow('has had writes');
+  },
+);
 
 test('an import refuses writes and watches, and ends a watch that began before it', async () => {
   const { store, writer } = await importing();
@@ -75,7 +91,7 @@ test('late copies of the operations change nothing, before or after the end', as
   store.run(...sent.slice(0, 2));
   await writer.finish(20, NO_CHANGES);
   const digest = store.machine.digest();
-  expect(store.run(...sent).at(-1)).toEqual({ type: 'importFinish', revision: 20 });
+  expect(store.run(...sent).at(-1)).toEqual({ type: 'importFinish', revision: 21 });
   expect(store.machine.digest()).toBe(digest);
 });
 
@@ -99,7 +115,7 @@ test('a second import replaces the first, and giving up leaves an empty store', 
   await expect(writer.finish(20, NO_CHANGES)).rejects.toThrow('replaced');
   expect(store.response({ type: 'importAbort' })).toMatchObject({ wasRunning: true });
   expect(store.machine).toMatchObject({ keyCount: 0, leaseCount: 0 });
-  expect(store.response(put('a', '1'))).toMatchObject({ revision: 2 });
+  expect(store.response(put('a', '1'))).toMatchObject({ revision: 3 });
 });
 
 test.each<[Operation, string]>([
