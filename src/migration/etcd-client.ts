@@ -75,7 +75,9 @@ export class EtcdClient implements Disposable {
       this.#token ??= this.#logIn(connection);
       yield* connection.exchange(method, request, await this.#token);
     } catch (cause) {
-      if (cause instanceof EtcdError && !isPassing(cause)) throw cause;
+      // `auth enable` has run since the login, which then gave no token.
+      const needsLogin = this.#address.login !== null && isEtcdError(cause, 'userEmpty');
+      if (cause instanceof EtcdError && !isPassing(cause) && !needsLogin) throw cause;
       if (connection === this.#connection) {
         this[Symbol.dispose]();
         this.#failedConnections += 1;

@@ -76,7 +76,10 @@ export class EtcdReader {
     return response;
   }
 
-  /** Yields all records without their values, in pages. With `NEWEST`, each page may have another revision. */
+  /**
+   * Yields all records without their values, in pages. etcd 3.7 also leaves out their leases. With `NEWEST`, each page
+   * may have another revision.
+   */
   async *list(revision: Revision): AsyncGenerator<readonly KvRecord[]> {
     for (let key: Bytes | null = ZERO; key !== null; ) {
       const page = await this.#range({
@@ -106,6 +109,19 @@ export class EtcdReader {
       const fitting = Math.ceil((Math.max(1, kvs.length) * VALUE_PAGE.bytes) / bytes);
       this.#valuePageCount = Math.min(2 * limit, fitting, VALUE_PAGE.maxCount);
     }
+  }
+
+  /** Throws unless all keys can be watched. `readChanges` opens no watch until there is a change. */
+  async checkWatch(): Promise<void> {
+    await this.client.retry(async () => {
+      for await (const response of this.client.stream(WATCH, {
+        create_request: { key: ZERO, range_end: ZERO },
+      })) {
+        if (!response.canceled) return;
+        throw new EtcdError(GRPC.UNAVAILABLE, `the watch ended: ${response.cancel_reason}`);
+      }
+      throw new EtcdError(GRPC.UNAVAILABLE, 'the watch ended');
+    });
   }
 
   /**

@@ -2,8 +2,10 @@
 import { toKeyGrant } from '../etcd/calls/auth.ts';
 import type { Permission } from '../etcd/schema/auth.ts';
 import type { AccessState } from '../kv/access/access-state.ts';
+import { MAX_ACCESS_BYTES } from '../kv/access/access-table.ts';
 import { isAccessName, isPasswordHash } from '../kv/access/change-codec.ts';
 import type { AccessChange } from '../kv/access/changes.ts';
+import { pagesOfRules } from '../kv/access/difference.ts';
 import { applyChanges } from '../kv/access/rules-draft.ts';
 import { type AccessRules, type KeyGrant, ROOT, targetOf } from '../kv/access/rules.ts';
 import { QuorateError } from '../wire/errors.ts';
@@ -38,17 +40,22 @@ export function mergeRules({ rules, revision }: AccessState, etcd: EtcdRules): M
   const changes = [...roleChanges(rules, etcd, notices), ...userChanges(rules, etcd, notices)];
   if (etcd.isEnabled) changes.push({ type: 'setEnabled', isOn: true });
   const result = applyChanges(rules, changes);
-  if ('reason' in result) {
-    const message = `the users of etcd cannot be imported: ${result.reason} ${result.subject}`.trim();
-    const hint = `change that in etcd or in this cluster; ${SKIP_USERS_HINT}`;
-    throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
-  }
+  if ('reason' in result) throw rulesError(`${result.reason} ${result.subject}`.trim());
+  if (changes.length > 0 && JSON.stringify([...pagesOfRules(result)].flat()).length > MAX_ACCESS_BYTES)
+    throw rulesError(`the rules would have more than ${MAX_ACCESS_BYTES} bytes`);
   if (changes.length > 0) {
     const count = (type: AccessChange['type']): number => changes.filter((each) => each.type === type).length;
     const login = etcd.isEnabled ? '; clients must log in, as in etcd' : '';
     notices.push(`imported users: ${count('addUser')}, roles: ${count('addRole')}${login}`);
   }
   return { ifRevision: revision, changes, notices };
+}
+
+export function rulesError(why: string): QuorateError {
+  const hint = `change that in etcd or in this cluster; ${SKIP_USERS_HINT}`;
+  return new QuorateError('IMPORT_REJECTED', `the users of etcd cannot be imported: ${why}`, {
+    details: { hint },
+  });
 }
 
 function* roleChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): Generator<AccessChange> {

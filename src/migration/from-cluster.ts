@@ -1,9 +1,11 @@
 /**
  * Imports a running etcd.
  *
- *   copy ─► follow ─► the writers have stopped ─► compare ─► no write meanwhile ─► finish ─► look for late writes
- *             ▲                                                │
- *             └────────────────────────────────────────────────┘ a write
+ *   copy ─► rehearse ─► follow ─► the writers have stopped ─► compare ─► no write ─► finish ─► look for late writes
+ *                         ▲                                                │
+ *                         └────────────────────────────────────────────────┘ a write
+ *
+ * The rehearsal runs the steps of the end while the writers still work, so that a failure costs no downtime.
  *
  * The copy reads each page at the newest revision, so that no compaction can disturb it. The changes since its beginning
  * then make it consistent. If those were compacted, the keys are listed again, and only the differences are copied.
@@ -15,7 +17,7 @@ import { QuorateError } from '../wire/errors.ts';
 import { type EtcdClient, isEtcdError } from './etcd-client.ts';
 import { EtcdReader, type KeyChange, mapConcurrently, NEWEST } from './etcd-reader.ts';
 import { type EtcdRules, NO_ETCD_RULES } from './etcd-rules.ts';
-import { beginImport, finishImport, type ImportJob, toTtlMs } from './import-job.ts';
+import { beginImport, finishImport, type ImportJob, rehearseFinish, toTtlMs } from './import-job.ts';
 import { failOnLateWrites } from './late-writes.ts';
 import { type MigrationResult, showKey } from './reporter.ts';
 import { RunningRules } from './running-rules.ts';
@@ -23,12 +25,14 @@ import { RunningRules } from './running-rules.ts';
 /** The import finishes when `isAllowed` holds and etcd has had no write for `quietMs`. */
 export interface Cutover {
   readonly quietMs: number;
-  /** Called once, when the copy has caught up. */
+  /** Called once, when the copy has caught up and the end was rehearsed. */
   onCaughtUp(): void;
   isAllowed(): boolean;
 }
 
 const POLL_MS = 200;
+/** Each question about the rules is an entry in the log of etcd. */
+const RULES_POLL_MS = 3_000;
 /** A failover or a restart of etcd fits into this time. */
 export const PATIENCE_MS = 60_000;
 /** How long etcd is observed after the import has finished. */
@@ -55,12 +59,18 @@ export class ClusterImport {
     const { writer, signal, reporter } = this.#job;
     const { client } = this.#source;
     await this.#source.keyCount();
+    await this.#source.checkWatch();
     client.patienceMs = PATIENCE_MS;
     const rules = await this.#readRules();
     // If the import could never be allowed to finish, this throws before it begins.
     cutover.isAllowed();
     await beginImport(this.#job, rules);
     await this.#copy();
+    // A compaction does not repeat the comparison here, because it may recur for as long as the writers work.
+    do await this.#catchUp();
+    while ((await this.#compare()) === 'repaired');
+    await rehearseFinish(this.#job, this.#revision, rules);
+    await this.#rehearseChangedRules();
     await this.#catchUp();
     cutover.onCaughtUp();
     const result = await this.#follow(cutover);
@@ -76,8 +86,14 @@ export class ClusterImport {
     return this.#job.skipsUsers ? NO_ETCD_RULES : await this.#rules.read();
   }
 
+  async #rehearseChangedRules(): Promise<void> {
+    if (this.#job.skipsUsers || !(await this.#rules.showsChange())) return;
+    await rehearseFinish(this.#job, this.#revision, await this.#rules.read());
+  }
+
   async #follow(cutover: Cutover): Promise<MigrationResult> {
     const { writer, reporter, signal } = this.#job;
+    let rulesCheckedAtMs = performance.now();
     for (;;) {
       const askedAtMs = performance.now();
       await this.#catchUp();
@@ -85,6 +101,12 @@ export class ClusterImport {
       if (cutover.isAllowed() && askedAtMs - atMs >= cutover.quietMs) {
         const result = await this.#tryToFinish();
         if (result !== null) return result;
+      }
+      if (askedAtMs - rulesCheckedAtMs >= RULES_POLL_MS) {
+        // A failed comparison has copied records that may be newer than the revision.
+        await this.#catchUp();
+        await this.#rehearseChangedRules();
+        rulesCheckedAtMs = performance.now();
       }
       const seconds = Math.floor((performance.now() - atMs) / 1_000);
       const last = key === null ? '' : `; last write ${seconds} s ago: ${showKey(key)}`;
@@ -97,9 +119,9 @@ export class ClusterImport {
   /** Returns null if the import has to go on. */
   async #tryToFinish(): Promise<MigrationResult | null> {
     const before = this.#lastWrite;
-    if (!(await this.#compare())) return null;
-    const rules = await this.#readRules();
+    if ((await this.#compare()) !== 'equal') return null;
     await this.#copyLeases();
+    const rules = await this.#readRules();
     await this.#catchUp();
     return this.#lastWrite === before ? await finishImport(this.#job, this.#revision, rules) : null;
   }
@@ -127,9 +149,10 @@ export class ClusterImport {
     this.#revision = revision;
   }
 
+  /** A listed record may lack its lease. Only a put changes the lease of a key, so its revision tells enough. */
   #has({ key, modRevision, lease }: KvRecord): boolean {
     const sent = this.#job.writer.records.get(keyToLatin1(key));
-    return sent?.modRevision === modRevision && sent.lease === lease;
+    return sent?.modRevision === modRevision && (lease === NO_LEASE || sent.lease === lease);
   }
 
   /** Also reads the known leases again, because a program may have granted an id anew, with another time to live. */
@@ -191,8 +214,8 @@ export class ClusterImport {
     if (written !== null) this.#lastWrite = { atMs: performance.now(), key: written };
   }
 
-  /** Lists etcd's keys anew, and returns whether the import has exactly these, each at the same revision. */
-  async #compare(): Promise<boolean> {
+  /** Lists etcd's keys anew, and copies again unless the import has exactly these, each at the same revision. */
+  async #compare(): Promise<'equal' | 'repaired' | 'compacted'> {
     const { writer, reporter } = this.#job;
     let [count, equal] = [0, 0];
     try {
@@ -202,10 +225,13 @@ export class ClusterImport {
         reporter.progress(`comparing: ${count} of ${writer.records.size} keys`);
       }
     } catch (error) {
-      if (isEtcdError(error, 'compacted')) return false;
+      if (isEtcdError(error, 'compacted')) return 'compacted';
       throw error;
     }
-    if (equal === count && equal === writer.records.size) return true;
+    if (equal === count && equal === writer.records.size) {
+      this.#failedComparisons = 0;
+      return 'equal';
+    }
     const message = `at revision ${this.#revision} etcd has ${count} keys and the import ${writer.records.size}; ${equal} are equal`;
     this.#failedComparisons += 1;
     if (this.#failedComparisons === MAX_COMPARISONS) {
@@ -214,6 +240,6 @@ export class ClusterImport {
     }
     reporter.notice(`${message}; copying the differences`);
     await this.#copy();
-    return false;
+    return 'repaired';
   }
 }

@@ -2,7 +2,8 @@
 import type { AccessState } from '../kv/access/access-state.ts';
 import { MAX_TTL_MS } from '../ops/expiry.ts';
 import type { Revision } from '../ops/records.ts';
-import { type EtcdRules, mergeRules } from './etcd-rules.ts';
+import { QuorateError } from '../wire/errors.ts';
+import { type EtcdRules, mergeRules, rulesError } from './etcd-rules.ts';
 import type { ImportWriter } from './import-writer.ts';
 import type { MigrationResult, Reporter } from './reporter.ts';
 
@@ -26,6 +27,20 @@ export async function beginImport(job: ImportJob, rules: EtcdRules): Promise<voi
   await job.writer.begin();
 }
 
+/** Throws if `finishImport` would fail now. */
+export async function rehearseFinish(job: ImportJob, revision: Revision, rules: EtcdRules): Promise<void> {
+  await job.writer.flush();
+  await job.writer
+    .rehearseFinish(revision, mergeRules(await job.readAccess(), rules))
+    .catch(throwFinishError);
+}
+
+/** The rules are the only part of the last operation that can be too large. */
+function throwFinishError(error: unknown): never {
+  if (!QuorateError.is(error) || !error.code.endsWith('_TOO_LARGE')) throw error;
+  throw rulesError(`they are sent as one value, and ${error.message}`);
+}
+
 export async function finishImport(
   job: ImportJob,
   revision: Revision,
@@ -33,7 +48,8 @@ export async function finishImport(
 ): Promise<MigrationResult> {
   const { writer, reporter } = job;
   const merged = mergeRules(await job.readAccess(), rules);
-  await writer.finish(revision, merged);
+  await writer.flush();
+  await writer.finish(revision, merged).catch(throwFinishError);
   for (const line of merged.notices) reporter.notice(line);
   return { revision, keyCount: writer.records.size, leaseCount: writer.leases.size };
 }

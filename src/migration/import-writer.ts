@@ -3,7 +3,7 @@
  * record that it has sent, which takes about 200 bytes plus the key, and no values.
  */
 import { encodeChanges } from '../kv/access/change-codec.ts';
-import type { AccessChange } from '../kv/access/changes.ts';
+import type { AccessChange, ChangeRejection } from '../kv/access/changes.ts';
 import type { Hash128 } from '../kv/digest/murmur128.ts';
 import { SetDigest } from '../kv/digest/set-digest.ts';
 import { RecordHasher } from '../kv/digest/state-hash.ts';
@@ -29,6 +29,7 @@ export interface SentRecord extends Hash128, Pick<KvRecord, 'modRevision' | 'lea
 const MAX_BATCH_BYTES = 256 * 1024;
 /** At least what an item of a batch takes beside its key and value. It also keeps the lists short. */
 const ITEM_BYTES = 64;
+const STALE_RULES: ChangeRejection['reason'] = 'the rules have changed meanwhile';
 
 export class ImportWriter {
   readonly #id: bigint;
@@ -133,6 +134,18 @@ export class ImportWriter {
       });
     } catch (error) {
       throw withLargestRecord(error, records);
+    }
+  }
+
+  /**
+   * Throws what `finish` would throw, and leaves the import running. The cluster checks the revision of the rules after
+   * the sizes, the rights and the records, so this sends one that the rules never have.
+   */
+  async rehearseFinish(revision: Revision, { changes }: AccessUpdate): Promise<void> {
+    try {
+      await this.finish(revision, { ifRevision: Number.MAX_SAFE_INTEGER, changes });
+    } catch (error) {
+      if (!QuorateError.is(error) || error.details.reason !== STALE_RULES) throw error;
     }
   }
 

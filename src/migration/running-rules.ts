@@ -19,28 +19,48 @@ const ROLES = ['Auth/RoleList', EmptyMessage, RolesResponse] as const;
 const STATUS = ['Auth/AuthStatus', EmptyMessage, AuthStatusResponse] as const;
 const SNAPSHOT = ['Maintenance/Snapshot', EmptyMessage, SnapshotResponse] as const;
 
+/** What tells whether the rules have changed. */
+interface RulesVersion {
+  readonly text: string;
+  /** False for etcd 3.4, which has no revision of its rules. Then `text` has only the names of users and roles. */
+  readonly isComplete: boolean;
+}
+
+const NO_RULES_VERSION: RulesVersion = { text: '', isComplete: true };
+
 export class RunningRules {
   readonly #client: EtcdClient;
   readonly #reporter: Reporter;
-  #known = { version: '', rules: NO_ETCD_RULES };
+  #known = { version: NO_RULES_VERSION, rules: NO_ETCD_RULES };
 
   constructor(client: EtcdClient, reporter: Reporter) {
     this.#client = client;
     this.#reporter = reporter;
   }
 
-  /** Fetches a snapshot only if etcd has users or roles, and they have changed since the last call. */
+  /** Returns the present rules. Fetches a snapshot unless etcd has no rules, or shows that they have not changed. */
   async read(): Promise<EtcdRules> {
-    const { users } = await this.#client.call(USERS, {});
-    const { roles } = await this.#client.call(ROLES, {});
-    if (users.length + roles.length === 0) return NO_ETCD_RULES;
-    const version = JSON.stringify([users, roles, await this.#status()]);
-    if (version !== this.#known.version)
+    const version = await this.#version();
+    if (version === NO_RULES_VERSION) this.#known = { version, rules: NO_ETCD_RULES };
+    else if (!version.isComplete || version.text !== this.#known.version.text)
       this.#known = { version, rules: await this.#client.retry(() => this.#readFromSnapshot()) };
     return this.#known.rules;
   }
 
-  /** etcd 3.4 lacks this method, so there only a change of the names is noticed. */
+  /** Whether a change since the last `read` can be seen without a snapshot. */
+  async showsChange(): Promise<boolean> {
+    return (await this.#version()).text !== this.#known.version.text;
+  }
+
+  async #version(): Promise<RulesVersion> {
+    const { users } = await this.#client.call(USERS, {});
+    const { roles } = await this.#client.call(ROLES, {});
+    if (users.length + roles.length === 0) return NO_RULES_VERSION;
+    const status = await this.#status();
+    return { text: JSON.stringify([users, roles, status]), isComplete: status !== null };
+  }
+
+  /** Returns null for etcd 3.4, which lacks this method. */
   async #status(): Promise<unknown> {
     try {
       const { enabled, authRevision } = await this.#client.call(STATUS, {});
