@@ -3,6 +3,7 @@ import { QuorateError } from '../wire/errors.ts';
 import { DEFAULT_ENDPOINTS, loginOfUrl, parseEndpoints, withoutLogin } from '../wire/names/endpoints.ts';
 import { checkOptionNames } from './arguments/checked-options.ts';
 import type { ConnectOptions } from './arguments/options.ts';
+import { trimFileValue } from '../wire/bytes/text-file.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -44,5 +45,6 @@ function loginOf(env: Environment): ConnectOptions {
 }
 
 function variable(env: Environment, name: string): string | undefined {
-  return env[name] === '' ? undefined : env[name];
+  const value = trimFileValue(env[name] ?? '');
+  return value === '' ? undefined : value;
 }

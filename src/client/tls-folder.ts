@@ -5,6 +5,7 @@ import { TLS_FILES } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { isError, messageOf } from '../wire/thrown.ts';
 import type { TlsOptions } from './arguments/options.ts';
+import { decodePemFile } from '../wire/bytes/text-file.ts';
 
 /**
  * Reads the CA, the client certificate and its key from a folder; throws INVALID_ARGUMENT if it cannot. The client
@@ -24,7 +25,7 @@ export function readTlsFolder(folder: string): TlsOptions {
 
 function readOptionalFile(folder: string, name: string): string | undefined {
   try {
-    return readFileSync(path.join(folder, name), 'utf8');
+    return decodePemFile(readFileSync(path.join(folder, name)));
   } catch (cause) {
     if (isError(cause) && 'code' in cause && cause.code === 'ENOENT') return undefined;
     const why = messageOf(cause);

@@ -13,7 +13,6 @@
  */
 import { createHash } from 'node:crypto';
 import { fstatSync, readSync } from 'node:fs';
-import { BOLT_MAGIC } from '../wire/snapshots/etcd-file.ts';
 import { QuorateError } from '../wire/errors.ts';
 
 const HEADER_BYTES = 16;
@@ -29,6 +28,7 @@ const META = {
   checksum: 72,
   end: 80,
 };
+const MAGIC = 0xed_0c_da_ed;
 const VERSION = 2;
 const [BRANCH, LEAF] = [1, 2];
 const SHA256_BYTES = 32;
@@ -66,10 +66,7 @@ export class BoltFile {
       .filter(isMeta)
       .toSorted((a, b) => Number(b.readBigUInt64LE(META.transaction) - a.readBigUInt64LE(META.transaction)));
     if (newest !== undefined) return newest;
-    const hint = 'etcdctl snapshot save writes one; a backup of Quorate is for quorate snapshot restore';
-    throw new QuorateError('FORMAT_UNSUPPORTED', `${this.#name} is not a snapshot of etcd`, {
-      details: { hint },
-    });
+    throw this.notOfEtcd('it does not begin like one');
   }
 
   #checkSha256(bytes: number): void {
@@ -147,6 +144,14 @@ export class BoltFile {
     return buffer.subarray(0, readSync(this.#fd, buffer, 0, length, position));
   }
 
+  notOfEtcd(why: string): QuorateError {
+    const hint =
+      'etcdctl snapshot save writes one; for other stores, see "Files of other stores" in docs/guide/cli.md';
+    return new QuorateError('FORMAT_UNSUPPORTED', `${this.#name} is not a snapshot of etcd: ${why}`, {
+      details: { hint },
+    });
+  }
+
   damaged(why: string): QuorateError {
     const hint = 'take a new snapshot with etcdctl snapshot save';
     return new QuorateError('CORRUPT', `${this.#name} is damaged: ${why}`, { details: { hint } });
@@ -154,7 +159,7 @@ export class BoltFile {
 }
 
 function isMeta(page: Buffer): boolean {
-  if (page.length < META.end || page.readUInt32LE(META.magic) !== BOLT_MAGIC) return false;
+  if (page.length < META.end || page.readUInt32LE(META.magic) !== MAGIC) return false;
   let hash = 0xcb_f2_9c_e4_84_22_23_25n;
   for (const byte of page.subarray(META.magic, META.checksum))
     hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x1_00_00_00_01_b3n);

@@ -30,7 +30,8 @@ export class EtcdSnapshot {
   constructor(file: BoltFile) {
     this.#file = file;
     const [anyEntry] = file.entriesBackwards('meta');
-    if (anyEntry === undefined) throw file.damaged('it is a file of bbolt without the data of etcd');
+    if (anyEntry === undefined)
+      throw file.notOfEtcd('it is a database of another program, such as Consul or Vault');
   }
 
   /** Compaction may have removed the last change, if that was a deletion. */

@@ -1,10 +1,11 @@
 /**
- * `quorate import etcd` and `quorate export etcd`, with a real etcd 3.5 on the other side.
+ * `quorate import etcd` and `quorate export etcd`, with a real etcd 3.5 on the other side. A proxy gives the answers in
+ * which 3.7 differs.
  * @module-tag etcd
  * @module-tag long
  */
 import { execFile } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
@@ -15,6 +16,7 @@ import { waitFor } from '../support/harness/wait-for.mjs';
 import { type Ended, quorate, Running } from '../process/cli/cli-process.ts';
 import { type Cluster, startCluster } from '../support/cluster.ts';
 import { EtcdProcess } from './support/etcd-process.ts';
+import { type Alterations, EtcdProxy, withLists } from './support/etcd-proxy.ts';
 import { etcdctl } from './support/etcdctl.ts';
 
 type Ctl = (words: string) => Promise<string>;
@@ -34,18 +36,28 @@ async function run(cluster: Cluster, words: string): Promise<Ended> {
   return await quorate(argsOf(cluster, words));
 }
 
-async function post({ client }: EtcdProcess, where: string, body: object): Promise<void> {
+async function post({ client }: EtcdProcess, where: string, body: object, token = ''): Promise<string> {
   const response = await fetch(`http://${client}/v3/${where}`, {
     method: 'POST',
+    headers: token === '' ? {} : { authorization: token },
     body: JSON.stringify(body),
   });
-  expect(response.status, await response.text()).toBe(200);
+  const text = await response.text();
+  expect(response.status, text).toBe(200);
+  return text;
 }
 
 /** Returns the revision and all records, as text: JSON.parse would round the ids of leases. */
 async function contentOf(ctl: Ctl): Promise<string> {
   const all = await ctl('get  --from-key -w fields');
   return all.replaceAll(/^"(?:ClusterID|MemberID|RaftTerm)".*\n/gmu, '');
+}
+
+/** Returns what `contentOf` shows after an import of this etcd: the same records at the next revision. */
+async function importedContentOf(ctl: Ctl): Promise<string> {
+  return (await contentOf(ctl)).replace(/(?<=^"Revision" : )\d+/mu, (revision) =>
+    String(Number(revision) + 1),
+  );
 }
 
 /** Writes keys with several versions, a lease with a key and one without, and ends with a deletion. */
@@ -113,11 +125,14 @@ test('an import follows a running etcd through a compaction and the loss of the 
     out: expect.stringContaining('602 keys and 2 leases at revision 18'),
   });
   for (const { client } of cluster.nodes)
-    expect(await contentOf(ctlOf(client))).toBe(await contentOf(source));
+    expect(await contentOf(ctlOf(client))).toBe(await importedContentOf(source));
   const target = ctlOf(leader.client);
   expect(await target(`lease keep-alive --once ${LEASE.toString(16)}`)).toContain('TTL(600)');
-  await expect(target('get a --rev=17')).rejects.toThrow('compacted');
-  expect(await target('put a 4 -w fields')).toContain('"Revision" : 19');
+  await expect(target('get a --rev=18')).rejects.toThrow('compacted');
+  expect(await target('put a 4 -w fields')).toContain('"Revision" : 20');
+  expect(await target('get new --rev=19')).toBe('new\n2\n');
+  await using watch = new Running(argsOf(cluster, 'watch a --from 19 -o json'));
+  await watch.prints(/"value":"4"/u);
   expect(await run(cluster, `import etcd --from ${etcd.client} --when-quiet 1s`)).toMatchObject({
     code: 4,
     err: expect.stringMatching(/IMPORT_REJECTED.*has had writes/u),
@@ -144,11 +159,11 @@ test('an interrupted import refuses clients after a restart, and can be given up
   for (const words of ['put a 3', `snapshot save ${path.join(cluster.backend.folder, 'half.snap')}`])
     expect((await run(cluster, words)).err).toContain('IMPORTING');
   expect((await run(cluster, 'import abort')).out).toContain('given up');
-  expect(await contentOf(ctlOf(node.client))).toBe('"Revision" : 1\n"More" : false\n"Count" : 0\n');
+  expect(await contentOf(ctlOf(node.client))).toBe('"Revision" : 2\n"More" : false\n"Count" : 0\n');
 
   expect(await run(cluster, `${from} --from-user root:pw --when-quiet 1s`)).toMatchObject({ code: 0 });
   const as = (user: string): Ctl => ctlOf(node.client, `--user=${user}:pw`);
-  expect(await contentOf(as('root'))).toBe(await contentOf(ctlOf(etcd.client, '--user=root:pw')));
+  expect(await contentOf(as('root'))).toBe(await importedContentOf(ctlOf(etcd.client, '--user=root:pw')));
   await expect(ctlOf(node.client)('get a')).rejects.toThrow('user name is empty');
   await expect(as('app')('get a')).rejects.toThrow('permission denied');
   expect(await as('app')(`lease keep-alive --once ${LEASE.toString(16)}`)).toContain('TTL(600)');
@@ -170,7 +185,103 @@ test('a snapshot keeps the revision of a deletion that was compacted, and a dama
   }
   expect((await quorate(['snapshot', 'verify', file])).err).toContain('quorate import etcd --from-snapshot');
   expect(await run(cluster, `import etcd --from-snapshot ${file}`)).toMatchObject({ code: 0 });
-  expect(await contentOf(ctlOf(cluster.nodes[0]?.client))).toBe(await contentOf(source));
+  expect(await contentOf(ctlOf(cluster.nodes[0]?.client))).toBe(await importedContentOf(source));
+});
+
+test('the other files of a real etcd are refused with the way to import its data', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const data = path.join(cluster.backend.folder, 'etcd');
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess(), {
+    'data-dir': data,
+    'snapshot-count': '5',
+  });
+  const source = await fill(etcd);
+  const names = await readdir(data, { recursive: true });
+  for (const [end, kind] of [
+    ['.wal', 'a write-ahead log'],
+    ['.snap', 'a .snap file'],
+    ['member', 'a data directory'],
+  ] as const) {
+    const file = path.join(data, names.find((name) => name.endsWith(end)) ?? 'missing');
+    const { err } = await run(cluster, `import etcd --from-snapshot ${file}`);
+    expect(err).toMatch(new RegExp(`${kind} of etcd[^]*member/snap/db`, 'u'));
+  }
+  for (const format of ['simple', 'json', 'fields', 'protobuf']) {
+    const input = await source(`get a --prefix -w ${format}`);
+    expect((await quorate(argsOf(cluster, 'import -'), { input })).err).toContain('quorate import etcd');
+  }
+});
+
+test('keys keep their leases if lists leave them out, as those of etcd 3.7 do', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1 });
+  using proxy = await EtcdProxy.start(
+    etcd.client,
+    withLists((kv) => ({ ...kv, lease: 0n })),
+  );
+  const source = await fill(etcd);
+  expect(await run(cluster, `import etcd --from ${proxy.client} --when-quiet 100ms`)).toMatchObject({
+    code: 0,
+  });
+  expect(await contentOf(ctlOf(cluster.nodes[0]?.client))).toBe(await importedContentOf(source));
+});
+
+test.each<[string, Alterations, string[], string]>([
+  ['lists that differ from the keys', withLists((kv) => ({ ...kv, mod_revision: 1 })), [], 'hashkv'],
+  ['a source without watches', { 'Watch/Watch': 'unimplemented' }, [], 'unknown method'],
+  ['rules that do not fit into a request', {}, ['--max-value-bytes', '1024'], '--skip-users'],
+])('an import fails for %s before the writers have to stop', async (_, alterations, args, advice) => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1, args });
+  using proxy = await EtcdProxy.start(etcd.client, alterations);
+  await post(etcd, 'kv/put', { key: btoa('a') });
+  for (let count = 0; count < 40; count += 1) await post(etcd, 'auth/role/add', { name: `role${count}` });
+  const { err } = await run(cluster, `import etcd --from ${proxy.client} --when-quiet 100ms`);
+  expect(err).not.toContain('Stop the writers');
+  expect(err).toContain(advice);
+});
+
+test('a role that cannot be imported ends the import when it is added, without Enter', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1 });
+  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client}`));
+  await command.logs(/Stop the writers/u);
+  await post(etcd, 'auth/role/add', { name: 'r'.repeat(1_000) });
+  await command.logs(/too long/u);
+  expect(await command.ended).toMatchObject({ code: 4 });
+});
+
+test.each([
+  ['the installed etcd, which is 3.4 on Debian 12', () => Promise.resolve('etcd')],
+  ['etcd 3.5', etcdToCompareAccess],
+])('a password and a right that change during the import carry over from %s', async (_, program) => {
+  await using etcd = await EtcdProcess.start(await program(), { 'bcrypt-cost': '4' });
+  await using cluster = await startCluster({ nodes: 1 });
+  const source = ctlOf(etcd.client);
+  await enableAuth(source);
+  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client} --from-user root:pw`));
+  await command.logs(/Stop the writers/u);
+  const { token } = JSON.parse(await post(etcd, 'auth/authenticate', { name: 'root', password: 'pw' }));
+  await post(etcd, 'auth/user/changepw', { name: 'app', password: 'new' }, token);
+  await source('--user=root:pw role grant-permission app read app/ --prefix');
+  command.end('\n');
+  expect(await command.ended).toMatchObject({ code: 0 });
+  const as = (login: string): Ctl =>
+    ctlOf(cluster.nodes[0]?.client, '--command-timeout=30s', `--user=${login}`);
+  await expect(as('app:pw')('get app/a')).rejects.toThrow('authentication failed');
+  expect(await as('app:new')('get app/a')).toBe('');
+  await expect(as('app:new')('put app/a 1')).rejects.toThrow('permission denied');
+});
+
+test('an import that has a password goes on through auth enable, and carries it over', async () => {
+  await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
+  await using cluster = await startCluster({ nodes: 1 });
+  await using command = new Running(argsOf(cluster, `import etcd --from ${etcd.client} --from-user root:pw`));
+  await command.logs(/Stop the writers/u);
+  await enableAuth(ctlOf(etcd.client));
+  command.end('\n');
+  expect(await command.ended).toMatchObject({ code: 0 });
+  await expect(ctlOf(cluster.nodes[0]?.client)('get a')).rejects.toThrow('user name is empty');
 });
 
 test('a lease that is granted anew during the import gets its new time to live', async () => {

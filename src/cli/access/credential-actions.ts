@@ -10,11 +10,13 @@ import { normalizeSerial, tokenIdOf } from '../../kv/access/credentials.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { derivePasswordKey } from '../../server/access/authentication/passwords.ts';
-import { type Io, readAll } from '../terminal/io.ts';
+import type { Io } from '../terminal/io.ts';
 import { type AccessContext, fetchAccess, updateAccess } from './access-client.ts';
 import { withInputFile } from '../terminal/files.ts';
 import { ask, confirm } from '../terminal/prompt.ts';
 import { printChanges, requireName } from './rule-actions.ts';
+import { readSecretLine } from '../terminal/text-input.ts';
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 
 export interface PasswordFlags {
   readonly remove?: boolean;
@@ -41,11 +43,7 @@ export async function setPassword(
 
 async function readPassword(io: Io): Promise<string> {
   const isTyped = io.stdin.isTTY === true;
-  const password = isTyped
-    ? await ask(io, 'new password: ', { isSecret: true })
-    : Buffer.from(await readAll(io.stdin))
-        .toString()
-        .replace(/\r?\n$/u, '');
+  const password = isTyped ? await ask(io, 'new password: ', { isSecret: true }) : await readSecretLine(io);
   if (password === '')
     throw new QuorateError('INVALID_ARGUMENT', 'the password is empty; --remove removes a password');
   if (isTyped && password !== (await ask(io, 'again: ', { isSecret: true })))
@@ -158,7 +156,7 @@ async function certificateOf(argument: string): Promise<NamedCertificate> {
 
 async function readCertificate(file: string): Promise<NamedCertificate> {
   const { serialNumber, subject, issuer, validFrom, ca } = await readFile(file)
-    .then((pem) => new X509Certificate(pem))
+    .then((bytes) => new X509Certificate(decodeTextFile(bytes) ?? bytes))
     .catch((cause: unknown) => {
       throw new QuorateError('INVALID_ARGUMENT', `${file} cannot be read as a certificate`, { cause });
     });

@@ -1,5 +1,4 @@
 /** The commands of `quorate access` that concern the rules as a whole. */
-import { readFile } from 'node:fs/promises';
 import { describeDenial } from '../../server/access/authorization/rejections.ts';
 import {
   parseAccessName,
@@ -17,12 +16,13 @@ import { rightsOfGrant } from '../../kv/access/rights.ts';
 import { applyChanges } from '../../kv/access/rules-draft.ts';
 import { NO_RULES } from '../../kv/access/rules.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { decodeTextFile } from '../../server/config/decode-text-file.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import { type Io, readAll } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { type AccessContext, fetchAccess, sendChanges, updateAccess } from './access-client.ts';
 import { confirm } from '../terminal/prompt.ts';
+import { inputName } from '../terminal/files.ts';
+import { parseText, readTextBytes } from '../terminal/text-input.ts';
 
 export interface ApplyFlags {
   readonly dryRun?: boolean;
@@ -125,15 +125,13 @@ async function printLines(out: Output, lines: readonly string[]): Promise<void> 
 
 /** Reads a file of rules; `-` is standard input. Rejects with INVALID_ARGUMENT or CONFIG_INVALID. */
 export async function readRulesFile(file: string, { stdin, stderr }: Io): Promise<RulesFile> {
-  const bytes = await (file === '-' ? readAll(stdin) : readFile(file)).catch((cause: unknown) => {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `the rules cannot be read: ${reason}`, { cause });
+  const bytes = await (file === '-' ? readAll(stdin) : readTextBytes(file, 'the rules'));
+  const rules = parseText(bytes, { name: inputName(file) }, (text) => {
+    // An empty file would delete every user. It is more likely the result of a command that has failed.
+    if (text.trim() === '')
+      throw new QuorateError('INVALID_ARGUMENT', `${file} is empty; rules without users are "user root"`);
+    return parseRulesFile(text, file);
   });
-  const text = decodeTextFile(Buffer.from(bytes));
-  // An empty file would delete every user. It is more likely the result of a command that has failed.
-  if (text.trim() === '')
-    throw new QuorateError('INVALID_ARGUMENT', `${file} is empty; rules without users are "user root"`);
-  const rules = parseRulesFile(text, file);
   for (const [role, grants] of rules.roles)
     for (const grant of grants.values()) {
       const isFolder =

@@ -1,10 +1,11 @@
 /** Reads and writes the files of `quorate certs`. */
 import { chmod, readFile, rename, writeFile } from 'node:fs/promises';
 import { QuorateError } from '../../wire/errors.ts';
+import { decodePemFile } from '../../wire/bytes/text-file.ts';
 
 /** Returns the text of a file; null if the file does not exist. */
 export async function readTextIfExists(file: string): Promise<string | null> {
-  return await readFile(file, 'utf8').catch((cause: NodeJS.ErrnoException) => {
+  return await readFile(file).then(decodePemFile, (cause: NodeJS.ErrnoException) => {
     if (cause.code === 'ENOENT') return null;
     return throwWriteError(cause);
   });

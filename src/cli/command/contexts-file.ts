@@ -6,6 +6,7 @@ import { shellQuote } from '../../wire/bytes/printable.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { Io } from '../terminal/io.ts';
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
 
 export const CONNECTION_FIELDS = ['endpoints', 'tls', 'accessToken', 'user'] as const;
 export type NamedContext = Pick<ConnectionSettings, (typeof CONNECTION_FIELDS)[number]>;
@@ -83,7 +84,7 @@ function modeOf(file: string): number | null {
 /** Returns null instead of the parser's error, whose message would quote secrets. */
 function parseContexts(file: string): Contexts | null {
   try {
-    const { current, contexts } = v.parse(fileSchema, JSON.parse(readFileSync(file, 'utf8')));
+    const { current, contexts } = v.parse(fileSchema, JSON.parse(decodeTextFile(readFileSync(file)) ?? ''));
     return { current, contexts };
   } catch {
     return null;

@@ -6,6 +6,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../wire/errors.ts';
+import { trimFileValue } from '../../wire/bytes/text-file.ts';
 
 const variables = new WeakMap<Option, string>();
 const choices = new WeakMap<object, readonly string[]>();
@@ -31,8 +32,9 @@ export function flagWithoutEnv(flags: string, about: string, parse?: (text: stri
 export function applyEnvVariables(command: Command, env: Readonly<Record<string, string | undefined>>): void {
   for (const option of command.options) {
     const variable = variables.get(option);
-    const text = variable === undefined ? undefined : env[variable];
-    if (variable === undefined || text === undefined || text === '') continue;
+    if (variable === undefined) continue;
+    const text = trimFileValue(env[variable] ?? '');
+    if (text === '') continue;
     const name = option.attributeName();
     if (command.getOptionValueSource(name) !== undefined) continue;
     command.setOptionValueWithSource(name, parseEnvValue(option, variable, text), 'env');

@@ -14,6 +14,7 @@ import type { Io } from '../terminal/io.ts';
 import { CONNECTION_FIELDS, findContext, type NamedContext, readContexts } from './contexts-file.ts';
 import { applyEnvVariables } from './flags.ts';
 import { loginOfUrl, withoutLogin } from '../../wire/names/endpoints.ts';
+import { trimFileValue } from '../../wire/bytes/text-file.ts';
 
 type ConnectionFlags = Partial<NamedContext> & { readonly context?: string; readonly data?: string };
 
@@ -33,7 +34,7 @@ export async function resolveConnection(command: Command, io: Io): Promise<void>
   const resolved = {
     endpoints: url === undefined ? undefined : withoutLogin(url),
     tls: given.tls ?? context.tls,
-    accessToken: login.accessToken,
+    accessToken: login.accessToken === undefined ? undefined : trimFileValue(login.accessToken),
     user: login.user === undefined ? undefined : await withPassword(login.user, io),
   };
   // The commands that `doctor` prints repeat the flags whose source is `cli`.

@@ -11,9 +11,10 @@ import {
   readContexts,
 } from '../command/contexts-file.ts';
 import { fileError, replaceFile } from '../terminal/files.ts';
-import { type Io, readAll } from '../terminal/io.ts';
+import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { ask } from '../terminal/prompt.ts';
+import { readSecretLine } from '../terminal/text-input.ts';
 
 export async function setContext(
   io: Io,
@@ -75,9 +76,7 @@ async function readSecret(io: Io, flag: string, given: string): Promise<string> 
   const read = async (): Promise<string> =>
     io.stdin.isTTY === true
       ? await ask(io, `value of ${flag}: `, { isSecret: true })
-      : Buffer.from(await readAll(io.stdin))
-          .toString()
-          .replace(/\r?\n$/u, '');
+      : await readSecretLine(io);
   const secret = given === '-' ? await read() : given;
   if (secret === '') throw new QuorateError('INVALID_ARGUMENT', `${flag} is empty`);
   return secret;

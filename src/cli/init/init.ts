@@ -1,14 +1,13 @@
 /** `runInit`: founds a cluster, waits for its first leader, and prints the result. */
-import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
 import type { NodeStatus } from '../../admin/status.ts';
 import { parseRulesFile } from '../../server/access/authorization/rules-parser.ts';
-import { QuorateError } from '../../wire/errors.ts';
-import { withInputFile } from '../terminal/files.ts';
+import { inputName, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
+import { parseText, readTextBytes } from '../terminal/text-input.ts';
 
 /** How long to wait for a leader after the founding, so that the next command of a script finds one. */
 const LEADER_WAIT_MS = 5_000;
@@ -47,20 +46,12 @@ export async function runInit({
 
 /** Returns the text of a rules file. It is parsed here too, so that an error names the file. */
 async function readRules(file: string, io: Io): Promise<string> {
-  const text = await withInputFile(io, file, null, (input) => readFile(input, 'utf8')).catch(
-    (cause: unknown) => {
-      throw new QuorateError(
-        'INVALID_ARGUMENT',
-        `--access: ${cause instanceof Error ? cause.message : file}`,
-        {
-          cause,
-        },
-      );
-    },
-  );
-  parseRulesFile(text, file);
-  // An empty body would found a cluster without rules.
-  return `${text}\n`;
+  const bytes = await withInputFile(io, file, null, (input) => readTextBytes(input, 'the rules of --access'));
+  return parseText(bytes, { name: inputName(file) }, (text) => {
+    parseRulesFile(text, file);
+    // An empty body would found a cluster without rules.
+    return `${text}\n`;
+  });
 }
 
 /**

@@ -2,7 +2,7 @@
 import type { Db } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
-import { withInputFile } from '../terminal/files.ts';
+import { inputName, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import { type KeyLine, readKeyLines } from './key-lines.ts';
 
@@ -36,7 +36,7 @@ export async function importKeys(
   };
   await withInputFile(io, name, interrupt, async (file) => {
     let total = 0;
-    for await (const _ of readKeyLines(file, check)) {
+    for await (const _ of readKeyLines(file, check, inputName(name))) {
       interrupt?.throwIfAborted();
       total += 1;
     }
@@ -49,7 +49,7 @@ export async function importKeys(
     let imported = 0;
     try {
       const maxBytes = Math.min(MAX_BATCH_BYTES, limits?.maxRequestBytes ?? MAX_BATCH_BYTES) - PUT_BYTES;
-      for await (const batch of toBatches(readKeyLines(file, check), maxBytes))
+      for await (const batch of toBatches(readKeyLines(file, check, inputName(name)), maxBytes))
         imported += await putBatch(db, batch, flags);
     } catch (error) {
       printNotice(`the import stopped after ${imported} of ${total} keys; it is safe to run it again`);

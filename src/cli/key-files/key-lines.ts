@@ -12,8 +12,11 @@
 import { createReadStream } from 'node:fs';
 import { MAX_TTL_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { bytesToJson, toPrintableJson, tryDecodeUtf8 } from '../terminal/bytes-text.ts';
-import { fileError } from '../terminal/files.ts';
+import { bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
+import { fileError, readHead } from '../terminal/files.ts';
+import { ENCODING_HINT } from '../terminal/text-input.ts';
+import { rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
+import { decodeTextFile, encodingOf, type TextEncoding } from '../../wire/bytes/text-file.ts';
 
 export interface KeyLine {
   readonly key: Uint8Array;
@@ -25,6 +28,14 @@ const FORMAT = 'quorate-keys-1';
 export const LAST_LINE = '{"end":true}\n';
 /** The largest request has 16 MiB, and JSON needs up to six characters for a byte. */
 const MAX_LINE_BYTES = 100 * 1024 * 1024;
+const LINE_BREAKS: Readonly<Record<TextEncoding, Uint8Array>> = {
+  'utf-8': Uint8Array.of(0x0a),
+  'utf-16le': Uint8Array.of(0x0a, 0),
+  'utf-16be': Uint8Array.of(0, 0x0a),
+};
+const FORMAT_HINT =
+  'each line is one object {"key": K, "value": V}, as jq -c writes it. For the keys of etcd, use quorate import etcd; ' +
+  'to store a whole file as one value, quorate put KEY <FILE';
 const KEY_FIELDS = new Set([
   'key',
   'value',
@@ -44,13 +55,20 @@ export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
 }
 
 /** Yields the keys of a file. Throws INVALID_ARGUMENT with the number of a line that is invalid or that `check` rejects. */
-export async function* readKeyLines(file: string, check: (line: KeyLine) => void): AsyncGenerator<KeyLine> {
+export async function* readKeyLines(
+  file: string,
+  check: (line: KeyLine) => void,
+  name: string,
+): AsyncGenerator<KeyLine> {
+  const head = await readHead(file);
+  const encoding = encodingOf(head);
   let state: 'empty' | 'keys' | 'in-export' = 'empty';
   let number = 0;
-  for await (const bytes of splitLines(file)) {
+  for await (const bytes of splitLines(file, LINE_BREAKS[encoding])) {
     number += 1;
     try {
-      const fields = parseObject(bytes);
+      if (bytes.length > MAX_LINE_BYTES) throw new Error(`it has more than ${MAX_LINE_BYTES} bytes`);
+      const fields = parseObject(bytes, encoding);
       if (fields === null) continue;
       if ('format' in fields) {
         if (fields['format'] !== FORMAT) throw new Error(`the format is not ${FORMAT}`);
@@ -66,8 +84,10 @@ export async function* readKeyLines(file: string, check: (line: KeyLine) => void
         yield line;
       }
     } catch (cause) {
+      if (state === 'empty') rejectOtherKind(head, name, { kind: 'keys', code: 'INVALID_ARGUMENT' });
       const why = cause instanceof Error ? cause.message : String(cause);
-      throw new QuorateError('INVALID_ARGUMENT', `line ${number}: ${why}`, { cause });
+      const details = state === 'empty' ? { hint: FORMAT_HINT } : {};
+      throw new QuorateError('INVALID_ARGUMENT', `line ${number}: ${why}`, { cause, details });
     }
   }
   if (state === 'empty') throw new QuorateError('INVALID_ARGUMENT', 'the input is empty');
@@ -78,19 +98,20 @@ export async function* readKeyLines(file: string, check: (line: KeyLine) => void
     );
 }
 
-async function* splitLines(file: string): AsyncGenerator<Uint8Array> {
+/** Ends with the beginning of a line that is too long. */
+async function* splitLines(file: string, lineBreak: Uint8Array): AsyncGenerator<Uint8Array> {
   let parts: Buffer[] = [];
   let bytes = 0;
   const chunks: AsyncIterable<Buffer> = createReadStream(file);
   try {
     for await (let chunk of chunks) {
-      for (let end = chunk.indexOf(0x0a); end !== -1; end = chunk.indexOf(0x0a)) {
+      for (let end = indexOfUnit(chunk, lineBreak); end !== -1; end = indexOfUnit(chunk, lineBreak)) {
         yield Buffer.concat([...parts, chunk.subarray(0, end)]);
-        [parts, bytes, chunk] = [[], 0, chunk.subarray(end + 1)];
+        [parts, bytes, chunk] = [[], 0, chunk.subarray(end + lineBreak.length)];
       }
       parts.push(chunk);
       bytes += chunk.length;
-      if (bytes > MAX_LINE_BYTES) throw new Error(`a line has more than ${MAX_LINE_BYTES} bytes`);
+      if (bytes > MAX_LINE_BYTES) break;
     }
   } catch (cause) {
     throw fileError('INVALID_ARGUMENT', 'the input cannot be read', cause);
@@ -98,10 +119,17 @@ async function* splitLines(file: string): AsyncGenerator<Uint8Array> {
   if (bytes > 0) yield Buffer.concat(parts);
 }
 
+/** Finds a code unit. In UTF-16, its bytes may also be the halves of two other units. */
+function indexOfUnit(chunk: Buffer, unit: Uint8Array): number {
+  let at = chunk.indexOf(unit);
+  while (at !== -1 && at % unit.length !== 0) at = chunk.indexOf(unit, at + 1);
+  return at;
+}
+
 /** Returns null for a blank line. */
-function parseObject(bytes: Uint8Array): Readonly<Record<string, unknown>> | null {
-  const text = tryDecodeUtf8(bytes)?.trim();
-  if (text === undefined) throw new Error('it is not UTF-8');
+function parseObject(bytes: Uint8Array, encoding: TextEncoding): Readonly<Record<string, unknown>> | null {
+  const text = decodeTextFile(bytes, encoding)?.trim();
+  if (text === undefined) throw new Error(`it is not ${encoding.toUpperCase()}; ${ENCODING_HINT}`);
   if (text === '') return null;
   if (!text.startsWith('{')) throw new Error('it is not a JSON object such as {"key": "a", "value": "b"}');
   return JSON.parse(text);
@@ -111,6 +139,8 @@ function toKeyLine(fields: Readonly<Record<string, unknown>>): KeyLine {
   const unknown = Object.keys(fields).find((name) => !KEY_FIELDS.has(name));
   if (unknown !== undefined)
     throw new Error(`unknown field "${unknown}"; a key has key, value and remainingMs`);
+  // A record of etcd from grpcurl has the same names, but its key and value are base64.
+  if (typeof fields['createRevision'] === 'string') throw new Error('createRevision must be a number');
   const { remainingMs, lease = '0' } = fields;
   if (lease !== '0') throw new Error('a lease cannot be imported; quorate export writes its time instead');
   const [key, value] = [toBytes('key', fields['key']), toBytes('value', fields['value'])];

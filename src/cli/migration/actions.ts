@@ -1,5 +1,6 @@
 /** `quorate import` and `quorate export`. */
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import {
   ClusterImport,
@@ -14,13 +15,14 @@ import {
   toMigrationError,
 } from '../../migration/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { withInputFile } from '../terminal/files.ts';
+import { inputName, readHead, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
 import type { MigrationContext } from './context.ts';
 import { etcdAddressOf, type EtcdFlags, invalid, ownAddressOf } from './etcd-address.ts';
 import { listExpiringKeys } from './expiring-keys.ts';
 import { ImportChannel } from './import-channel.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
+import { rejectOtherDataDirectory, rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
 
 interface ImportFlags extends EtcdFlags<'from'> {
   readonly fromSnapshot?: string;
@@ -47,7 +49,9 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
   try {
     const result = await (fromSnapshot === undefined
       ? fromCluster(job, flags, context.io)
-      : withInputFile(context.io, fromSnapshot, signal, (file) => fromFile(job, file)));
+      : withInputFile(context.io, fromSnapshot, signal, (file) =>
+          fromFile(job, file, inputName(fromSnapshot)),
+        ));
     reporter[Symbol.dispose]();
     await printResult(context, result, 'imported', 'the cluster serves clients');
   } catch (error) {
@@ -59,11 +63,18 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
   }
 }
 
-async function fromFile(job: ImportJob, name: string): Promise<MigrationResult> {
-  await using file = await openFile(name);
+async function fromFile(job: ImportJob, path: string, name: string): Promise<MigrationResult> {
+  rejectOtherDataDirectory(path, existsSync);
+  await using file = await openFile(path);
   if (!(await file.stat()).isFile())
     throw invalid(`${name} is not a file; in a folder of etcd, the data is in member/snap/db`);
-  return await importSnapshot(job, file.fd, name);
+  try {
+    return await importSnapshot(job, file.fd, name);
+  } catch (error) {
+    if (QuorateError.is(error) && error.code === 'FORMAT_UNSUPPORTED')
+      rejectOtherKind(await readHead(path), name, { kind: 'etcdSnapshot' });
+    throw error;
+  }
 }
 
 async function openFile(name: string): Promise<FileHandle> {

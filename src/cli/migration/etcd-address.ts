@@ -6,6 +6,7 @@ import type { EtcdAddress } from '../../migration/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { type ConnectionSettings, isSecure } from '../cluster/connection.ts';
+import { decodePemFile } from '../../wire/bytes/text-file.ts';
 
 type Side = 'from' | 'to';
 export type EtcdFlags<S extends Side> = {
@@ -23,6 +24,8 @@ export function etcdAddressOf(side: Side, flags: EtcdFlags<Side>): EtcdAddress {
   }
   const hasTls = ca !== undefined || cert !== undefined;
   const urls = (flags[side] ?? '').split(',').map((given) => {
+    if (side === 'from' && /^[./]|\.(?:db|snap|snapshot)$/u.test(given))
+      throw invalid('--from takes the client URLs of etcd; for a file, use --from-snapshot');
     const url = given.includes('://') ? given : `${hasTls ? 'https' : 'http'}://${given}`;
     if (!URL.canParse(url) || !/^https?:\/\/[^/@]+\/?$/u.test(url))
       throw invalid(`--${side} takes the client URLs of etcd, such as http://10.0.0.1:2379`);
@@ -50,12 +53,15 @@ function loginOf(user: string | undefined): EtcdAddress['login'] {
   return name === undefined ? null : { name, password: password.join(':') };
 }
 
-function readPem(file: string | undefined): Buffer | undefined {
+function readPem(file: string | undefined): string | undefined {
+  if (file === undefined) return undefined;
   try {
-    return file === undefined ? undefined : readFileSync(file === '-' ? 0 : file);
+    const text = decodePemFile(readFileSync(file === '-' ? 0 : file));
+    if (text.includes('-----BEGIN ')) return text;
   } catch (error) {
     throw invalid(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }
+  throw invalid(`${file} is not in the format PEM; name the file that etcdctl uses`);
 }
 
 export function invalid(message: string): QuorateError {

@@ -1,4 +1,5 @@
 /** `snapshot verify` and `snapshot restore` for the folder of `snapshot save --every`. */
+import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
@@ -14,6 +15,7 @@ import type { BackupSource } from '../../server/restore/backups/new-cluster.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Output, OutputRow } from '../terminal/output.ts';
 import type { ProgressLine } from '../terminal/progress-line.ts';
+import { rejectOtherDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 
 /** A restored state that is older than its target by more than this gets a warning. */
 const USUAL_LAG_MS = 5_000;
@@ -29,6 +31,7 @@ export async function verifyArchive(out: Output, folder: string, interrupt: Abor
   const damage = damageError(catalog.damage, hint);
   if (damage !== null) throw damage;
   if (ranges.length > 0) return;
+  rejectOtherDataDirectory(folder, existsSync);
   throw new QuorateError('INVALID_ARGUMENT', `${folder} has no snapshot`, {
     details: { hint: 'name the folder of quorate snapshot save --every, or a snapshot file' },
   });

@@ -1,13 +1,14 @@
 /** Reads and replaces the files that a command line names. */
 import { randomBytes } from 'node:crypto';
-import { createReadStream, createWriteStream } from 'node:fs';
+import { createReadStream, createWriteStream, existsSync } from 'node:fs';
 import { mkdtemp, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Io } from './io.ts';
+import { type Io, readAll } from './io.ts';
+import { HEAD_BYTES, rejectOtherDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 
 /**
  * Calls `use` with the path of a file that can be read more than once. Standard input (`-`) and named pipes are first
@@ -33,6 +34,19 @@ export async function withInputFile<Result>(
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
+}
+
+/** Returns what errors call the input `name`. */
+export function inputName(name: string): string {
+  return name === '-' ? 'standard input' : name;
+}
+
+/** Returns enough of a file to tell its kind. Rejects with INVALID_ARGUMENT. */
+export async function readHead(file: string): Promise<Uint8Array> {
+  return await readAll(createReadStream(file, { end: HEAD_BYTES - 1 })).catch((cause: unknown) => {
+    rejectOtherDataDirectory(file, existsSync);
+    throw fileError('INVALID_ARGUMENT', `${file} cannot be read`, cause);
+  });
 }
 
 function throwCopyError(cause: unknown): never {

@@ -1,13 +1,15 @@
 /** The actions of `txn`, `compact` and `resolve`, which read and write JSON. */
 import type { CompactResult, Db, LockToken, Txn, TxnResult } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { toPrintableJson, tryDecodeUtf8 } from '../terminal/bytes-text.ts';
+import { toPrintableJson } from '../terminal/bytes-text.ts';
 import { parseSequentialKey } from '../fence/command.ts';
 import { toEntryJson } from '../keys/actions.ts';
 import type { Output } from '../terminal/output.ts';
+import { parseText } from '../terminal/text-input.ts';
 
 export async function runTxn(db: Db, out: Output, input: Uint8Array): Promise<void> {
-  const txn = parseTxn(input);
+  const encodingHint = 'write other bytes as {"b64": "…"}';
+  const txn = parseText(input, { name: 'the transaction', encodingHint }, parseTxn);
   const result = await db.txn(txn);
   const { succeeded, revision, results } = result;
   const json = { succeeded, revision, results: results.map(toResultJson) };
@@ -58,13 +60,7 @@ export async function resolveWrite(db: Db, out: Output, operation: string): Prom
 }
 
 /** Parses a transaction from JSON. Its fields are not validated here, because the SDK checks every name and type. */
-function parseTxn(input: Uint8Array): Txn {
-  const text = tryDecodeUtf8(input);
-  if (text === null) {
-    throw new QuorateError('INVALID_ARGUMENT', 'the transaction is not UTF-8', {
-      details: { hint: 'write other bytes as {"b64": "…"}' },
-    });
-  }
+function parseTxn(text: string): Txn {
   try {
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
     return JSON.parse(text, reviveTxnValue) as Txn;

@@ -1,7 +1,5 @@
 /** Defines `txn`, `compact` and `resolveWrite`, for the command line and the shell of `demo`. */
-import { readFile } from 'node:fs/promises';
 import { type Command, InvalidArgumentError } from 'commander';
-import { QuorateError } from '../../wire/errors.ts';
 import { integerParser } from '../command/flags.ts';
 import type { CommandContext, RunWithClient } from '../command/context.ts';
 
@@ -26,10 +24,8 @@ export function addTxnCommand(parent: Command, run: RunWithClient): Command {
 
 async function readTxnInput(file: string | undefined, { stdin }: CommandContext): Promise<Uint8Array> {
   if (file === undefined || file === '-') return await stdin();
-  return await readFile(file).catch((cause: unknown) => {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `the transaction cannot be read: ${why}`, { cause });
-  });
+  const { readTextBytes } = await import('../terminal/text-input.ts');
+  return await readTextBytes(file, 'the transaction');
 }
 
 export function addCompactCommand(parent: Command, run: RunWithClient): Command {

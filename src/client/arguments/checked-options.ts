@@ -28,6 +28,7 @@ import type {
   TlsOptions,
   TtlOptions,
 } from './options.ts';
+import { trimFileValue } from '../../wire/bytes/text-file.ts';
 
 const CALL_OPTIONS = ['timeoutMs', 'signal'] as const;
 const READ_OPTIONS = [...CALL_OPTIONS, 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;
@@ -250,7 +251,8 @@ function checkLogin({ user, password, accessToken }: ConnectOptions): string | n
 /** Checks the access token. The error message omits the token, because it is a secret. */
 function checkAccessToken(token: string | undefined): string | null {
   if (token === undefined) return null;
-  if (typeof token === 'string' && TOKEN_PATTERN.test(token)) return token;
+  const trimmed = typeof token === 'string' ? trimFileValue(token) : null;
+  if (trimmed !== null && TOKEN_PATTERN.test(trimmed)) return trimmed;
   throw invalidArgument('accessToken must be letters, digits, dashes and underscores');
 }
 

@@ -10,12 +10,13 @@ import { messageOf } from '../../wire/thrown.ts';
 import type { HostPort, NodeLimits, NodeSettings, PeerAddress } from './settings.ts';
 import { UserSettings } from './sources.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput, SettingSource } from './sources.ts';
-import { decodeTextFile } from './decode-text-file.ts';
 import { divideMemory } from './memory-shares.ts';
 import * as memory from './memory-limits.ts';
 import * as table from './setting-definitions.ts';
 import { AUDIT_FILE, AUDIT_READS, AUDIT_WRITES } from './audit-settings.ts';
 import { REQUIRE_CLIENT_CERTIFICATE, TLS } from './tls-settings.ts';
+import { decodeTextFile } from '../../wire/bytes/text-file.ts';
+import { rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
 
 export interface ResolvedSettings {
   readonly settings: NodeSettings;
@@ -114,15 +115,20 @@ export function listEffectiveSettings(input: SettingsInput): readonly EffectiveS
  * another program may still be writing it. Rejects with CONFIG_INVALID for other syntax errors.
  */
 export async function readSettingsFile(path: string): Promise<SettingsFile> {
-  const text = await readFile(path).then(decodeTextFile, (cause: unknown) => {
+  const bytes = await readFile(path).catch((cause: unknown) => {
     const why = messageOf(cause);
     throw new QuorateError('RESOURCE_UNAVAILABLE', `the configuration file cannot be read: ${why}`, {
       cause,
     });
   });
+  const decoded = decodeTextFile(bytes);
   try {
-    return { path, content: JSON.parse(text) };
+    if (decoded === null) throw new Error('it is neither UTF-8 nor UTF-16 with a byte order mark');
+    return { path, content: JSON.parse(decoded) };
   } catch (cause) {
+    rejectOtherKind(bytes, path, { code: 'CONFIG_INVALID' });
+    // A file may be cut off within a character.
+    const text = decoded ?? bytes.toString('latin1');
     const why = messageOf(cause);
     const message = `${path}${errorLineSuffix(text, why)} is not JSON: ${why}`;
     if (isTruncatedJson(text)) {
@@ -131,7 +137,12 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
     }
     throw new QuorateError('CONFIG_INVALID', message, {
       cause,
-      details: { hint: 'no comma after the last entry; a comment is a key that begins with "//"' },
+      details: {
+        hint:
+          decoded === null
+            ? 'save it as UTF-8'
+            : 'no comma after the last entry; a comment is a key that begins with "//"',
+      },
     });
   }
 }

@@ -8,6 +8,7 @@ import { closestSpelling } from './spelling.ts';
 import { toFlagName, toEnvName } from './flag-and-env-names.ts';
 import { SETTINGS } from './setting-definitions.ts';
 import type { Setting, SettingRow } from './setting-types.ts';
+import { trimFileValue } from '../../wire/bytes/text-file.ts';
 
 export interface SettingsInput {
   /** The flags on the command line, by key; undefined for a flag that is not given. */
@@ -109,8 +110,8 @@ export class UserSettings {
     for (const { key } of SETTINGS) {
       const variable = toEnvName(key);
       // A value from a file of variables or from a Kubernetes secret often ends with a line break.
-      const raw = env[variable]?.replace(/[\r\n]+$/u, '');
-      if (raw !== undefined && raw !== '') {
+      const raw = trimFileValue(env[variable] ?? '');
+      if (raw !== '') {
         this.#given.set(key, { raw, source: { from: 'variable', name: variable } });
       }
     }

@@ -126,7 +126,8 @@ export function errorCodeOf(error: unknown): string | undefined {
 }
 
 function notDataDirectoryError(folder: string, name: string): QuorateError {
-  const hint = 'Name an empty directory, or one that Quorate made (--data).';
+  const ifEtcd = name === 'member' ? ' Then quorate import etcd copies the data of etcd.' : '';
+  const hint = `Name an empty directory, or one that Quorate made (--data).${ifEtcd}`;
   return unusableDirectoryError(
     folder,
     `is not empty and not a Quorate data directory (it holds ${name})`,

@@ -6,7 +6,7 @@ import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { QuorateError } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
-import { decodeTextFile } from '../../config/decode-text-file.ts';
+import { decodePemFile } from '../../../wire/bytes/text-file.ts';
 
 const OTHERS_WRITE = 0o002;
 const OTHERS_READ = 0o004;
@@ -36,7 +36,7 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
       const message = `${file} can be written by every user of this machine (mode ${rights.toString(8)})`;
       throw new QuorateError('CONFIG_INVALID', message, { details: { hint: `chmod o-w ${file}` } });
     }
-    return { text: decodeTextFile(await opened.readFile()), isWorldReadable: (rights & OTHERS_READ) !== 0 };
+    return { text: decodePemFile(await opened.readFile()), isWorldReadable: (rights & OTHERS_READ) !== 0 };
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
     const why = messageOf(cause);

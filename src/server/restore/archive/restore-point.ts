@@ -158,7 +158,9 @@ async function replay(
   if (machine.revision >= minRevision) return;
   const message = `the log in ${folder.path} leads to revision ${machine.revision}, but the cluster had ${minRevision}`;
   throw new QuorateError('CORRUPT', message, {
-    details: { hint: 'restore an earlier revision, or a snapshot file' },
+    details: {
+      hint: 'restore an earlier revision, or a snapshot file. For the data of etcd, use quorate import etcd',
+    },
   });
 }
 

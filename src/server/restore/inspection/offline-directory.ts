@@ -3,6 +3,7 @@
  * the node could start.
  */
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Membership } from '../../../raft/contract/membership.ts';
@@ -14,6 +15,7 @@ import { systemClock } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
+import { rejectOtherDataDirectory } from '../../../wire/snapshots/file-kinds.ts';
 
 export type { IdentityRecord };
 
@@ -35,6 +37,7 @@ export async function openOfflineDirectory(folder: string): Promise<OfflineDirec
   // A damaged directory may lack some files, so any `quorate.*` file or the `log` folder is enough to identify it.
   if (names?.some((name) => name.startsWith('quorate.') || name === 'log') === true) return offline;
   await offline[Symbol.asyncDispose]();
+  rejectOtherDataDirectory(folder, existsSync);
   throw notADataDirectoryError(folder);
 }
 

@@ -1,0 +1,47 @@
+/** Reads text from the files that a command line names, and from standard input. */
+import { createReadStream, existsSync } from 'node:fs';
+import { rejectOtherDataDirectory, rejectOtherKind } from '../../wire/snapshots/file-kinds.ts';
+import { decodeTextFile, trimFileValue } from '../../wire/bytes/text-file.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { fileError } from './files.ts';
+import { type Io, readAll } from './io.ts';
+
+export const ENCODING_HINT = 'save the text as UTF-8, or as UTF-16 with a byte order mark';
+/** More than any text that a node accepts. A larger file is probably the database of another store. */
+const MAX_TEXT_BYTES = 128 * 1024 * 1024;
+
+/** Returns the bytes of a text file. `what` names its content in errors. */
+export async function readTextBytes(file: string, what: string): Promise<Uint8Array> {
+  const bytes = await readAll(createReadStream(file, { end: MAX_TEXT_BYTES })).catch((cause: unknown) => {
+    rejectOtherDataDirectory(file, existsSync);
+    throw fileError('INVALID_ARGUMENT', `${what} cannot be read`, cause);
+  });
+  if (bytes.length <= MAX_TEXT_BYTES) return bytes;
+  rejectOtherKind(bytes, file, { code: 'INVALID_ARGUMENT' });
+  throw new QuorateError('INVALID_ARGUMENT', `${file} has more than ${MAX_TEXT_BYTES} bytes`);
+}
+
+/** Decodes and parses a text. If that fails for a file of another known kind, the error says what to do with it. */
+export function parseText<Parsed>(
+  bytes: Uint8Array,
+  { name, encodingHint = ENCODING_HINT }: { readonly name: string; readonly encodingHint?: string },
+  parse: (text: string) => Parsed,
+): Parsed {
+  try {
+    const text = decodeTextFile(bytes);
+    if (text !== null) return parse(text);
+    throw new QuorateError('INVALID_ARGUMENT', `${name} is not UTF-8`, { details: { hint: encodingHint } });
+  } catch (error) {
+    rejectOtherKind(bytes, name, { code: 'INVALID_ARGUMENT' });
+    throw error;
+  }
+}
+
+/** Reads a password or a token from standard input. */
+export async function readSecretLine({ stdin }: Io): Promise<string> {
+  return parseText(await readAll(stdin), { name: 'standard input' }, (text) => {
+    const line = trimFileValue(text);
+    if (!line.includes('\n')) return line;
+    throw new QuorateError('INVALID_ARGUMENT', 'standard input has several lines; give only the secret');
+  });
+}

@@ -1,0 +1,168 @@
+/**
+ * Recognizes files that were given to the wrong command, most of them from another store. A command asks only after its
+ * own parser has refused the file, so a wrong guess never refuses a valid one.
+ */
+import { shellQuote } from '../bytes/printable.ts';
+import { encodingOf } from '../bytes/text-file.ts';
+import { QuorateError } from '../errors.ts';
+
+/** A kind is recognized by this many bytes at the beginning of a file. */
+export const HEAD_BYTES = 4_096;
+
+interface FileKind {
+  readonly is: string;
+  /** Matches the first bytes in hexadecimal, or as text. */
+  readonly begins: { readonly hex: RegExp } | { readonly text: RegExp };
+  readonly hint: string;
+}
+
+const FROM_ETCD = 'start an empty cluster, and run quorate import etcd';
+const FROM_MEMBER = `stop etcd cleanly, ${FROM_ETCD} --from-snapshot DATA_DIR/member/snap/db`;
+const CONSUL_TO_KEYS = `jq -c '.[] | {key, value: {b64: .value}}'`;
+const FROM_CONSUL = `from a Consul that has this data: consul kv export | ${CONSUL_TO_KEYS} | quorate import -`;
+const AS_LINES = 'write a line {"key": K, "value": V} for each key, and give them to quorate import';
+const FROM_REDIS = `Quorate reads no files of Redis. Read the strings from a running Redis (SCAN, GET), ${AS_LINES}`;
+
+function compressed(program: string, hex: RegExp): FileKind {
+  return {
+    is: `compressed with ${program}`,
+    begins: { hex },
+    hint: `unpack it first: ${program} -dc <FILE >UNPACKED`,
+  };
+}
+
+/** The first kind that matches counts. */
+const KINDS = {
+  backup: {
+    is: 'a snapshot of Quorate',
+    begins: { text: /^quorate snapshot/u },
+    hint: 'quorate snapshot restore makes a new cluster from it',
+  },
+  etcdSnapshot: {
+    is: 'a snapshot of etcd, or another file of bbolt',
+    begins: { hex: /^.{32}edda0ced/u },
+    hint: `${FROM_ETCD} --from-snapshot FILE`,
+  },
+  etcdLog: { is: 'a write-ahead log of etcd', begins: { hex: /^..0{12}..080410/u }, hint: FROM_MEMBER },
+  etcdRaftSnapshot: {
+    is: 'a .snap file of etcd, which lacks the keys of the v3 API',
+    begins: { text: /^\p{Cc}.{1,24}\{"Root":\{"Path"/su },
+    hint: FROM_MEMBER,
+  },
+  etcdJson: {
+    is: 'a response of etcd, whose keys and values are base64',
+    begins: { text: /^\s*\{\s*"header"\s*:.*"kvs"/su },
+    hint:
+      `${FROM_ETCD} --from URL. To put only this file's keys that have no lease: ` +
+      `jq -c '.kvs[] | select(.lease == null) | {key: {b64: .key}, value: {b64: (.value // "")}}' FILE | quorate import -`,
+  },
+  etcdOutput: {
+    is: 'an output of an etcd client',
+    begins: { text: /^"ClusterID" : |^[\s[]*\{[^}]*"(?:create_revision"\s*:|createRevision"\s*:\s*")/u },
+    hint: `${FROM_ETCD} --from URL`,
+  },
+  etcdTxn: {
+    is: 'a transaction for etcdctl',
+    begins: { text: /^\s*(?:c|create|m|mod|val|value|ver|version|lease)\("|^\r?\n(?:put|get|del) /u },
+    hint: 'etcdctl txn works with the endpoints of Quorate; quorate txn --help shows the same as JSON',
+  },
+  etcdSettings: {
+    is: 'a configuration of etcd',
+    begins: {
+      text: /^(?:[^\0]*\n)?(?:(?:export )?ETCD_\w+=|(?:data-dir|listen-client-urls|initial-cluster):)/u,
+    },
+    hint: 'Quorate has other settings, in a file of JSON; quorate config print lists them',
+  },
+  consulSnapshot: {
+    is: 'a snapshot of Consul, Vault or Nomad',
+    begins: { text: /^meta\.json\0/u },
+    hint: FROM_CONSUL,
+  },
+  consulExport: {
+    is: 'an export of Consul, whose values are base64',
+    begins: { text: /^\s*\[\s*\{\s*"key"\s*:\s*".*?",\s*"flags"/u },
+    hint: `convert it: ${CONSUL_TO_KEYS} FILE | quorate import -`,
+  },
+  consulOutput: {
+    is: 'an output of Consul, whose values are base64',
+    begins: { text: /^[\s[]*\{(?:[^}]*"LockIndex"|\s*"key"\s*:\s*".*?",\s*"flags")/u },
+    hint: FROM_CONSUL,
+  },
+  redis: {
+    is: 'a file of Redis or Valkey',
+    begins: {
+      text: /^(?:REDIS\d{4}|VALKEY\d{3}|(?:#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n|file \S+ seq \d+ type )/u,
+    },
+    hint: FROM_REDIS,
+  },
+  zooKeeper: {
+    is: 'a file of ZooKeeper',
+    begins: { text: /^ZK(?:SN|LG)\0/u },
+    hint: `read the nodes from a running ZooKeeper, ${AS_LINES}`,
+  },
+  sqlite: { is: 'a database of SQLite', begins: { text: /^SQLite format 3\0/u }, hint: AS_LINES },
+  gzip: {
+    ...compressed('gzip', /^1f8b08/u),
+    hint: `unpack it first: gzip -dc <FILE >UNPACKED. If it is a snapshot of Consul, export the keys instead, ${FROM_CONSUL}`,
+  },
+  zstd: compressed('zstd', /^28b52ffd/u),
+  xz: compressed('xz', /^fd377a585a00/u),
+  bzip2: compressed('bzip2', /^425a683.314159/u),
+  lz4: compressed('lz4', /^04224d18/u),
+  zip: { is: 'a zip archive', begins: { hex: /^504b0304/u }, hint: 'unpack it first: unzip FILE' },
+  tar: {
+    is: 'a tar archive',
+    begins: { hex: /^.{512}007573746172/u },
+    hint: 'unpack it first: tar -xf FILE',
+  },
+  keys: {
+    is: 'a file of keys',
+    begins: { text: /^\{\s*"(?:format"\s*:\s*"quorate-keys|key"\s*:)/u },
+    hint: 'quorate import FILE puts them into a running cluster',
+  },
+  variables: {
+    is: 'a file of variables',
+    begins: { text: /^(?:(?:#.*)?\r?\n)*(?:export )?[A-Za-z_][\w.]*=/u },
+    hint: `settings (QUORATE_…) belong in the environment of the node. To store the variables, ${AS_LINES}`,
+  },
+} satisfies Record<string, FileKind>;
+
+interface Expectation {
+  /** The kind that the command reads. For such a file, the error of its parser says more. */
+  readonly kind?: 'backup' | 'etcdSnapshot' | 'keys';
+  /** @default FORMAT_UNSUPPORTED */
+  readonly code?: 'CONFIG_INVALID' | 'INVALID_ARGUMENT';
+}
+
+/** Throws an error that says what to do with the file, if `bytes` are the beginning of another known kind. */
+export function rejectOtherKind(bytes: Uint8Array, name: string, { kind, code }: Expectation): void {
+  const found = kindOf(bytes.subarray(0, HEAD_BYTES));
+  if (found === undefined || (kind !== undefined && found === KINDS[kind])) return;
+  throw new QuorateError(code ?? 'FORMAT_UNSUPPORTED', `${name} is ${found.is}`, {
+    details: { hint: found.hint },
+  });
+}
+
+function kindOf(head: Uint8Array): FileKind | undefined {
+  const hex = Array.from(head, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const text = new TextDecoder(encodingOf(head)).decode(head);
+  return Object.values<FileKind>(KINDS).find(({ begins }) =>
+    'hex' in begins ? begins.hex.test(hex) : begins.text.test(text),
+  );
+}
+
+/** Throws an error that says what to do with the folder, if another store keeps its data there. */
+export function rejectOtherDataDirectory(folder: string, exists: (file: string) => boolean): void {
+  const find = (...names: readonly string[]): string | undefined =>
+    names.map((name) => `${folder.replace(/\/$/u, '')}/${name}`).find((file) => exists(file));
+  const reject = (store: string, hint: string): never => {
+    throw new QuorateError('INVALID_ARGUMENT', `${folder} is a data directory of ${store}`, {
+      details: { hint },
+    });
+  };
+  const database = find('member/snap/db', 'snap/db');
+  if (database !== undefined)
+    reject('etcd', `stop etcd cleanly, ${FROM_ETCD} --from-snapshot ${shellQuote(database)}`);
+  if (find('serf/local.snapshot') !== undefined) reject('Consul', FROM_CONSUL);
+  if (find('dump.rdb', 'appendonlydir', 'appendonly.aof.manifest') !== undefined) reject('Redis', FROM_REDIS);
+}
