@@ -11,7 +11,7 @@ import { configureCommander, rewriteHelpCommand, toUsageError } from './command/
 import { moveOptionsAfterCommand, splitLine } from './command/command-words.ts';
 import { resolveConnection } from './command/resolve-connection.ts';
 import { restoreFullHelp } from './command/short-help.ts';
-import { hintForEtcdFlag } from './start/etcd-flags.ts';
+import { hintForEtcdFlag } from './command/etcd-flags.ts';
 import { PACKAGE_VERSION } from '../server/runtime/host/package-files.ts';
 import type { RunWithClient } from './command/context.ts';
 import { withoutLogin } from '../wire/names/endpoints.ts';
