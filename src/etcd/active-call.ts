@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http2';
 import type { Writable } from 'node:stream';
 import type { CallContext } from './contract/call-context.ts';
 import { CallWrites } from './contract/call-writes.ts';
+import { firstMetadata } from './contract/metadata.ts';
 import type { ClusterActions, EtcdNode, CallSender } from './contract/node.ts';
 import { parseGrpcTimeout } from './grpc/server.ts';
 import type { NodeLink } from './link/node-link.ts';
@@ -37,7 +38,8 @@ export class ActiveCall implements CallContext {
     this.actions = sender.actions;
     this.isAnonymous = sender.credential === '' && node.needsCredentials;
     // gRPC clients send the `hasleader` metadata as a plain header. JSON clients prefix it with `grpc-metadata-`.
-    this.requiresLeader = (headers['hasleader'] ?? headers['grpc-metadata-hasleader']) === 'true';
+    this.requiresLeader =
+      (firstMetadata(headers, 'hasleader') ?? firstMetadata(headers, 'grpc-metadata-hasleader')) === 'true';
     this.timeoutMs = Math.min(parseGrpcTimeout(headers) ?? MAX_TIMEOUT_MS, MAX_TIMEOUT_MS);
     this.#response = response;
   }

@@ -25,6 +25,7 @@ import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
 import { LinkPool } from './link/link-pool.ts';
 import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/method-table.ts';
 import { ActiveCall } from './active-call.ts';
+import { isWatchWithoutLogin, refuseWatches } from './refused-watch.ts';
 import { CallCounter, type CallCounterHost } from './call-counter.ts';
 import type { IdentifySender, EtcdNode, CallSender } from './contract/node.ts';
 
@@ -202,16 +203,21 @@ export class EtcdAdapter {
   ): void | Promise<void> {
     if (headers[':method'] !== 'POST') return rejectNonPostRequest(stream);
     const sender = admit(headers);
-    if ('code' in sender) return rejectCall(stream, sender);
+    const path = headers[':path'] ?? '';
+    const { maxConcurrentStreams } = this.#node.limits;
+    if ('code' in sender) {
+      const hasRoom = !connection.hasTooManyCalls && streams.size <= maxConcurrentStreams;
+      if (hasRoom && isWatchWithoutLogin(path, sender))
+        return refuseWatches(stream, sender, meter, connection.host);
+      return rejectCall(stream, sender);
+    }
     if (isFromWebPage(headers))
       return rejectCall(stream, new EtcdError(GRPC.PERMISSION_DENIED, CROSS_ORIGIN_MESSAGE));
-    const path = headers[':path'] ?? '';
     const method = METHODS_BY_GRPC_PATH.get(path);
     if (connection.isAnonymous && method !== undefined && !ANONYMOUS_GRPC_PATHS.includes(path))
       connection.markAuthenticated(sender.principal);
     // REFUSED_STREAM tells the client that it may repeat the call.
     if (connection.hasTooManyCalls) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
-    const { maxConcurrentStreams } = this.#node.limits;
     if (streams.size > maxConcurrentStreams) {
       const message = `etcdserver: this connection has ${maxConcurrentStreams} open calls, its limit (maxConcurrentStreams)`;
       return rejectCall(stream, new EtcdError(GRPC.RESOURCE_EXHAUSTED, message));

@@ -111,6 +111,10 @@ class KvStateMachine implements StateMachine {
     return this.#state.tables.access.current;
   }
 
+  loginExpiry(id: bigint): number | null {
+    return this.#state.tables.logins.expiryOf(id);
+  }
+
   get logbook(): Logbook {
     return this.#state.tables.logbook.current;
   }

@@ -58,6 +58,9 @@ export class StateRestorer {
       case 'access':
         access.restore(row);
         break;
+      case 'login':
+        this.#state.tables.logins.add(row);
+        break;
       case 'logbook':
         logbook.write(row);
         break;

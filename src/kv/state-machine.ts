@@ -46,6 +46,8 @@ export interface StateMachine {
   readonly access: AccessState;
   /** The records of backups, drills and failovers. Every change replaces this object. */
   readonly logbook: Logbook;
+  /** Returns the expiry that `loginRenew` has given to a login token, or null. */
+  loginExpiry(id: bigint): number | null;
   /** The last import; null if none has begun. While it runs, the server must refuse reads and watches. */
   readonly lastImport: ImportProgress | null;
   readonly keyCount: number;

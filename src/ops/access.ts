@@ -1,4 +1,4 @@
-/** The operation that changes users, roles, tokens and revoked certificates. kv/access describes them. */
+/** The operations on users, roles, tokens and revoked certificates. kv/access describes them. */
 import { defineOp } from './spec.ts';
 
 /**
@@ -12,4 +12,20 @@ export const accessChange = defineOp({
   permission: 'admin',
   request: { ifRevision: 'count', changes: 'value' },
   response: { accessRevision: 'count' },
+});
+
+export const MAX_RENEWED_LOGINS = 64;
+
+/**
+ * Gives login tokens of one user a later expiry, in milliseconds since 1970. The state keeps it for `ttlMs` of cluster
+ * time. Nodes send this operation, and it creates no revision of the store.
+ */
+export const loginRenew = defineOp({
+  tag: 28,
+  since: 2,
+  priority: 'renewal',
+  permission: 'admin',
+  request: { userId: 'int64', expiresAtMs: 'count', ttlMs: 'ttlMs', ids: 'ids' },
+  response: {},
+  check: ({ ids }) => (ids.length <= MAX_RENEWED_LOGINS ? null : 'too many login tokens'),
 });

@@ -1,5 +1,5 @@
 /** The table of all operations, and the types that are derived from it. */
-import { accessChange } from './access.ts';
+import { accessChange, loginRenew } from './access.ts';
 import { compact } from './compact.ts';
 import { remove } from './delete.ts';
 import { keyExpire } from './expiry.ts';
@@ -46,6 +46,7 @@ export const OPS = {
   queuePush,
   queueTake,
   queueRetry,
+  loginRenew,
 };
 
 type Ops = typeof OPS;

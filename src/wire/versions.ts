@@ -50,6 +50,12 @@ export const PEER_SUBPROTOCOL = 'quorate.peer.v1';
  * but always selects CLIENT_SUBPROTOCOL.
  */
 export const TOKEN_SUBPROTOCOL = 'quorate.token.';
+
+/**
+ * What a client without TLS asks for, without credentials, before it sends a password. A node without TLS answers
+ * 401, and one with TLS 426.
+ */
+export const TLS_PROBE_TARGET = '/?probe';
 /** In the place of a token, this prefix is followed by `USER:PASSWORD` in base64url. */
 export const PASSWORD_TOKEN_PREFIX = 'basic.';
 

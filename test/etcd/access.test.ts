@@ -61,7 +61,6 @@ const ON_THE_CLUSTER: readonly Row[] = [
   ['Cluster/MemberPromote', { 1: 9 }, 'members'],
   ['Maintenance/MoveLeader', { 1: 9 }, 'transfer'],
   ['Maintenance/Snapshot', {}, 'snapshot'],
-  ['Maintenance/Status', {}, 'Maintenance/Status'],
   ['Maintenance/Alarm', { 1: 2 }, 'Maintenance/Alarm'],
   ['Maintenance/Defragment', {}, 'Maintenance/Defragment'],
 ];

@@ -220,7 +220,8 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     await both.ask(sender, rpc.MEMBER_REMOVE, { ID: 9n });
     await both.ask(sender, rpc.MEMBER_UPDATE, { ID: 9n, peerURLs: ['http://n9:7401'] });
     await both.ask(sender, rpc.MEMBER_PROMOTE, { ID: 9n });
-    await both.ask(sender, rpc.STATUS, {});
+    // etcd 3.5.30 asks for the role root, which 3.5.32 took back. logins.test.ts tries an ordinary user.
+    if (!isKnown) await both.ask(sender, rpc.STATUS, {});
     await both.ask(sender, rpc.ALARM, {});
     await both.ask(sender, rpc.ALARM, { action: 'DEACTIVATE', alarm: 'NOSPACE' });
     await both.ask(sender, rpc.DEFRAGMENT, {});

@@ -28,6 +28,7 @@ export function authenticatorWith(
     clock: machineHost.clock,
     wallNow: () => Date.now(),
     failures: new AuthFailureLog(log, audit),
+    logins: { ttlMs: 3_600_000, expiryOf: () => null, isReady: () => true, write: () => Promise.resolve() },
     catchUp: () => Promise.resolve(),
     change: () => Promise.reject(new Error('there is no cluster')),
   });

@@ -1,12 +1,13 @@
 /** Connects `AdminClient` to `node:http`. `fetch` blocks some ports that a node may listen on. */
-import { request as requestPlainly } from 'node:http';
+import { type IncomingMessage, request as requestPlainly } from 'node:http';
 import { request as requestSecurely } from 'node:https';
 import { AdminClient, type SendRequest } from '../../admin/client.ts';
 import { unreachableError, withOutcome } from '../../admin/failures.ts';
 import { lookup } from '../../client/dns-lookup.ts';
 import { readTlsFolder } from '../../client/tls-folder.ts';
-import type { Outcome } from '../../wire/errors.ts';
+import { type Outcome, QuorateError } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
+import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
 import { markChangeSent } from '../terminal/interrupted-change.ts';
 import { type ConnectionSettings, isSecure } from './connection.ts';
 
@@ -15,7 +16,34 @@ export function nodeClient(connection: ConnectionSettings): AdminClient {
   return new AdminClient({ send: senderFor(connection), onChange: markChangeSent });
 }
 
+/** Without TLS, a password is sent only after the node has answered a probe without TLS. */
 export function senderFor(connection: ConnectionSettings): SendRequest {
+  const send = directSenderFor(connection);
+  if (connection.user === undefined || isSecure(connection)) return send;
+  const sendAnonymously = directSenderFor({ endpoints: connection.endpoints });
+  return async (request) => {
+    const probe = {
+      ...request,
+      method: 'GET',
+      target: TLS_PROBE_TARGET,
+      headers: {},
+      body: undefined,
+    } as const;
+    const response = await sendAnonymously(probe).catch((error: unknown) => {
+      throw QuorateError.is(error) ? withOutcome(error, 'not-applied') : error;
+    });
+    // A success comes from a proxy that answers for `/` itself. The caller must not take it for that of its request.
+    if (response.status >= 300 && response.status !== 401) return response;
+    response.body.destroy();
+    return await send(request);
+  };
+}
+
+function directSenderFor(
+  connection: ConnectionSettings,
+): (
+  ...request: Parameters<SendRequest>
+) => Promise<{ readonly status: number; readonly body: IncomingMessage }> {
   const { tls, accessToken, user, agent = false } = connection;
   const login = {
     ...(accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` }),

@@ -13,6 +13,7 @@ const COUNTERPARTS: readonly (readonly [pattern: string, advice: string])[] = [
     'use --peers NAME=HOST:PORT,… with all members, including this node',
   ],
   ['initial-cluster-token', 'use --cluster'],
+  ['auth-token-ttl', 'use --login-ttl-ms'],
   [
     'initial-cluster-state',
     'leave it out: run quorate init for a new cluster, or quorate member add for an existing one',
@@ -44,7 +45,7 @@ const COUNTERPARTS: readonly (readonly [pattern: string, advice: string])[] = [
 
 const WITHOUT_COUNTERPART = [
   '(experimental|backend|compaction|grpc-keepalive|raft|socket-reuse|distributed-tracing|warning)-.+',
-  'auth-token(-ttl)?|bcrypt-cost|cipher-suites|tls-(min|max)-version',
+  'auth-token|bcrypt-cost|cipher-suites|tls-(min|max)-version',
   '(client|peer)-cert-allowed-(cn|hostname)|peer-skip-client-san-verification',
   '(compact-hash|corrupt|downgrade)-check-time|bootstrap-defrag-threshold-megabytes|memory-mlock|unsafe-no-fsync',
   'pre-vote|initial-election-tick-advance|strict-reconfig-check|max-learners',

@@ -287,7 +287,7 @@ export interface ConnectOptions {
 
   /**
    * The user and password with which this program logs in, instead of a certificate or a token. Without `tls` or a
-   * `quorates://` URL, they are sent unencrypted.
+   * `quorates://` URL, they are sent unencrypted, and only to nodes that have no TLS.
    *
    * @default those of the URL: `quorate://NAME:PASSWORD@HOST`
    */

@@ -3,7 +3,7 @@
  * Node.js and `index.browser.ts` for browsers. Tests can supply their own.
  */
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
-import { CLIENT_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
+import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 
@@ -99,8 +99,41 @@ export interface SocketEvents {
   closed(reason: string, code?: ErrorCode): void;
 }
 
-/** Opens a socket. If opening throws, as it does for an invalid address, that is reported as a `closed` event. */
+/** Opens a socket. Without TLS, a password is sent only after the node has answered a probe without TLS. */
 export function dial(
+  platform: Platform,
+  credentials: ClientCredentials | null,
+  address: string,
+  events: SocketEvents,
+): ClientSocket {
+  if (credentials?.tls !== null || credentials.token === null)
+    return open(platform, credentials, address, events);
+  let isWanted = true;
+  // A browser's probe opens, and the node then closes it with the refusal.
+  let socket = open(platform, null, address + TLS_PROBE_TARGET, {
+    opened: ignore,
+    onBytes: ignore,
+    frame: ignore,
+    malformed: ignore,
+    closed: (reason, code) => {
+      if (code !== 'UNAUTHENTICATED') events.closed(reason, code);
+      else if (isWanted) socket = open(platform, credentials, address, events);
+      else events.closed(reason);
+    },
+  });
+  return {
+    send: (frame) => socket.send(frame),
+    close: () => {
+      isWanted = false;
+      socket.close();
+    },
+  };
+}
+
+function ignore(): void {}
+
+/** Opens a socket. If opening throws, as it does for an invalid address, that is reported as a `closed` event. */
+function open(
   platform: Platform,
   credentials: ClientCredentials | null,
   address: string,
@@ -112,7 +145,7 @@ export function dial(
   } catch (error) {
     const why = messageOf(error);
     platform.schedule(0, () => events.closed(`cannot open a WebSocket: ${why}`));
-    return { send: () => {}, close: () => {} };
+    return { send: ignore, close: ignore };
   }
 }
 

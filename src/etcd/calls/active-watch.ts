@@ -249,7 +249,8 @@ export class ActiveWatch {
     this.#releaseParts();
     this.#resolveProgressWaiters();
     const { code, message: text } = toEtcdError(error);
-    if (code === GRPC.UNAVAILABLE) return this.#stream.failure.fail(error);
+    // A login belongs to the stream. The clients for Go and Python would not report why a running watch was cancelled.
+    if (code === GRPC.UNAVAILABLE || code === GRPC.UNAUTHENTICATED) return this.#stream.failure.fail(error);
     this.#stream.removeWatch(this);
     // Format a permission error as Go's gRPC library does, because clients match on that exact text.
     const message =

@@ -15,11 +15,11 @@ const ALL_RECORDS = { maxRecords: Infinity, reverse: false, keysOnly: false, fil
 /** Timeout for creating a snapshot. It is long enough for a large store. */
 const SNAPSHOT_TIMEOUT_MS = 60_000;
 
+/** Needs a login but no right, as in etcd from 3.5.32 on. Programs call it to learn the version. */
 export async function status(
   _: unknown,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.StatusResponse>>> {
-  call.actions().requireObserveRight('Maintenance/Status');
   const cluster = call.node.cluster();
   const { memberId } = call.node.identity();
   return {

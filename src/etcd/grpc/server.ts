@@ -4,6 +4,7 @@ import type { Clock } from '../../transport/index.ts';
 import type { CallContext } from '../contract/call-context.ts';
 import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, etcdError, NotApplied, toEtcdError, GRPC } from '../contract/etcd-errors.ts';
+import { firstMetadata } from '../contract/metadata.ts';
 import type { MessageFormat, EtcdMethod, EncodedParts } from '../methods/method.ts';
 import { encodeInSteps } from '../protobuf/large-message.ts';
 import { isInMemory, lengthPrefix } from '../protobuf/streamed.ts';
@@ -115,8 +116,9 @@ function drainAndCloseStream(stream: ServerHttp2Stream): void {
 }
 
 /** Returns the client's timeout in milliseconds from the `grpc-timeout` header; null if the header is missing. */
-export function parseGrpcTimeout({ 'grpc-timeout': header }: IncomingHttpHeaders): number | null {
-  const [, count, unit = 'm'] = /^(\d{1,8})([HMSmun])$/u.exec(String(header ?? '')) ?? [];
+export function parseGrpcTimeout(headers: IncomingHttpHeaders): number | null {
+  const [, count, unit = 'm'] =
+    /^(\d{1,8})([HMSmun])$/u.exec(firstMetadata(headers, 'grpc-timeout') ?? '') ?? [];
   return count === undefined ? null : Math.ceil(Number(count) * (UNIT_MS[unit] ?? 1));
 }
 
@@ -133,7 +135,7 @@ function toMalformedError(error: MalformedMessage): EtcdError {
   return new EtcdError(GRPC.INTERNAL, `grpc: error unmarshalling request: ${error.message}`);
 }
 
-function sendHeaders(stream: ServerHttp2Stream): void {
+export function sendHeaders(stream: ServerHttp2Stream): void {
   if (!stream.headersSent && !stream.destroyed) stream.respond(HEADERS, WITH_TRAILERS);
 }
 

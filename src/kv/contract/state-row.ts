@@ -62,6 +62,14 @@ export interface TableRows {
   readonly fences: { readonly type: 'fence' } & FencedPrefixWithCreator;
   /** The access rules, as the changes that build them (access/change-codec.ts). Missing if they were never changed. */
   readonly access: { readonly type: 'access'; readonly revision: number; readonly changes: Bytes };
+  /** See `loginRenew`. `deadlineMs` is the cluster time from which the row may be removed. */
+  readonly logins: {
+    readonly type: 'login';
+    readonly id: bigint;
+    readonly userId: bigint;
+    readonly expiresAtMs: number;
+    readonly deadlineMs: number;
+  };
   /** The fields are those of `logbookWrite`. The rows of one kind are in the order in which they were written. */
   readonly logbook: {
     readonly type: 'logbook';

@@ -23,6 +23,8 @@ export const COST_US = {
   coldRead: 15,
   /** A list of access changes is applied, and its JSON is decoded or hashed. */
   accessChange: 10,
+  /** Adding or removing the row of a login token. */
+  login: 2,
   accessByte: 1 / 16,
   /** The JSON of a job's state is parsed, and written again. */
   jobStateByte: 1 / 64,

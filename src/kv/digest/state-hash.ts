@@ -33,6 +33,7 @@ const SEEDS = {
   value: 14,
   sharedLease: 15,
   inheritedSharedLease: 16,
+  login: 17,
 } as const;
 
 /** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and its lease or deadline. */
@@ -149,6 +150,10 @@ export function hashAccess(text: string): Hash128 {
 /** The position among the records of its kind counts, because it decides which record is dropped next. */
 export function hashLogbookRecord(position: number, { kind, atMs, details }: TableRows['logbook']): Hash128 {
   return hashNumbersAndBytes(SEEDS.logbook, [position, kind, atMs], details);
+}
+
+export function hashLogin({ id, userId, expiresAtMs, deadlineMs }: TableRows['logins']): Hash128 {
+  return hashNumbersAndBytes(SEEDS.login, [expiresAtMs, deadlineMs], encoder.encode(`${id} ${userId}`));
 }
 
 export function hashLeaseLimit(maxLeases: number): Hash128 {

@@ -20,6 +20,7 @@ import { withRemainingMs } from '../../ops/expiry.ts';
 import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
 import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
 import { executeLogbookWrite } from '../logbook/logbook-table.ts';
+import { executeLoginRenew } from '../access/login-table.ts';
 import type {
   Bytes,
   CompactOperation,
@@ -141,6 +142,7 @@ const HANDLERS: OperationHandlers<KvState, OpName> = {
   compact: executeCompact,
   txn: (state, txn) => performTxn(state, txn, (step) => checkFenceAndWrite(state, step)),
   accessChange: executeAccessChange,
+  loginRenew: executeLoginRenew,
   logbookWrite: executeLogbookWrite,
   ...SESSION_HANDLERS,
   ...LEASE_HANDLERS,

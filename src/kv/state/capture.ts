@@ -51,6 +51,7 @@ export class CopyOnWriteCapture implements StateCapture {
   /** A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no copy-on-write. */
   readonly #fences: readonly TableRows['fences'][];
   readonly #access: Iterable<readonly TableRows['access'][]>;
+  readonly #logins: readonly TableRows['logins'][];
   readonly #logbook: readonly TableRows['logbook'][];
   #hasStarted = false;
   #isReleased = false;
@@ -64,6 +65,7 @@ export class CopyOnWriteCapture implements StateCapture {
     sessions.captured.beginSnapshot();
     this.#fences = fences.rows();
     this.#access = access.pages();
+    this.#logins = state.tables.logins.rows();
     this.#logbook = logbook.rows();
     this.appliedIndex = state.appliedIndex;
     this.clusterTimeMs = state.clusterTimeMs;
@@ -94,6 +96,7 @@ export class CopyOnWriteCapture implements StateCapture {
       sessions: this.#tables.sessions.captured.pages(maxCost),
       fences: [this.#fences],
       access: this.#access,
+      logins: pagesOf(this.#logins, maxCost),
       logbook: [this.#logbook],
       imports: this.#imports.map((row) => [row]),
       records: this.#history.records(maxCost),
@@ -119,4 +122,8 @@ export class CopyOnWriteCapture implements StateCapture {
     sessions.captured.endSnapshot();
     history.unpin();
   }
+}
+
+function* pagesOf<Row>(rows: readonly Row[], maxRows: number): Generator<readonly Row[]> {
+  for (let start = 0; start < rows.length; start += maxRows) yield rows.slice(start, start + maxRows);
 }

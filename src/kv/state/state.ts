@@ -11,6 +11,7 @@ import { ImportTable } from '../imports/import-table.ts';
 import { LeaseLimit } from '../leases/lease-limit.ts';
 import { LeaseTable } from '../leases/lease-table.ts';
 import { LogbookTable } from '../logbook/logbook-table.ts';
+import { LoginTable } from '../access/login-table.ts';
 import type { ReadView } from '../records/historical-reads.ts';
 import { ApplyProgress } from '../entry/apply-progress.ts';
 import { RecordTable } from '../records/record-table.ts';
@@ -32,6 +33,7 @@ export interface KvTables {
   readonly sessions: SessionTable;
   readonly fences: FenceTable;
   readonly access: AccessTable;
+  readonly logins: LoginTable;
   readonly logbook: LogbookTable;
 }
 
@@ -125,6 +127,7 @@ function emptyTables(meter: Meter, stateLimits: StateLimits, values: ValueBlocks
     sessions: new SessionTable(meter, stateLimits),
     fences: new FenceTable(meter),
     access: new AccessTable(meter),
+    logins: new LoginTable(meter),
     logbook: new LogbookTable(meter),
   };
 }

@@ -63,6 +63,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     minElectionTimeoutMs: given.require(table.MIN_ELECTION_TIMEOUT_MS),
     maxElectionTimeoutMs: given.require(table.MAX_ELECTION_TIMEOUT_MS),
     watchProgressMs: given.require(table.WATCH_PROGRESS_MS),
+    loginTtlMs: given.require(table.LOGIN_TTL_MS),
     limits: resolveLimits(given, memory.clientMemoryFor(memoryBytes, heapBytes)),
     diskReserveBytes: given.require(table.DISK_RESERVE_BYTES),
     memoryBytes,

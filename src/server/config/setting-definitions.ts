@@ -186,6 +186,15 @@ export const WATCH_PROGRESS_MS: Setting<number> = {
   fallback: { type: 'value', value: 5_000 },
 };
 
+export const LOGIN_TTL_MS: Setting<number> = {
+  key: 'loginTtlMs',
+  kind: kinds.integer('ms', 3_000, 30 * DAY_MS),
+  group: 'timing',
+  about:
+    'How long the login token of an etcd client stays valid after its last use. An open stream counts as use.',
+  fallback: { type: 'value', value: 3_600_000 },
+};
+
 export const MAX_KEY_BYTES = limitSetting(
   'maxKeyBytes',
   kinds.integer('bytes', 16, DEFAULT_LIMITS.maxKeyBytes),
@@ -365,6 +374,7 @@ export const SETTINGS: readonly SettingRow[] = [
   toSettingRow(MIN_ELECTION_TIMEOUT_MS),
   toSettingRow(MAX_ELECTION_TIMEOUT_MS),
   toSettingRow(WATCH_PROGRESS_MS),
+  toSettingRow(LOGIN_TTL_MS),
   toSettingRow(MAX_KEY_BYTES),
   toSettingRow(MAX_VALUE_BYTES),
   toSettingRow(MAX_REQUEST_BYTES),

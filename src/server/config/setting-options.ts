@@ -53,6 +53,8 @@ export interface NodeSettingOptions {
   readonly maxElectionTimeoutMs?: number | undefined;
   /** Interval of the progress notifications to a quiet watch of an etcd client. */
   readonly watchProgressMs?: number | undefined;
+  /** How long the login token of an etcd client stays valid after its last use. */
+  readonly loginTtlMs?: number | undefined;
   /** Size limit for a key. */
   readonly maxKeyBytes?: number | undefined;
   /** Size limit for a value. */

@@ -51,6 +51,8 @@ export interface NodeSettings {
   readonly maxElectionTimeoutMs: number;
   /** The interval of progress notifications to the quiet watches of etcd clients. */
   readonly watchProgressMs: number;
+  /** How long the login token of an etcd client stays valid after its last use. */
+  readonly loginTtlMs: number;
   readonly limits: NodeLimits;
   /** The disk space to keep free, in bytes. 0 disables the check of free space. */
   readonly diskReserveBytes: number;

@@ -19,7 +19,7 @@ import type { ClusterMembers } from '../cluster/members/cluster-members.ts';
 import type { LeaderState } from '../../etcd/index.ts';
 import { isCoreReady } from './describe-node.ts';
 
-/** How long the node waits for a change of the access rules that it makes itself. */
+/** How long the node waits for its own change of the access rules, or renewal of login tokens. */
 const OWN_CHANGE_TIMEOUT_MS = 5_000;
 
 interface ClientProtocolParts {
@@ -49,6 +49,12 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     access,
     isNodeName: (name) => parts.members()?.hasHeardOf(name) ?? settings.peers.some(({ id }) => id === name),
     failures: new AuthFailureLog(parts.log, host.audit),
+    logins: {
+      ttlMs: settings.loginTtlMs,
+      expiryOf: (id) => parts.core()?.machine.loginExpiry(id) ?? null,
+      isReady: () => isCoreReady(parts.core()),
+      write: (operation) => admin.ownClient.write({ operation, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),
+    },
     catchUp: (timeoutMs) => admin.catchUp(timeoutMs),
     change: (changes, ifRevision) =>
       changeAccess(admin.ownClient, changes, { ifRevision, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),

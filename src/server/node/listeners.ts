@@ -1,6 +1,7 @@
 /** The two ports of a node: one for clients and HTTP, one for other nodes. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
+import { firstMetadata } from '../../etcd/contract/metadata.ts';
 import { listen, systemClock } from '../../transport/index.ts';
 import type {
   AnyRequest,
@@ -23,7 +24,7 @@ import type {
   Authentication,
 } from '../runtime/host/listening.ts';
 
-/** How often the ports look for credentials that have expired. */
+/** How often the ports look for credentials that have expired, and renew the login tokens that are in use. */
 const EXPIRY_CHECK_MS = 1_000;
 /**
  * How long the connections of a revoked credential stay open, so that the request that has revoked it gets its response.
@@ -142,6 +143,7 @@ function followCredentials({
   });
   const check = (): void => {
     if (gate.takeExpiry(Date.now())) client.recheckCredentials();
+    void authentication.renewLogins();
     failures.logSummary();
     cancelCheck = clock.schedule(EXPIRY_CHECK_MS, check);
   };
@@ -175,8 +177,8 @@ function rejectNonPeer(
  * those cannot make a call unnoticed: every call is a POST, which a browser sends with its `Origin`.
  */
 function grpcCallToRequest(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
-  const { ':path': url, token } = headers;
-  if (token !== undefined) headers.authorization = `Bearer ${String(token)}`;
+  const [url, token] = [headers[':path'], firstMetadata(headers, 'token')];
+  if (token !== undefined) headers.authorization = `Bearer ${token}`;
   if (headers.host !== undefined) delete headers.host;
   return { socket, url, method: 'POST', headers };
 }

@@ -19,11 +19,12 @@ import { ETCD_ERRORS } from '../../etcd/contract/etcd-errors.ts';
 import { isCertificate } from '../../kv/access/credentials.ts';
 import type { AnyRequest, CertificateCheckResult, HttpRejection } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
 import type { Authentication, Identity } from '../runtime/host/listening.ts';
 import { CONSOLE_PATHS } from './http/console-files.ts';
 import { CHECK_PATHS } from './http/probes.ts';
 import { HttpTarget } from './http/request-target.ts';
-import { anonymous } from '../access/authentication/authenticator.ts';
+import { anonymous, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
 import { DAMAGED_RULES } from '../access/authentication/node-access.ts';
 import { TrustedProxies } from './proxies.ts';
 import { extractToken, parsePasswordToken } from '../access/authentication/tokens.ts';
@@ -67,7 +68,7 @@ export class ClientGate {
   readonly #users = new WeakMap<IncomingRequest, Identity>();
   /** The requests whose password was not accepted. */
   readonly #refused = new WeakMap<IncomingRequest, HttpRejection>();
-  /** When the first of the accepted certificates and tokens expires, in milliseconds since 1970. */
+  /** When the first of the accepted certificates and tokens expires or needs renewal, in milliseconds since 1970. */
   #earliestEndMs = Infinity;
 
   /** `certificates` is null without TLS. `proxies` lists addresses, and networks in the form `10.0.0.0/8`. */
@@ -105,6 +106,8 @@ export class ClientGate {
 
   /** Returns why a new request is refused, or null. */
   readonly admit = (request: AnyRequest, wants: Wants): HttpRejection | null => {
+    // The client only asks whether this port has TLS. That is no failed login.
+    if (request.url === TLS_PROBE_TARGET) return unauthenticated('send the login now');
     const { source } = this.#authenticator.access;
     if (source === 'core' || source === 'none' || isOpen(request, wants))
       return this.#checkLogin(request, wants);
@@ -125,6 +128,7 @@ export class ClientGate {
       return isOpen(request, wants) ? null : refused;
     const problem = this.#identify(request);
     if (problem === null || isOpen(request, wants)) return null;
+    if (problem === UNKNOWN_RENEWAL) return { status: 503, code: 'UNAVAILABLE', message: problem };
     const hasToken = extractToken(request.headers) !== null;
     const hasCertificate = this.#certificateOf(request).kind !== 'none';
     if (access.state === null && (hasToken || !hasCertificate)) {
@@ -164,7 +168,7 @@ export class ClientGate {
       });
     if (typeof identity === 'string') return identity;
     if (identity.credential !== '') this.#users.set(request, identity);
-    this.#earliestEndMs = Math.min(this.#earliestEndMs, identity.endsAtMs);
+    this.#keepOpen(identity);
     return null;
   }
 
@@ -192,17 +196,23 @@ export class ClientGate {
   /** Returns why a request, stream or WebSocket that is still open must end, or null. */
   readonly recheck = (request: AnyRequest, wants: Wants): HttpRejection | null => {
     const identity = this.#users.get(request);
-    if (!this.#authenticator.access.needsLogin || isOpen(request, wants) || changesAccess(request, wants))
+    if (!this.#authenticator.access.needsLogin || isOpen(request, wants) || changesAccess(request, wants)) {
+      if (identity?.login !== undefined) this.#keepOpen(identity);
       return null;
+    }
     if (identity === undefined) return unauthenticated('this cluster now needs a login');
     const isDistrusted = isCertificate(identity.credential) && this.#certificateOf(request).kind !== 'valid';
     if (isDistrusted || !this.#authenticator.isStillValid(identity))
       return unauthenticated('the certificate, token or password of this connection is no longer valid');
-    this.#earliestEndMs = Math.min(this.#earliestEndMs, identity.endsAtMs);
+    this.#keepOpen(identity);
     return null;
   };
 
-  /** Returns true once after a credential has expired. The caller must then recheck everything that is open. */
+  #keepOpen(identity: Identity): void {
+    this.#earliestEndMs = Math.min(this.#earliestEndMs, this.#authenticator.keepOpen(identity));
+  }
+
+  /** Returns true once after a credential has expired or needs renewal. The caller must then recheck all that is open. */
   takeExpiry(nowMs: number): boolean {
     if (nowMs < this.#earliestEndMs) return false;
     this.#earliestEndMs = Infinity;

@@ -52,6 +52,10 @@ const MODEL: OperationModels<OpName> = {
       response: { type: 'accessChange', revision: state.revision, accessRevision: 0 },
     }),
   },
+  loginRenew: {
+    workload: [],
+    step: (state) => ({ state, response: { type: 'loginRenew', revision: state.revision } }),
+  },
   // Only nodes write to the logbook, and no client reads it.
   logbookWrite: {
     workload: [],

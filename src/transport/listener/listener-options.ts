@@ -77,10 +77,15 @@ export interface ListenerLimits {
    */
   readonly maxPendingConnections: number;
   /**
-   * How long the headers of a request may take from their first byte. The wait for that byte and the TLS handshake
-   * each have the same timeout.
+   * How long the headers of a request may take from their first byte. The wait for that byte has the same
+   * timeout.
    */
   readonly headersTimeoutMs: number;
+  /**
+   * How long a TLS handshake may take. After a failed connection, Python's gRPC library does one step of the handshake
+   * every 5 s, so with a short timeout it would never connect again.
+   */
+  readonly tlsHandshakeTimeoutMs: number;
   /** How long a whole request may take to arrive, even if its bytes keep coming. */
   readonly requestTimeoutMs: number;
   /** The longest allowed pause while the body of a request is being received. */
@@ -98,6 +103,7 @@ export interface ListenerLimits {
 export const LISTENER_LIMITS: ListenerLimits = {
   maxPendingConnections: 64,
   headersTimeoutMs: 5_000,
+  tlsHandshakeTimeoutMs: 20_000,
   requestTimeoutMs: 300_000,
   bodyTimeoutMs: 5_000,
   // The timeout for a client that stops reading is long on purpose. The kernel buffers several megabytes, so a client

@@ -141,7 +141,7 @@ export class Listener {
               ...serverTlsOptions(tls),
               ...(this.#options.onHttp2 === undefined ? {} : { ALPNCallback: selectAlpnProtocol }),
             },
-            { clock: this.#clock, handshakeTimeoutMs: headersTimeoutMs },
+            { clock: this.#clock, handshakeTimeoutMs: this.#limits.tlsHandshakeTimeoutMs },
             {
               onSecured: (socket, before) => {
                 if (this.#pending.remove(before)) this.#onConnection(socket);

@@ -17,6 +17,7 @@
  *  12 import     phase, id, number of batches, revision
  *  13, 14        like 5 and 6 for a record that expires, with its deadline in place of the lease
  *  15, 16        like 6 and 14 for a put that kept the value of its key, without the value
+ *  17 login      id of a login token, id of its user, expiry, deadline
  *
  * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix.
  * All other fields are 8-byte big-endian numbers; ids and leases are signed.
@@ -66,6 +67,7 @@ export const KIND = {
   expiringPut: 14,
   keepingPut: 15,
   expiringKeepingPut: 16,
+  login: 17,
 } as const satisfies Record<
   StateRow['type'] | 'expiringRecord' | 'expiringPut' | 'keepingPut' | 'expiringKeepingPut',
   number
@@ -200,6 +202,14 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
       };
     case KIND.access:
       return { type: 'access', revision: readCount(reader), changes: reader.bytes32() };
+    case KIND.login:
+      return {
+        type: 'login',
+        id: reader.int64(),
+        userId: reader.int64(),
+        expiresAtMs: readCount(reader),
+        deadlineMs: readCount(reader),
+      };
     case KIND.logbook:
       return { type: 'logbook', kind: readCount(reader), atMs: readCount(reader), details: reader.bytes32() };
     case KIND.import:

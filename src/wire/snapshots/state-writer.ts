@@ -110,6 +110,12 @@ export class StateRowWriter {
       case 'access':
         this.#writeCount(row.revision);
         return this.#writeValueLength(row.changes);
+      case 'login':
+        this.#writeId(row.id);
+        this.#writeId(row.userId);
+        this.#writeCount(row.expiresAtMs);
+        this.#writeCount(row.deadlineMs);
+        return EMPTY_BYTES;
       case 'logbook':
         this.#writeCount(row.kind);
         this.#writeCount(row.atMs);

@@ -130,7 +130,7 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
   fc.record({ type: fc.constant('accessChange' as const), revision: count, accessRevision: count }),
   fc.record({
     type: fc.constantFrom(
-      ...(['fenceSet', 'leaseLimitSet', 'importBegin', 'importBatch', 'importFinish'] as const),
+      ...(['fenceSet', 'leaseLimitSet', 'loginRenew', 'importBegin', 'importBatch', 'importFinish'] as const),
     ),
     revision: count,
   }),

@@ -44,6 +44,13 @@ const otherRow: Arbitrary<StateRow> = fc.oneof(
   }),
   fc.record({ type: fc.constant('fence' as const), prefix: key, waitQueue: key, principal }),
   fc.record({ type: fc.constant('logbook' as const), kind: count, atMs: count, details: bytes }),
+  fc.record({
+    type: fc.constant('login' as const),
+    id: int64,
+    userId: int64,
+    expiresAtMs: count,
+    deadlineMs: count,
+  }),
   fc.record({ type: fc.constant('access' as const), revision: count, changes: bytes }),
   fc.record({ type: fc.constant('record' as const), record: storedRecord }),
   fc.record({ type: fc.constant('leaseLimit' as const), maxLeases: count }),

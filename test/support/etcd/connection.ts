@@ -55,7 +55,7 @@ export class EtcdConnection implements Disposable {
   async call<Request, Response>(
     rpc: Rpc<Request, Response>,
     draft: PartialMessage<Request>,
-    metadata: Readonly<Record<string, string>> = {},
+    metadata: Readonly<Record<string, string | string[]>> = {},
   ): Promise<Response> {
     const stream = this.open(rpc, metadata);
     stream.send(draft);
@@ -70,7 +70,7 @@ export class EtcdConnection implements Disposable {
 
   open<Request, Response>(
     rpc: Rpc<Request, Response>,
-    metadata: Readonly<Record<string, string>> = {},
+    metadata: Readonly<Record<string, string | string[]>> = {},
   ): Stream<Request, Response> {
     const stream = this.#session.request({
       ...metadata,

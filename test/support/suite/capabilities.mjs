@@ -99,6 +99,11 @@ const TABLE = {
     onlyFull: true,
   },
   go: { offers: "etcd's Go client", programs: GO, onlyFull: true },
+  python: {
+    offers: "etcd's Python client",
+    programs: [{ program: '/usr/lib/python3/dist-packages/etcd3', packages: ['python3-etcd3'] }],
+    onlyFull: true,
+  },
   chromium: {
     offers: 'the console in a browser',
     programs: [{ program: 'chromium', packages: ['chromium'] }],

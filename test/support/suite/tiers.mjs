@@ -72,7 +72,7 @@ export const TIERS = [
     timeoutMs: 90 * SECOND,
     group: 3,
     parallel: false,
-    needs: ['go', 'linux', 'cc', 'mount', 'power-cuts'],
+    needs: ['go', 'python', 'linux', 'cc', 'mount', 'power-cuts'],
   },
   { name: 'audit', parent: 'faults', timeoutMs: 600 * SECOND, group: 3, parallel: false, needs: ['linux'] },
   { name: 'containers', timeoutMs: 90 * SECOND, group: 4, parallel: false, needs: ['docker', 'cc'] },

@@ -80,6 +80,7 @@ test('a node with only the required settings has the documented defaults', () =>
     snapshotLogBytes: 67_108_864,
     watchProgressMs: 5_000,
     history: { keptMs: Infinity, keptRevisions: 1_000_000, keptBytes: 1_024 ** 3 },
+    loginTtlMs: 3_600_000,
     allowedOrigins: [],
     allowedHosts: [],
     trustedProxies: [],

@@ -163,6 +163,7 @@ const TOUCHED: Readonly<Record<keyof KvTables, (tables: KvTables) => void>> = {
   fences: ({ fences }) => fences.digest.add(LANES),
   access: ({ access }) => access.digest.add(LANES),
   logbook: ({ logbook }) => logbook.digest.add(LANES),
+  logins: ({ logins }) => logins.digest.add(LANES),
 };
 const LANES = { a: 1, b: 2, c: 3, d: 4 };
 

@@ -46,6 +46,7 @@ function line(row: StateRow): string {
     case 'storedResponse':
     case 'fence':
     case 'logbook':
+    case 'login':
     case 'access':
     case 'import':
       return row.type;

@@ -56,7 +56,7 @@ async function greeted({ listener }: Port, keys: TlsKeys): Promise<TLSSocket> {
   return socket;
 }
 
-test('a client that delays the TLS handshake is disconnected after 5 s, whatever it sends, and does not delay others', async () => {
+test('a client that delays the TLS handshake is disconnected after 20 s, whatever it sends, and does not delay others', async () => {
   const clock = new ManualClock();
   await using port = await open(clock);
   const { host, port: number } = port.listener.address;
@@ -68,6 +68,7 @@ test('a client that delays the TLS handshake is disconnected after 5 s, whatever
     for (const socket of lorises) socket.write(Buffer.of([0x16, 0x03, 0x01, 0x02][second - 1] ?? 0));
     clock.advance(1_000);
   }
+  clock.advance(15_000);
   const socket = new WebSocket(`wss://${host}:${number}`, PEER_SUBPROTOCOL, { ca });
   await once(socket, 'open');
   expect(port.listener.stats()).toMatchObject({ webSockets: 1, silent: 4 });

@@ -125,6 +125,7 @@ export const OPERATIONS: OneOfEach<Operation> = {
     mayRunAlone: true,
   },
   queueRetry: { type: 'queueRetry', key: text.encode('~queue/a#'), job: text.encode('j') },
+  loginRenew: { type: 'loginRenew', userId: 5n, expiresAtMs: 9, ttlMs: 256, ids: [7n] },
   resolve: { type: 'resolve', session: 2n ** 40n, sequence: 2 ** 33 },
 };
 

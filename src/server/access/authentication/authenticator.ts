@@ -18,6 +18,7 @@ import { addressPrincipal, percentEncode, userPrincipal } from '../../../wire/na
 import { describeCertificateError } from '../../../wire/tls-failures.ts';
 import type { Authentication, Identity, LoginClient, Presented } from '../../runtime/host/listening.ts';
 import type { NodeHost } from '../../runtime/host/node-host.ts';
+import { type LoginLifetimeParts, LoginLifetimes } from './login-lifetimes.ts';
 import { createLoginToken, LoginTokens } from './login-tokens.ts';
 import { PasswordChecks } from './password-checks.ts';
 import type { PasswordKey } from './passwords.ts';
@@ -28,6 +29,7 @@ import { findToken } from './tokens.ts';
 interface AuthenticatorParts extends Pick<NodeHost, 'clock' | 'wallNow' | 'audit'> {
   readonly access: NodeAccess;
   readonly failures: AuthFailureLog;
+  readonly logins: LoginLifetimeParts;
   /** Whether a present or former node has this name. Without it, only marked certificates count as a node's. */
   readonly isNodeName?: (name: string) => boolean;
   /** Resolves when the node has applied every acknowledged write. Rejects if there is no leader. */
@@ -42,12 +44,16 @@ const CATCH_UP_MS = 1_000;
 const MAX_REHASH_ATTEMPTS = 5;
 const MAX_AUDITED_ADDRESSES = 256;
 
+export const UNKNOWN_RENEWAL =
+  'this node has not caught up with a leader, so it cannot tell whether the token has expired';
+
 export class Authenticator implements Authentication {
   readonly access: NodeAccess;
   readonly failures: AuthFailureLog;
   readonly #parts: AuthenticatorParts;
   readonly #passwords: PasswordChecks;
   readonly #logins = new LoginTokens();
+  readonly #lifetimes: LoginLifetimes;
   /** For each cached result of a password check, the addresses whose login is in the audit trail already. */
   readonly #audited = new WeakMap<PasswordKey, Set<string>>();
 
@@ -56,6 +62,7 @@ export class Authenticator implements Authentication {
     this.access = parts.access;
     this.failures = parts.failures;
     this.#passwords = new PasswordChecks(parts.clock.now);
+    this.#lifetimes = new LoginLifetimes(parts.logins);
   }
 
   get #rules(): AccessRules {
@@ -70,8 +77,8 @@ export class Authenticator implements Authentication {
   identify(presented: Presented): Identity | string {
     const { token, address } = presented;
     const byToken = token === null ? null : this.#identifyToken(token, address);
-    if (byToken !== null) return byToken;
     const { needsLogin, state } = this.access;
+    if (byToken !== null && (needsLogin || byToken !== UNKNOWN_RENEWAL)) return byToken;
     if (token !== null && needsLogin && state !== null) return 'the token is unknown, revoked or expired';
     const byCertificate = this.#identifyCertificate(presented);
     return typeof byCertificate === 'string' && !needsLogin ? anonymous(address) : byCertificate;
@@ -83,10 +90,25 @@ export class Authenticator implements Authentication {
     return this.#nowMs < endsAtMs && !isRevoked(this.#rules, userNameOf(principal) ?? '', credential);
   }
 
-  #identifyToken(token: string, address: string): Identity | null {
+  keepOpen({ login, endsAtMs }: Identity): number {
+    if (login === undefined) return endsAtMs;
+    const nowMs = this.#nowMs;
+    this.#lifetimes.recordUse(login, nowMs);
+    return nowMs + this.#lifetimes.renewEveryMs;
+  }
+
+  async renewLogins(): Promise<void> {
+    await this.#lifetimes.renew(this.#nowMs);
+  }
+
+  #identifyToken(token: string, address: string): Identity | typeof UNKNOWN_RENEWAL | null {
     const [rules, nowMs] = [this.#rules, this.#nowMs];
-    const login = this.#logins.check(token, rules, nowMs);
-    if (login !== null) return identityOfPassword(login.user, login.passwordHash, address);
+    const login = this.#logins.check(token, rules);
+    if (login !== null) {
+      const state = this.#lifetimes.stateOf(login, nowMs);
+      if (state === 'valid') return { ...identityOfPassword(login.user, login.passwordHash, address), login };
+      return state === 'unknown' ? UNKNOWN_RENEWAL : null;
+    }
     const found = findToken(rules, token, nowMs);
     if (found === null) return null;
     const endsAtMs = found.expiresAtMs ?? Infinity;
@@ -135,7 +157,7 @@ export class Authenticator implements Authentication {
     const key = isToken ? null : await this.#checkPassword(user, password, client);
     if (!isToken && key === null) return null;
     this.#recordLogin(user, client.address);
-    return key === null ? password : createLoginToken(user, key, this.#nowMs);
+    return key === null ? password : createLoginToken(user, key, this.#lifetimes.expiryFrom(this.#nowMs));
   }
 
   /** Hashes a new password off the event loop. Rejects with OVERLOADED if too many wait. */

@@ -2,24 +2,19 @@
  * The token that a client of etcd gets for its password, and sends with each call:
  *
  *   login.USER.EXPIRY.SIGNATURE        the user and the signature in base64url; the expiry in milliseconds since 1970
+ *
+ * Use extends its life beyond that expiry (login-lifetimes.ts).
  */
-import { sign, verify } from 'node:crypto';
+import { createHash, sign, verify } from 'node:crypto';
 import type { AccessRules } from '../../../kv/access/rules.ts';
+import type { Login } from '../../runtime/host/listening.ts';
 import { type PasswordKey, publicKeyOf } from './passwords.ts';
 import { remember } from './remember.ts';
 
-/** Clients of etcd log in again when their token is refused. */
-export const LOGIN_TTL_MS = 3_600_000;
 const TOKEN = /^(login\.([\w-]+)\.(\d{1,15}))\.([\w-]{86})$/u;
 
-export interface Login {
-  readonly user: string;
-  readonly passwordHash: string;
-  readonly expiresAtMs: number;
-}
-
-export function createLoginToken(user: string, { privateKey }: PasswordKey, nowMs: number): string {
-  const claim = `login.${Buffer.from(user).toString('base64url')}.${nowMs + LOGIN_TTL_MS}`;
+export function createLoginToken(user: string, { privateKey }: PasswordKey, expiresAtMs: number): string {
+  const claim = `login.${Buffer.from(user).toString('base64url')}.${expiresAtMs}`;
   return `${claim}.${sign(null, Buffer.from(claim), privateKey).toString('base64url')}`;
 }
 
@@ -27,13 +22,10 @@ export class LoginTokens {
   /** Checking a signature takes about 0.1 ms, which is more than a whole request. */
   readonly #verified = new Map<string, Login>();
 
-  /** Returns null if this is no login token, if it has expired, or if the user's password has changed. */
-  check(token: string, rules: AccessRules, nowMs: number): Login | null {
+  /** Returns null if this is no login token, or if the user's password has changed. */
+  check(token: string, rules: AccessRules): Login | null {
     const login = this.#verified.get(token) ?? this.#verify(token, rules);
-    const isValid =
-      login !== null &&
-      nowMs < login.expiresAtMs &&
-      rules.users.get(login.user)?.passwordHash === login.passwordHash;
+    const isValid = login !== null && rules.users.get(login.user)?.passwordHash === login.passwordHash;
     return isValid ? login : null;
   }
 
@@ -45,8 +37,12 @@ export class LoginTokens {
     const key = publicKeyOf(passwordHash);
     if (key === null || !verify(null, Buffer.from(claim), key, Buffer.from(signature, 'base64url')))
       return null;
-    const login = { user, passwordHash, expiresAtMs: Number(expiry) };
+    const login = { id: idOf(claim), user, userId: idOf(user), passwordHash, expiresAtMs: Number(expiry) };
     remember(this.#verified, token, login);
     return login;
   }
+}
+
+function idOf(text: string): bigint {
+  return createHash('sha256').update(text).digest().readBigInt64BE();
 }

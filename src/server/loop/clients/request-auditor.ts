@@ -233,7 +233,11 @@ export class RequestAuditor {
   /** Returns the category and target of the operation's audit record, or null if the operation is not audited. */
   #subjectOf(operation: Operation, request: WriteRequest, writes: SelectedKeys | null): AuditSubject | null {
     if (operation.type === 'leaseRevoke') return this.#revocationSubjectOf(operation.id, request, writes);
-    if (operation.type === 'logbookWrite' && request.principal === 'node') return null;
+    if (
+      (operation.type === 'logbookWrite' || operation.type === 'loginRenew') &&
+      request.principal === 'node'
+    )
+      return null;
     const { permission } = OPS[operation.type];
     if (permission === 'admin') return { audit: 'admin', ...adminTargetOf(operation) };
     return permission === 'keys' ? this.#writeSubjectOf(operation, writes) : null;

@@ -24,9 +24,21 @@ export interface Caller {
   readonly address: string;
 }
 
+/** A login token whose signature is right. The ids are hashes, from which the token cannot be made. */
+export interface Login {
+  readonly id: bigint;
+  readonly user: string;
+  readonly userId: bigint;
+  readonly passwordHash: string;
+  /** The expiry in the token itself, in milliseconds since 1970. */
+  readonly expiresAtMs: number;
+}
+
 export interface Identity extends Caller {
-  /** When open connections and streams end, in milliseconds since 1970. Those of a login token outlast it, as in etcd. */
+  /** When open connections and streams end, in milliseconds since 1970. */
   readonly endsAtMs: number;
+  /** The login token, which an open connection or stream keeps valid. */
+  readonly login?: Login;
 }
 
 /** What a request has brought, apart from a password. */
@@ -64,6 +76,10 @@ export interface Authentication {
   identify(presented: Presented): Identity | string;
   identifyPassword(name: string, password: string, client: LoginClient): Promise<Identity | null>;
   isStillValid(identity: Identity): boolean;
+  /** Counts a request, new or still open, as a use of its login token. Returns when it must be checked again. */
+  keepOpen(identity: Identity): number;
+  /** Tells the other nodes which login tokens are in use. Call it about once a second. */
+  renewLogins(): Promise<void>;
 }
 
 /** Authenticates an HTTP/2 (gRPC) call by its headers. Returns its sender, or the rejection. */

@@ -54,6 +54,7 @@ export function nodeSettingsOf(plan: RunPlan): readonly NodeSettings[] {
     history: HISTORY,
     snapshotLogBytes: plan.snapshotLogBytes,
     watchProgressMs: 5_000,
+    loginTtlMs: 3_600_000,
     allowedOrigins: [],
     allowedHosts: [],
     logLevel: 'info',

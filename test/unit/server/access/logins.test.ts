@@ -1,11 +1,7 @@
 import { expect, test } from 'vitest';
 import { type AccessRules, NO_RULES } from '../../../../src/kv/access/rules.ts';
 import type { LoginClient } from '../../../../src/server/runtime/host/listening.ts';
-import {
-  createLoginToken,
-  LOGIN_TTL_MS,
-  LoginTokens,
-} from '../../../../src/server/access/authentication/login-tokens.ts';
+import { createLoginToken, LoginTokens } from '../../../../src/server/access/authentication/login-tokens.ts';
 import {
   ATTEMPT_EVERY_MS,
   MAX_ATTEMPTS,
@@ -36,17 +32,16 @@ function rulesWith(passwordHash: string): AccessRules {
   return { ...NO_RULES, users: new Map(['app', 'root'].map((user) => [user, { passwordHash, roles: [] }])) };
 }
 
-test('a login token works on any node until it expires or the password is set again', () => {
+test('a login token works on any node until the password is set again', () => {
   const [token, node] = [createLoginToken('app', key, 1_000), new LoginTokens()];
-  expect(node.check(token, rulesWith(key.hash), LOGIN_TTL_MS + 999)).toMatchObject({ user: 'app' });
-  expect(node.check(token, rulesWith(key.hash), LOGIN_TTL_MS + 1_000)).toBeNull();
-  expect(node.check(token, rulesWith(otherKey.hash), 1_000)).toBeNull();
+  expect(node.check(token, rulesWith(key.hash))).toMatchObject({ expiresAtMs: 1_000, user: 'app' });
+  expect(node.check(token, rulesWith(otherKey.hash))).toBeNull();
 });
 
 test('a login token cannot be given another user or expiry', () => {
   const token = createLoginToken('app', key, 0);
-  for (const forged of [token.replace('.YXBw.', '.cm9vdA.'), token.replace(`.${LOGIN_TTL_MS}.`, '.9999999.')])
-    expect(new LoginTokens().check(forged, rulesWith(key.hash), 0)).toBeNull();
+  for (const forged of [token.replace('.YXBw.', '.cm9vdA.'), token.replace('.0.', '.9999999.')])
+    expect(new LoginTokens().check(forged, rulesWith(key.hash))).toBeNull();
 });
 
 test('after too many wrong passwords even the right one waits, but only for that address', {
