@@ -166,7 +166,7 @@ export const CLIENT = [
     effect:
       'A client far back in the queue takes the lock when the keys that it watches are gone, although older ones remain.',
     file: 'src/client/coordination/wait-queue.ts',
-    find: '(!more && keys.size === 1)',
+    find: '(knowsAll && keys.size === 1)',
     replace: 'keys.size === 1',
     finder: { test: 'test/unit/client/coordination/handover.test.ts' },
   },
