@@ -13,7 +13,7 @@ import type {
   Topology,
 } from '../../../src/wire/messages/client-protocol.ts';
 import { peekOperationType } from '../../../src/wire/operations/header.ts';
-import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
+import { CLIENT_SUBPROTOCOL, TLS_PROBE_TARGET } from '../../../src/wire/versions.ts';
 import { readLevelName } from '../../../src/wire/messages/read-level.ts';
 
 export type Hello = Extract<ClientMessage, { type: 'hello' }>;
@@ -100,6 +100,7 @@ export class ScriptedNode implements AsyncDisposable {
       host: '127.0.0.1',
       port,
       handleProtocols: (offered) => (offered.has(CLIENT_SUBPROTOCOL) ? CLIENT_SUBPROTOCOL : false),
+      verifyClient: ({ req }, decide) => decide(req.url !== TLS_PROBE_TARGET, 401),
     });
     await once(server, 'listening');
     return new ScriptedNode(server, script);
