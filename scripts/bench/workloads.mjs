@@ -68,12 +68,15 @@ export const DEFAULT_WORKLOADS = [
   W1,
   onNewCluster(W1),
   W2,
+  onNewCluster(W2),
+  R1,
   R2,
   {
     ...steady('V1', '64 puts of 16 KiB in flight', { outstanding: 64, valueBytes: 16_384 }),
     cluster: 'V1',
     phase: 'first load',
   },
+  withGoClient(W1),
   withGoClient(W2),
   {
     name: 'I1',
@@ -110,10 +113,8 @@ export const DEFAULT_WORKLOADS = [
 /** @type {readonly Workload[]} */
 export const WORKLOADS = [
   ...DEFAULT_WORKLOADS,
-  R1,
   steady('W2c', '64 clients with one put each', { outstanding: 64, clients: 64 }),
   steady('R2c', '64 clients with one get each', { operation: 'get', outstanding: 64, clients: 64 }),
-  onNewCluster(W2),
   // Its keys are new ones, and expire while it runs. A cluster of its own keeps their history from the other workloads.
   {
     ...steady('E1', '64 puts in flight, of keys that expire after 0.5 s', {
@@ -173,7 +174,7 @@ export const WORKLOADS = [
     ...steady('X1b', '16 puts in flight, and 100 watchers', { outstanding: 16, watchers: 100 }),
     compared: ['eventsPerSecond'],
   },
-  ...[W1, R1, R2].map(withGoClient),
+  ...[R1, R2].map(withGoClient),
   ...[W1, W2, W3, R1, R2].map(({ name, about, order }) =>
     steady(`${name}f`, `${about}, clients on the followers`, { ...order, through: 'followers' }),
   ),

@@ -256,15 +256,15 @@ class KvStateMachine implements StateMachine {
   query(query: SessionQuery, limits: PageLimits): SessionResult;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult {
-    return runToCompletion(this.queryInSteps(query, limits));
+    return runToCompletion(this.queryInSteps(query, limits, 0, { principal: 'node' }));
   }
 
   queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
   queryInSteps(
     query: AnyQuery,
     limits: PageLimits,
-    clusterTimeMs?: number,
-    sender?: Sender,
+    clusterTimeMs: number,
+    sender: Sender,
   ): Resumable<AnyQueryResult>;
   queryInSteps(
     query: AnyQuery,

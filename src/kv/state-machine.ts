@@ -170,14 +170,14 @@ export interface StateMachine {
    * steps. No log entry may be applied until the generator has finished.
    *
    * The remaining time of keys, leases and sessions is measured from `clusterTimeMs`, if that is later than the last
-   * entry. Of a lease, the result has only what `sender` may know; the default is the node itself.
+   * entry. Of a lease, the result has only what `sender` may know.
    */
   queryInSteps(query: Query, limits: PageLimits): Resumable<QueryResult>;
   queryInSteps(
     query: AnyQuery,
     limits: PageLimits,
-    clusterTimeMs?: number,
-    sender?: Sender,
+    clusterTimeMs: number,
+    sender: Sender,
   ): Resumable<AnyQueryResult>;
 
   /** A summary of the stored history. The leader passes it to `dueCompactRevision` to decide what to compact. */
