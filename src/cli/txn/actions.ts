@@ -77,6 +77,7 @@ function parseTxn(text: string): Txn {
  */
 function reviveTxnValue(name: string, value: unknown): unknown {
   if (name === 'fence' && typeof value === 'string') return parseFence(value);
+  if (name === 'push') throw new QuorateError('INVALID_ARGUMENT', 'only the SDK can push a job');
   if (name === 'by' || name === 'lease') return toBigInt(value);
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   if ('b64' in value) return decodeBase64(value);

@@ -125,7 +125,9 @@ export function toPush<In>(
 function toDedupFields({ dedupId, dedupMs }: JobOptions): Pick<PushOperation, 'dedupId' | 'dedupMs'> {
   if (dedupId === undefined && dedupMs === undefined) return { dedupId: new Uint8Array(0), dedupMs: 0 };
   if (typeof dedupId !== 'string' || dedupId === '' || dedupId.length > MAX_DEDUP_ID_LENGTH)
-    throw invalidArgument(`dedupId is a string of 1 to ${MAX_DEDUP_ID_LENGTH} characters; dedupMs needs it`);
+    throw invalidArgument(
+      `dedupId is a string of 1 to ${MAX_DEDUP_ID_LENGTH} characters, not ${describeValue(dedupId)}`,
+    );
   return { dedupId: keyBytes(dedupId, undefined), dedupMs: checkDelay('dedupMs', dedupMs ?? DEDUP_MS) };
 }
 
@@ -138,14 +140,18 @@ export function checkRetryOptions({ maxAttempts, backoffMs, maxBackoffMs }: Retr
   };
 }
 
+/** A time in 1973. An earlier one was meant as seconds or as a delay, and its job must not run at once. */
+const MIN_RUN_AT_MS = 1e11;
+
 /** Returns the delay that `delayMs` or `runAt` asks for. `wallMs` is the time of day. */
 function delayOf({ delayMs, runAt }: JobOptions, wallMs: number): number {
   if (runAt === undefined) return checkDelay('delayMs', delayMs ?? 0);
   if (delayMs !== undefined) throw invalidArgument('a job takes either delayMs or runAt');
   const atMs: unknown = runAt?.valueOf();
-  if (typeof atMs === 'number' && atMs - wallMs <= MAX_DELAY_MS) return Math.max(0, Math.ceil(atMs - wallMs));
+  if (typeof atMs === 'number' && (atMs === 0 || atMs >= MIN_RUN_AT_MS) && atMs - wallMs <= MAX_DELAY_MS)
+    return Math.max(0, Math.ceil(atMs - wallMs));
   throw invalidArgument(
-    `runAt is a valid Date or milliseconds since 1970, at most 17 years ahead, not ${describeValue(atMs ?? runAt)}`,
+    `runAt is a valid Date or milliseconds (not seconds) since 1970, at most 17 years ahead, not ${describeValue(atMs ?? runAt)}`,
   );
 }
 

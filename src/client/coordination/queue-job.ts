@@ -55,6 +55,10 @@ export class JobInfo<Out = Uint8Array> extends JobData<Out> {
   /** The time of the last failure, by the clock of its worker. */
   readonly failedAt: Date | undefined;
 
+  static {
+    printAs(this, (job) => job.toJSON());
+  }
+
   constructor(entry: Entry<Out>, state: JobState, status: JobStatus, { remainingMs }: Entry<unknown>) {
     super(entry, state);
     this.status = status;

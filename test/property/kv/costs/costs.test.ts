@@ -60,7 +60,9 @@ for (const [title, store] of Object.entries(STORES)) {
 }
 
 function checkQuery(machine: StateMachine, name: string, query: AnyQuery): void {
-  let result = inOneStep(machine, name, () => machine.queryInSteps(query, DEFAULT_LIMITS, 0, { principal: 'node' }));
+  let result = inOneStep(machine, name, () =>
+    machine.queryInSteps(query, DEFAULT_LIMITS, 0, { principal: 'node' }),
+  );
   while ('next' in result) {
     const work = result;
     const { done, value } = inOneStep(machine, name, () => work.next());

@@ -50,7 +50,7 @@ function put(key: Uint8Array, value = bytes('1')): Operation {
 }
 
 export const STORES: Readonly<Record<string, LargeStore>> = {
-  'the largest value': { keyAt: shortKey, operations: () => [put(shortKey(0), LARGEST_VALUE)] },
+  'the largest value': { keyAt: shortKey, operations: () => [put(shortKey(0), LARGEST_VALUE)], isSlow: true },
   'the longest key': { keyAt: longKey, operations: () => [put(longKey(0))], isSlow: true },
   'many of the longest keys, half of them deleted': {
     keyAt: longKey,

@@ -276,6 +276,7 @@ test('bad options are refused, and change nothing', async () => {
       queue.push('a', { delayMs: -1 }),
       queue.push('a', { delayMs: Infinity }),
       queue.push('a', { runAt: new Date(Number.NaN) }),
+      queue.push('a', { runAt: Math.round(Date.now() / 1_000) + 60 }),
       queue.push('a', { runAt: 0, delayMs: 0 }),
       queue.push('a', { maxAttempts: 0 }),
       queue.push('a', { type: 'x'.repeat(101) }),
