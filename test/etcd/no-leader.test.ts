@@ -83,6 +83,21 @@ test('a call that has joined the queue of a lock does not get that answer when i
   expect(await waiting).toMatchObject({ code: 14, message: expect.stringContaining('request timed out') });
 });
 
+test('a call that waits for a lock gets a status when its node stops', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const node = await cluster.leader();
+  using connection = new EtcdConnection(node.client);
+  const name = bytes('job');
+  await connection.call(rpcs.LOCK, { name });
+  const waiting = connection.call(rpcs.LOCK, { name }).catch((error: unknown) => error);
+  await waitFor('the second key of the lock', async () => {
+    const { count } = await connection.call(rpcs.RANGE, { key: name, range_end: bytes('k') });
+    return count === 2 ? true : undefined;
+  });
+  await node.stop();
+  expect(await waiting).toMatchObject({ code: 14, message: expect.stringContaining('request timed out') });
+});
+
 test('a call that waits for a lock keeps its place without a majority, unless it requires a leader', async () => {
   await using cluster = await startCluster();
   const leader = await cluster.leader();

@@ -278,6 +278,8 @@ export class RunningNode {
 
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
+    // The core has halted, and would never answer.
+    if (this.#state.type === 'closing') throw interruptionError('stopping');
     const { core } = this;
     if (core !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
     const condition = this.#condition;
