@@ -188,6 +188,20 @@ test('a snapshot keeps the revision of a deletion that was compacted, and a dama
   expect(await contentOf(ctlOf(cluster.nodes[0]?.client))).toBe(await importedContentOf(source));
 });
 
+test('the file of a member is refused if etcd was killed, and imported if it was stopped', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const importAfter = async (end: 'kill9' | 'stop'): Promise<Ended> => {
+    const data = path.join(cluster.backend.folder, end);
+    await using etcd = await EtcdProcess.start(await etcdToCompareAccess(), { 'data-dir': data });
+    await post(etcd, 'kv/put', { key: btoa('last'), value: btoa('1') });
+    await etcd.process[end]();
+    return await run(cluster, `import etcd --from-snapshot ${data}/member/snap/db`);
+  };
+  expect((await importAfter('kill9')).err).toMatch(/IMPORT_REJECTED[^]*--force-new-cluster/u);
+  expect(await importAfter('stop')).toMatchObject({ code: 0 });
+  expect(await ctlOf(cluster.nodes[0]?.client)('get last')).toBe('last\n1\n');
+});
+
 test('the other files of a real etcd are refused with the way to import its data', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const data = path.join(cluster.backend.folder, 'etcd');

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { resolve as absolutePath } from 'node:path';
 import {
   ClusterImport,
   type Cutover,
@@ -68,6 +69,7 @@ async function fromFile(job: ImportJob, path: string, name: string): Promise<Mig
   await using file = await openFile(path);
   if (!(await file.stat()).isFile())
     throw invalid(`${name} is not a file; in a folder of etcd, the data is in member/snap/db`);
+  rejectUnclosedMember(path);
   try {
     return await importSnapshot(job, file.fd, name);
   } catch (error) {
@@ -75,6 +77,21 @@ async function fromFile(job: ImportJob, path: string, name: string): Promise<Mig
       rejectOtherKind(await readHead(path), name, { kind: 'etcdSnapshot' });
     throw error;
   }
+}
+
+/**
+ * etcd acknowledges a write up to 100 ms before it is in `snap/db`. While it runs, it keeps a spare file for its log, which
+ * only a clean stop removes.
+ */
+function rejectUnclosedMember(database: string): void {
+  const member = /^(.*[/\\])snap[/\\]db$/u.exec(absolutePath(database))?.[1];
+  if (member === undefined) return;
+  const spare = [`${member}wal/0.tmp`, `${member}wal/1.tmp`].find((file) => existsSync(file));
+  if (spare === undefined) return;
+  const message = `${database} may lack the last writes: ${spare} shows that etcd runs, or was killed`;
+  const hint =
+    'start etcd (with --force-new-cluster if its majority is lost), and use --from URL. To accept the loss, import a copy of this one file';
+  throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
 }
 
 async function openFile(name: string): Promise<FileHandle> {

@@ -6,10 +6,12 @@ import { freeAddresses } from '../../support/harness/free-ports.mjs';
 export class EtcdProcess implements AsyncDisposable {
   /** `host:port` for clients. */
   readonly client: string;
+  readonly process: SupervisedProcess;
   readonly #group: ProcessGroup;
 
-  private constructor(client: string, group: ProcessGroup) {
+  private constructor(client: string, process: SupervisedProcess, group: ProcessGroup) {
     this.client = client;
+    this.process = process;
     this.#group = group;
   }
 
@@ -35,7 +37,7 @@ export class EtcdProcess implements AsyncDisposable {
     const etcd = new SupervisedProcess('etcd', group);
     etcd.spawn({ program, args });
     await etcd.untilReady(async () => (await fetch(`http://${client}/health`)).ok);
-    return new EtcdProcess(client, group);
+    return new EtcdProcess(client, etcd, group);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
