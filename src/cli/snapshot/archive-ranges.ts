@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
+import { filesOfKind } from '../../server/restore/archive/archive-folder.ts';
 import {
   type ArchiveRange,
   damageError,
@@ -72,6 +73,11 @@ export function archiveSource(
       snapshot,
       interrupt,
       warn,
+    }).catch(async (error: unknown) => {
+      const isRefused = QuorateError.is(error) && error.code === 'INVALID_ARGUMENT';
+      if (isRefused && filesOfKind(await folder.list(), 'snapshot').length === 0)
+        rejectOtherDataDirectory(location.path, existsSync);
+      throw error;
     });
     const { machine, clusterId, receivedAtMs } = point;
     const when = receivedAtMs === null ? '' : `, as received at ${formatTime(receivedAtMs)}`;

@@ -134,6 +134,7 @@ test.each([
 
 test('every command says how to import a data directory of etcd', async () => {
   const file = await fileWith('', 'member/snap/db');
-  for (const command of READERS)
+  const restore = `snapshot restore --dir ${folder}/new --cluster new --peers n1=127.0.0.1:7401`;
+  for (const command of [...READERS, restore])
     expect((await quorate(`${command} ${folder}`)).err, command).toContain(`--from-snapshot ${file}`);
 });

@@ -94,6 +94,6 @@ export interface StateOptions {
    * do not fit into memory.
    */
   newMemory(this: void): MemoryOptions;
-  /** Called after each chunk with a line that says how much of a snapshot is loaded. */
+  /** Called for each chunk or archived entry with a line that says how much of the state is loaded. */
   readonly progress?: ((line: string) => void) | undefined;
 }

@@ -104,6 +104,7 @@ async function loadFromCatalog(
   try {
     await replay(folder, plan, machine, (entry, page) => {
       lastPage = page;
+      options.state.progress?.(`replaying the log, revision ${machine.revision} of ${plan.minRevision}`);
       options.interrupt?.throwIfAborted();
       last = { index: entry.index, term: entry.term };
       if (entry.kind !== 'membership') return;
@@ -158,9 +159,7 @@ async function replay(
   if (machine.revision >= minRevision) return;
   const message = `the log in ${folder.path} leads to revision ${machine.revision}, but the cluster had ${minRevision}`;
   throw new QuorateError('CORRUPT', message, {
-    details: {
-      hint: 'restore an earlier revision, or a snapshot file. For the data of etcd, use quorate import etcd',
-    },
+    details: { hint: 'restore an earlier revision, or a snapshot file' },
   });
 }
 

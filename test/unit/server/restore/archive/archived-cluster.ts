@@ -63,6 +63,7 @@ export class ArchivedCluster {
   readonly folder = new MemoryArchiveFolder();
   readonly events: ArchiverEvent[] = [];
   readonly warnings: string[] = [];
+  readonly progress: string[] = [];
   /** The monotonic time, and the time of day. */
   nowMs = 1_000_000;
   clockErrorMs = 0;
@@ -127,7 +128,8 @@ export class ArchivedCluster {
   async restore(wanted: RestoreTarget | number, snapshot?: string, history?: string): Promise<string> {
     const target: RestoreTarget =
       typeof wanted === 'number' ? { type: 'revision', revision: wanted } : wanted;
-    const state = { stateLimits: undefined, newMemory: () => ALL_IN_MEMORY };
+    const progress = (line: string): void => void this.progress.push(line);
+    const state = { stateLimits: undefined, newMemory: () => ALL_IN_MEMORY, progress };
     const warn = (message: string): void => void this.warnings.push(message);
     const { machine } = await loadRestorePoint(this.folder, { target, state, snapshot, history, warn });
     return new Store(machine).keys(ALL).join(' ');

@@ -19,6 +19,16 @@ test('a restore stops at its revision, even between two requests of one entry', 
   await expect(cluster.restore(5)).rejects.toMatchObject(REFUSED);
 });
 
+test('a restore reports how much of the log it has replayed', async () => {
+  const cluster = await ArchivedCluster.start();
+  await cluster.archiveInFile('a', 'b');
+  await cluster.restore(END);
+  expect(cluster.progress.slice(-2)).toEqual([
+    'replaying the log, revision 1 of 3',
+    'replaying the log, revision 2 of 3',
+  ]);
+});
+
 test('a restore stops between two leases that expire in one request', async () => {
   const cluster = await ArchivedCluster.start();
   for (const [key, id] of [
