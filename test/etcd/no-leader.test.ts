@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../support/harness/wait-for.mjs';
-import { type Cluster, type LocalNode, startCluster } from '../support/cluster.ts';
+import { type Cluster, type LocalNode, planCluster, startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
 import * as rpcs from '../support/etcd/methods.ts';
 import { bytes } from './support/requests.ts';
@@ -157,6 +157,18 @@ test('the first call to a starting node succeeds, and without a majority it read
   using second = await restart();
   expect((await second.call(rpcs.RANGE, LOCAL_READ)).count).toBe(1);
   expect((await second.call(rpcs.STATUS, {})).leader).toBe(0n);
+});
+
+test('a node without its state refuses a watch with an error after which the Go client tries again', async () => {
+  await using cluster = await planCluster();
+  const node = cluster.node('n1');
+  node.launch();
+  await waitFor('the port', () => node.status());
+  // The gateway answers from the start. gRPC gets the same errors during a long replay of the log without a leader.
+  const watch = async (headers = {}): Promise<string> =>
+    await (await post(node, 'watch', '{"create_request":{"key":"YQ=="}}', headers)).text();
+  expect(await watch()).toContain('etcdserver: server stopped');
+  expect(await watch({ 'grpc-metadata-hasleader': 'true' })).toContain(NO_LEADER.message);
 });
 
 test('a stopping node takes no new connection, and still serves the streams that it has', async () => {

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { QuorateError } from '../../wire/errors.ts';
 import type { PartialMessage } from '../protobuf/message.ts';
 import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/watch.ts';
-import { etcdError } from '../contract/etcd-errors.ts';
+import { ETCD_ERRORS, etcdError, toEtcdError } from '../contract/etcd-errors.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import { isReversedRange, toKeyRangeOrEmpty } from './kv/key-ranges.ts';
 import { PENDING_BYTES } from '../link/node-link.ts';
@@ -24,6 +24,10 @@ export async function watch(
     await Promise.race([watches.processRequests(requests), watches.failure.promise]);
     // The client has closed its side of the stream. Keep sending events until it cancels the call.
     await Promise.race([waitForAbort(call.signal), watches.failure.promise]);
+  } catch (error) {
+    // etcd's Go client ends its watches for good after `no leader`. After `server stopped` it resumes them.
+    const isNoLeader = toEtcdError(error).message === ETCD_ERRORS.noLeader[1];
+    throw isNoLeader && !call.requiresLeader ? etcdError('stopped') : error;
   } finally {
     void watches.close();
   }
