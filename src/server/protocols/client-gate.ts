@@ -136,6 +136,8 @@ export class ClientGate {
       return { status: 503, code: 'UNAVAILABLE', message };
     }
     const message = hasToken ? problem : this.#describeMissingLogin(problem);
+    // The console asks in this way whether it must show its form. That is no failed login.
+    if (!hasToken && !hasCertificate && request.url === ROUTES.rights.path) return unauthenticated(message);
     failures.record(
       hasToken ? 'token' : hasCertificate ? 'certificate' : 'none',
       this.#proxies.addressOf(request),
