@@ -71,6 +71,11 @@ export function groupOf({ method, right }: Route): RouteGroup {
   return right === 'none' ? 'Health' : 'Observe';
 }
 
+/** Whether a node fetches the response from the peer that the parameter `node` names. That needs the right `observe`. */
+export function isRelayable(row: Route): boolean {
+  return groupOf(row) === 'Observe' && 'node' in row.params;
+}
+
 export function isChange(row: Route, params: object): boolean {
   if (row.method === 'GET' || row.isReadOnly?.(params) === true) return false;
   return !('dryRun' in params && params.dryRun === true);

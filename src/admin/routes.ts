@@ -20,6 +20,10 @@ const everyMs = v.optional(
   ),
 );
 
+const node = v.optional(
+  text('the name of a connected member, whose response this node relays. Needs the right `observe`'),
+);
+
 /** The handler or the node's event loop writes the record, or the request completes one that has a record. */
 const auditedElsewhere = (): null => null;
 
@@ -43,7 +47,7 @@ export const ROUTES = {
     right: 'observe',
     to: 'node',
     about: 'what this node knows, as JSON',
-    params: {},
+    params: { node },
     response: statusSchema,
   }),
   events: route({
@@ -52,7 +56,7 @@ export const ROUTES = {
     right: 'observe',
     to: 'node',
     about: 'recent events and load of this node',
-    params: { sinceMs: v.optional(integer('the `uptimeMs` of the previous answer', 0), 0) },
+    params: { sinceMs: v.optional(integer('the `uptimeMs` of the previous answer', 0), 0), node },
     response: eventsSchema,
   }),
   clients: route({
@@ -61,7 +65,7 @@ export const ROUTES = {
     right: 'observe',
     to: 'node',
     about: 'the clients of this node, and what they use',
-    params: {},
+    params: { node },
     response: clientsSchema,
   }),
   rights: route({
@@ -88,6 +92,7 @@ export const ROUTES = {
         text('up to 100 revisions, with commas between them'),
         v.regex(/^\d{1,15}(?:,\d{1,15}){0,99}$/, 'must be 1 to 100 revisions with commas between them'),
       ),
+      node,
     },
     response: fields({ ages: list(v.nullable(fields({ minMs: v.number(), maxMs: v.number() }))) }),
   }),

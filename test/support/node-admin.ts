@@ -32,6 +32,7 @@ export function nodeAdmin(parts: Partial<NodeAdminDeps> = {}, rules = 'auth off'
     accessSaved: () => Promise.resolve(),
     waitForLongStep: () => Promise.resolve(),
     leaderRequests: () => ({ changeMembers: () => Promise.resolve(false), callRoute: unavailable }),
+    relay: unavailable,
     ports: unavailable,
     init: unavailable,
     recover: unavailable,

@@ -1,9 +1,9 @@
 /**
- * Does for a request what its row says: checks the right and the parameters, runs the handler here or on the leader, and
+ * Does for a request what its row says: checks the right and the parameters, runs the handler here or on another node, and
  * writes the audit record. The node that the client has asked writes that record, because it knows the client's address.
  */
-import { invalidArgumentError, parseQuery } from '../../admin/params.ts';
-import { isChange, type Route } from '../../admin/route.ts';
+import { formatQuery, invalidArgumentError, parseQuery } from '../../admin/params.ts';
+import { isChange, isRelayable, type Route } from '../../admin/route.ts';
 import { ROUTES } from '../../admin/routes.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import type { RouteCall } from '../../wire/messages/peer-protocol.ts';
@@ -29,6 +29,14 @@ export async function callRoute(
   const { admin, caller } = request;
   requireRight(route, query, request);
   const params = parseQuery(route.params, query);
+  const { node, ...others } = params;
+  if (isRelayable(route) && typeof node === 'string' && node !== admin.status().id) {
+    admin.require(caller, { right: 'observe' }, name);
+    const call = { type: 'route', name, query: formatQuery(others) } as const;
+    const json = await admin.node.relay().callRoute(node, call, caller);
+    await admin.node.waitForLongStep(caller.principal);
+    return JSON.parse(json);
+  }
   const run = async (): Promise<unknown> => {
     if (route.to !== 'leader' || admin.status().role === 'leader') return await handle(name, params, request);
     const call = { type: 'route', name, query: query.toString() } as const;
@@ -68,6 +76,20 @@ export function leaderTasksOf(admin: NodeAdmin): LeaderTasks {
       return JSON.stringify(await handle(name, params, requestWithoutHttp(admin, caller)));
     },
   };
+}
+
+/** Answers a request that another node relays. It checks the right again, because that node's rules may be old. */
+export async function reportToPeer(
+  admin: NodeAdmin,
+  { name, query }: RouteCall,
+  caller: AdminCaller,
+): Promise<string> {
+  if (!hasHandler(name) || !isRelayable(ROUTES[name]))
+    throw invalidArgumentError(`the request "${name}" cannot be relayed`);
+  await admin.node.waitForLongStep(caller.principal);
+  admin.require(caller, { right: 'observe' }, name);
+  const params = parseQuery<Route['params']>(ROUTES[name].params, new URLSearchParams(query));
+  return JSON.stringify(await handle(name, params, requestWithoutHttp(admin, caller)));
 }
 
 /** Returns a request that has come from a peer or through etcd's API. It goes on if its client leaves. */

@@ -12,6 +12,7 @@ import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Logbook, LogbookRecord } from '../../kv/logbook/logbook-table.ts';
 import type { LeaderRequests } from '../cluster/members/leader-requests.ts';
+import type { Relay } from '../cluster/relay.ts';
 import type { LogPage } from '../restore/archive/log-page.ts';
 import type { RecoveryRequest } from '../restore/recovery/steps.ts';
 import { BackupJobs } from '../runtime/events/backup-jobs.ts';
@@ -77,6 +78,8 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   recover(request: RecoveryRequest): Promise<SurvivorReport>;
   /** Throws while the node has no peers. */
   leaderRequests(): Pick<LeaderRequests, 'changeMembers' | 'callRoute'>;
+  /** Throws while the node has no peers. */
+  relay(): Pick<Relay, 'callRoute'>;
   readonly clock: Pick<HostClock, 'schedule'>;
   /** Resolves when the principal may parse or build a large body in one step. The time of that step is measured. */
   waitForLongStep(principal: Principal): Promise<void>;

@@ -37,6 +37,7 @@ import { clusterIdOf, isSuccessorOf, lineageOf } from './members/genesis-members
 import { type LeaderTasks, LeaderRequests } from './members/leader-requests.ts';
 import { isAddress } from './members/peer-address.ts';
 import { JoinResponder } from './join-responder.ts';
+import { Relay, type RelayNode } from './relay.ts';
 import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';
 
 /**
@@ -66,6 +67,7 @@ export interface PeersOwner {
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   timeoutMultiplier(): number;
   readonly leaderTasks: LeaderTasks;
+  readonly report: RelayNode['report'];
   /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
   failed(error: unknown): void;
 }
@@ -81,6 +83,7 @@ interface PeersParts {
 export class Peers {
   readonly members: ClusterMembers;
   readonly leaderRequests: LeaderRequests;
+  readonly relay: Relay;
   readonly founding: BootstrapRunner;
   readonly forks: ForkDetector;
   readonly canvasser: Canvasser;
@@ -128,16 +131,21 @@ export class Peers {
       explain: createDecisionLogger('debug', recentEvents.log),
     });
     const randomId = (): string => Buffer.from(host.randomBytes(16)).toString('hex');
+    const send = (peer: MemberId, message: PeerMessage): void => {
+      this.send(peer, message);
+      this.#links.flush();
+    };
+    const messaging = { clock: host.clock, send, newRequestId: randomId };
     this.leaderRequests = new LeaderRequests({
-      clock: host.clock,
+      ...messaging,
       core: () => effects.core(),
       ...effects.leaderTasks,
       begin: (change) => this.members.change(change, effects.core()),
-      send: (peer, message) => {
-        this.send(peer, message);
-        this.#links.flush();
-      },
-      newRequestId: randomId,
+    });
+    this.relay = new Relay({
+      ...messaging,
+      report: effects.report,
+      linkedPeers: () => [...this.linked.keys()],
     });
     const options = { ...linkOptions(settings, directory.identity, host), ...this.members.known };
     // A retired node keeps no link. So the others miss it, and it only exchanges join requests with them.
@@ -317,6 +325,7 @@ export class Peers {
 
   async close(): Promise<void> {
     this.leaderRequests.close();
+    this.relay.close();
     this.canvasser.stop();
     this.#joinScheduler.stop();
     await this.#links.close();
@@ -413,6 +422,7 @@ export class Peers {
     this.#connected.delete(name);
     const wasLinked = this.linked.delete(peer);
     this.forks.linkDown(peer);
+    this.relay.linkDown(peer);
     this.members.onLinkDown(peer);
     this.#supportedLevels.linkDown(peer);
     this.#disconnectedAt.set(peer, this.#clock.now());
@@ -433,6 +443,7 @@ export class Peers {
     // For the rest of this node, a peer with another history is not connected.
     if (this.forks.receiveAndCheckFork(peer, messages)) {
       if (this.linked.delete(peer)) this.#effects.post({ type: 'peerDown', peer, closed: false });
+      this.relay.linkDown(peer);
       return this.#links.flush();
     }
     if (!this.linked.has(peer)) {
@@ -444,6 +455,7 @@ export class Peers {
       this.#metrics.recordReceived(name, message, now);
       this.founding.receive(name, message);
       this.leaderRequests.receive(peer, message);
+      this.relay.receive(peer, message);
       if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.core());
     }
     this.#effects.post({ type: 'peerMessages', peer, messages });

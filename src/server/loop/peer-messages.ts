@@ -69,6 +69,8 @@ export function receivePeerMessages(
       case 'joinRequest':
       case 'leaderRequest':
       case 'leaderResponse':
+      case 'relayRequest':
+      case 'relayResponse':
       case 'durableWrites':
       case 'admitted':
       case 'successor':

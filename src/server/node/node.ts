@@ -15,7 +15,7 @@ import { logIdOf } from '../../storage/index.ts';
 import { DAMAGED_RULES, NodeAccess } from '../access/authentication/node-access.ts';
 import { StoredAccess } from '../access/authentication/stored-access.ts';
 import { encodeFirstRules } from '../access/authorization/first-rules.ts';
-import { leaderTasksOf } from '../admin/call-route.ts';
+import { leaderTasksOf, reportToPeer } from '../admin/call-route.ts';
 import { ReconnectDelays } from '../loop/clients/reconnect-delays.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/founding/init-requests.ts';
@@ -136,7 +136,8 @@ export class RunningNode {
         ports: () => ({ descriptors: this.#descriptors, peers: this.#peers, etcd: this.#protocols.etcd }),
         init: (options) => this.init(options),
         recover: (request) => this.#recover(request),
-        leaderRequests: () => this.#leaderRequests(),
+        leaderRequests: () => this.#requirePeers().leaderRequests,
+        relay: () => this.#requirePeers().relay,
         clock: host.clock,
         waitForLongStep: new AsyncWorkMeter(io, io.clock).waitInQueue,
       },
@@ -372,6 +373,7 @@ export class RunningNode {
         succeeded: (...successor) =>
           this.#rejoinCluster(peers, () => directory.yieldToSuccessor(...successor)),
         leaderTasks: leaderTasksOf(this.#admin),
+        report: (call, sender) => reportToPeer(this.#admin, call, sender),
         timeoutMultiplier: () => this.#lifecycle?.core?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,
         failed: (error) => this.#fail(error),
       },
@@ -472,12 +474,12 @@ export class RunningNode {
 
   /** Changes the members or the placement through the leader. See `LeaderRequests.changeMembers`. */
   async changeMembers(change: MemberChange, sender: Sender, timeoutMs: number): Promise<boolean> {
-    return await this.#leaderRequests().changeMembers(change, sender, timeoutMs);
+    return await this.#requirePeers().leaderRequests.changeMembers(change, sender, timeoutMs);
   }
 
-  #leaderRequests(): Peers['leaderRequests'] {
+  #requirePeers(): Peers {
     if (this.#peers === null) throw new QuorateError('NO_QUORUM', 'the node does not serve yet');
-    return this.#peers.leaderRequests;
+    return this.#peers;
   }
 
   get #condition(): NodeCondition {

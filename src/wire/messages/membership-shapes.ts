@@ -22,7 +22,14 @@ import { isWellFormedPlacement, memberRecord, usesZones } from '../log/membershi
 import { asMemberId } from '../names/member-id.ts';
 import { areWellFormedRegistrations } from '../names/registrations.ts';
 import { MEMBER_REFUSALS } from './member-change.ts';
-import { type LeaderResult, type LeaderTask, MAX_ROUTE_TEXT_LENGTH } from './peer-protocol.ts';
+import {
+  type LeaderResult,
+  type LeaderTask,
+  MAX_RELAYED_BYTES,
+  MAX_ROUTE_TEXT_LENGTH,
+  type RouteCall,
+  type RouteResult,
+} from './peer-protocol.ts';
 import { count, errorCode, errorDetails, freeText, name, outcome } from './shared-shapes.ts';
 
 export const memberId: Shape<MemberId> = {
@@ -133,6 +140,25 @@ function withInvitedNodeNames(value: Membership, names: readonly string[]): Memb
   return names.length === 0 ? value : { ...value, invited: names };
 }
 
+const route = { tag: 7, fields: { name, query: text(MAX_ROUTE_TEXT_LENGTH) } };
+const failed = {
+  tag: 3,
+  fields: {
+    code: errorCode,
+    message: freeText,
+    outcome,
+    reason: nullable(enumShape(...MEMBER_REFUSALS)),
+    details: errorDetails,
+  },
+};
+
+export const routeCall: Shape<RouteCall> = unionByTypeShape<RouteCall>({ route });
+
+export const routeResult: Shape<RouteResult> = unionByTypeShape<RouteResult>({
+  failed,
+  responded: { tag: 4, fields: { json: text(MAX_RELAYED_BYTES) } },
+});
+
 export const leaderTask: Shape<LeaderTask> = unionByTypeShape<LeaderTask>({
   add: { tag: 1, fields: { id: name, isReplica: bool } },
   register: { tag: 2, fields: { id: name, peerUrls, isReplica: bool } },
@@ -140,21 +166,12 @@ export const leaderTask: Shape<LeaderTask> = unionByTypeShape<LeaderTask>({
   promote: { tag: 4, fields: { id: name } },
   update: { tag: 5, fields: { id: name, peerUrls } },
   place: { tag: 6, fields: { placement: nullable(placementShape) } },
-  route: { tag: 7, fields: { name, query: text(MAX_ROUTE_TEXT_LENGTH) } },
+  route,
 });
 
 export const leaderResult: Shape<LeaderResult> = unionByTypeShape<LeaderResult>({
   committed: { tag: 1, fields: { hasChanged: bool, index: count } },
   notLeader: { tag: 2, fields: {} },
-  failed: {
-    tag: 3,
-    fields: {
-      code: errorCode,
-      message: freeText,
-      outcome,
-      reason: nullable(enumShape(...MEMBER_REFUSALS)),
-      details: errorDetails,
-    },
-  },
+  failed,
   responded: { tag: 4, fields: { json: text(MAX_ROUTE_TEXT_LENGTH) } },
 });

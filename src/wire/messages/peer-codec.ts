@@ -13,7 +13,16 @@ import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
 import { allocate } from '../bytes/allocate.ts';
 import { packFrame, packTransientFrame, unpackFrame } from '../frames/frame.ts';
 import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
-import { ids, leaderTask, leaderResult, memberId, membership, zoneName } from './membership-shapes.ts';
+import {
+  ids,
+  leaderTask,
+  leaderResult,
+  memberId,
+  membership,
+  routeCall,
+  routeResult,
+  zoneName,
+} from './membership-shapes.ts';
 import { RESOURCES } from './peer-protocol.ts';
 import type {
   ForwardResult,
@@ -401,6 +410,11 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
     fields: { request: hexId, task: leaderTask, principal: principalShape, credential, timeoutMs: count },
   },
   leaderResponse: { tag: 51, fields: { request: hexId, result: leaderResult } },
+  relayRequest: {
+    tag: 52,
+    fields: { request: hexId, call: routeCall, principal: principalShape, credential },
+  },
+  relayResponse: { tag: 53, fields: { request: hexId, result: routeResult } },
   successor: { tag: 37, fields: { genesis } },
   standing: {
     tag: 38,

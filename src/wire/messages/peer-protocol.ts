@@ -71,6 +71,15 @@ export type PeerMessage =
       readonly timeoutMs: number;
     }
   | { readonly type: 'leaderResponse'; readonly request: string; readonly result: LeaderResult }
+  /** Asks for a report of the receiver, in the name of a client (server/cluster/relay.ts). `request` is a random id. */
+  | {
+      readonly type: 'relayRequest';
+      readonly request: string;
+      readonly call: RouteCall;
+      readonly principal: Principal;
+      readonly credential: string;
+    }
+  | { readonly type: 'relayResponse'; readonly request: string; readonly result: RouteResult }
   /** A follower asks the leader for a read index. One request covers all reads that are waiting when it is sent. */
   | { readonly type: 'readIndex'; readonly batch: number }
   | { readonly type: 'readIndexResponse'; readonly batch: number; readonly index: LogIndex | null }
@@ -332,15 +341,20 @@ export type ForwardResult =
       readonly outcome: Outcome;
     };
 
-/** A request to a route that the leader handles (src/admin). `query` is the text after `?`. */
+/** A request to a route that another node handles (src/admin). `query` is the text after `?`. */
 export interface RouteCall {
   readonly type: 'route';
   readonly name: string;
   readonly query: string;
 }
 
-/** The most characters in the query of a `RouteCall`, and in its response. */
+/** The most characters in the query of a `RouteCall`, and in the leader's response. */
 export const MAX_ROUTE_TEXT_LENGTH = 16 * 1024;
+
+/** The most bytes of JSON in a `relayResponse`. */
+export const MAX_RELAYED_BYTES = 256 * 1024;
+
+export type RouteResult = Extract<LeaderResult, { type: 'responded' | 'failed' }>;
 
 export type LeaderTask = MemberChange | RouteCall;
 

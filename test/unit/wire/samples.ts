@@ -393,6 +393,18 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
       details: {},
     },
   },
+  relayRequest: {
+    type: 'relayRequest',
+    request: 'b'.repeat(32),
+    call: { type: 'route', name: 'events', query: 'sinceMs=5' },
+    principal: 'user:ops',
+    credential: 'certificate:1F',
+  },
+  relayResponse: {
+    type: 'relayResponse',
+    request: 'b'.repeat(32),
+    result: { type: 'responded', json: '{}' },
+  },
   logRegression: { type: 'logRegression' },
   piece: { type: 'piece', bytes: Uint8Array.of(1, 2, 3), isLast: true },
   arriving: { type: 'arriving' },

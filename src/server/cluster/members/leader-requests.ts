@@ -245,7 +245,7 @@ export class LeaderRequests {
 
 type Failure = Extract<LeaderResult, { type: 'failed' }>;
 
-function failureOf(error: unknown): Failure {
+export function failureOf(error: unknown): Failure {
   const { code, message, outcome, details } = QuorateError.is(error)
     ? error
     : new QuorateError('INTERNAL', String(error), { outcome: 'unknown' });
@@ -253,7 +253,7 @@ function failureOf(error: unknown): Failure {
   return { type: 'failed', code, message, outcome, reason, details };
 }
 
-function errorOf({ code, message, outcome, reason, details }: Failure): QuorateError {
+export function errorOf({ code, message, outcome, reason, details }: Failure): QuorateError {
   return new QuorateError(code, message, {
     outcome,
     details: reason === null ? details : { ...details, reason },

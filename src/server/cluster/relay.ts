@@ -1,0 +1,109 @@
+/**
+ * Fetches the reports of another node for a client that reaches only this one: the routes with the parameter `node`.
+ * A request travels over an open peer connection, in the client's name, and is never passed on again. Unlike
+ * `LeaderRequests` it needs neither a leader nor a running core, because reports matter most when those are missing.
+ */
+import type { Principal, Sender } from '../../kv/contract/principal.ts';
+import type { MemberId } from '../../raft/contract/types.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import {
+  MAX_RELAYED_BYTES,
+  type PeerMessage,
+  type RouteCall,
+  type RouteResult,
+} from '../../wire/messages/peer-protocol.ts';
+import { nodeNameOf } from '../../wire/names/member-id.ts';
+import { Deferred } from '../runtime/host/deferred.ts';
+import type { HostClock } from '../runtime/host/node-host.ts';
+import { errorOf, failureOf } from './members/leader-requests.ts';
+
+/** The most unanswered requests to one peer. Their responses add at most 4 MiB to a connection that Raft needs. */
+const MAX_OPEN_REQUESTS = 16;
+const TIMEOUT_MS = 2_000;
+
+export interface RelayNode {
+  readonly clock: Pick<HostClock, 'schedule'>;
+  /** Checks the route and the sender's right, and resolves with the JSON of this node's response. */
+  readonly report: (call: RouteCall, sender: Sender) => Promise<string>;
+  linkedPeers(): readonly MemberId[];
+  send(peer: MemberId, message: PeerMessage): void;
+  newRequestId(): string;
+}
+
+interface OpenRequest {
+  readonly peer: MemberId;
+  readonly principal: Principal;
+  readonly result: Deferred<RouteResult>;
+}
+
+export class Relay {
+  readonly #node: RelayNode;
+  /** By their ids. A request stays after its timeout, so that responses cannot pile up on a slow connection. */
+  readonly #open = new Map<string, OpenRequest>();
+
+  constructor(node: RelayNode) {
+    this.#node = node;
+  }
+
+  /** Resolves with the JSON of the response of the node `name`. Rejects with its error, UNAVAILABLE or OVERLOADED. */
+  async callRoute(name: string, call: RouteCall, { principal, credential = '' }: Sender): Promise<string> {
+    const peer = this.#node.linkedPeers().find((id) => nodeNameOf(id) === name);
+    if (peer === undefined) throw noReportError(name, 'no node of that name is connected to this one');
+    const open = [...this.#open.values()].filter((each) => each.peer === peer);
+    // One principal gets no more than are still free.
+    if (open.filter((each) => each.principal === principal).length >= MAX_OPEN_REQUESTS - open.length)
+      throw new QuorateError(
+        'OVERLOADED',
+        `${open.length} requests for ${name} are waiting; try again later`,
+      );
+    const [request, result] = [this.#node.newRequestId(), new Deferred<RouteResult>()];
+    this.#open.set(request, { peer, principal, result });
+    const cancel = this.#node.clock.schedule(TIMEOUT_MS, () =>
+      result.resolve(failureOf(noReportError(name, `it has not answered within ${TIMEOUT_MS} ms`))),
+    );
+    this.#node.send(peer, { type: 'relayRequest', request, call, principal, credential });
+    const response = await result.promise;
+    cancel();
+    if (response.type === 'failed') throw errorOf(response);
+    return response.json;
+  }
+
+  /** Handles the messages of relayed requests, and ignores all others. */
+  receive(peer: MemberId, message: PeerMessage): void {
+    if (message.type === 'relayRequest') {
+      const { request, call, principal, credential } = message;
+      const respond = (result: RouteResult): void =>
+        this.#node.send(peer, { type: 'relayResponse', request, result });
+      this.#report(call, { principal, credential }).then(respond, (error: unknown) =>
+        respond(failureOf(error)),
+      );
+    } else if (message.type === 'relayResponse' && this.#open.get(message.request)?.peer === peer) {
+      this.#end(message.request, message.result);
+    }
+  }
+
+  linkDown(peer: MemberId): void {
+    for (const [request, open] of this.#open)
+      if (open.peer === peer)
+        this.#end(request, failureOf(noReportError(nodeNameOf(peer), 'its connection has closed')));
+  }
+
+  close(): void {
+    for (const { peer } of this.#open.values()) this.linkDown(peer);
+  }
+
+  async #report(call: RouteCall, sender: Sender): Promise<RouteResult> {
+    const json = await this.#node.report(call, sender);
+    if (Buffer.byteLength(json) <= MAX_RELAYED_BYTES) return { type: 'responded', json };
+    throw new QuorateError('RESULT_TOO_LARGE', 'the response is too large to relay; ask that node itself');
+  }
+
+  #end(request: string, result: RouteResult): void {
+    this.#open.get(request)?.result.resolve(result);
+    this.#open.delete(request);
+  }
+}
+
+function noReportError(name: string, reason: string): QuorateError {
+  return new QuorateError('UNAVAILABLE', `no report from "${name}": ${reason}; ask that node itself`);
+}
