@@ -12,6 +12,7 @@ import { LoginForm } from './pages/login.tsx';
 import { QueuesPage } from './pages/queues.tsx';
 import { FeedbackArea } from './parts/feedback.tsx';
 import { SessionContext } from './parts/live.ts';
+import { Name } from './parts/text.tsx';
 import { type Address, linkTo, parseAddress } from './store/address.ts';
 import { openSession, type Session } from './store/session.ts';
 import { Sign } from './views/summary-view.tsx';
@@ -50,7 +51,7 @@ function Console(): VNode | null {
 }
 
 function Frame({ session, logOut }: { readonly session: Session; readonly logOut: () => void }): VNode {
-  const { db, health, login } = session;
+  const { db, health, login, rights } = session;
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const [hasService, setHasService] = useState(true);
   useEffect(() => {
@@ -91,6 +92,11 @@ function Frame({ session, logOut }: { readonly session: Session; readonly logOut
               <Sign tone={tone} />
               <span>{headline}</span>
             </a>
+          )}
+          {rights.user !== null && (
+            <span class="quiet user">
+              Logged in as <Name text={rights.user} limit={40} />
+            </span>
           )}
           {login !== null && (
             <button type="button" class="log-out" onClick={logOut}>

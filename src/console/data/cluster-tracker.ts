@@ -27,8 +27,8 @@ export interface MemberView {
   /** The latest status from this member, however old; null if it has never answered. */
   readonly report: NodeStatus | null;
   /**
-   * `hidden`: the member runs, but the page cannot read its status, for example because the browser cannot resolve its
-   * host name. `unknown`: its first response is still pending.
+   * `hidden`: the member runs, but the page cannot read its status, for example because it is connected
+   * only to other nodes than the page's own. `unknown`: its first response is still pending.
    */
   readonly condition: 'responding' | 'hidden' | 'down' | 'unknown';
   /** When the member last started or stopped responding to the page, as a `performance.now()` time. */
@@ -63,6 +63,14 @@ interface PollState {
  */
 const REPLICATION_GRACE_MS = 500;
 const COMMITS_KEPT = 16;
+/** How long the page waits for all nodes to report a change of leader. It covers a second round of polls. */
+const LEADER_CHANGE_GRACE_MS = 1_500;
+
+interface ReceivedStatus {
+  readonly report: NodeStatus;
+  readonly now: number;
+  readonly requestTime: NodeReport['requestTime'];
+}
 
 export class ClusterTracker {
   readonly #polls = new Map<string, PollState>();
@@ -72,6 +80,8 @@ export class ClusterTracker {
   /** The cluster that the page shows: that of the home node, or a successor of it. */
   #followed: Lineage = { clusterId: null, predecessors: [] };
   #failure: PollFailure | null = null;
+  /** The statuses of a new term that are not shown yet, by member. */
+  #held: { readonly since: number; readonly statuses: Map<string, ReceivedStatus> } | null = null;
 
   get homeNodeId(): string | null {
     return this.#home;
@@ -105,6 +115,7 @@ export class ClusterTracker {
   #follow(successor: Lineage): void {
     this.#followed = successor;
     this.#commits.length = 0;
+    this.#held = null;
     for (const contact of this.#polls.values()) contact.report = null;
   }
 
@@ -112,6 +123,34 @@ export class ClusterTracker {
     if (relationTo(this.#followed, report) === 'successor') this.#follow(report);
     if (this.isOtherCluster(report))
       return this.recordFailure(id, 'rejecting', now, report.clusterId ?? undefined);
+    const received = { report, now, requestTime };
+    this.#held?.statuses.delete(id);
+    if (report.term > this.report.term && this.responding.includes(id)) {
+      this.#held ??= { since: now, statuses: new Map() };
+      this.#held.statuses.set(id, received);
+    } else this.#show(id, received);
+    if (!this.#isTransferInProgress(now)) this.#showHeld();
+  }
+
+  /**
+   * Whether the leader that is shown still runs, and not all nodes have reported the next one yet. The nodes are not
+   * polled at the same instant, and a mix of statuses from before and after a transfer would look like a fault.
+   */
+  #isTransferInProgress(now: number): boolean {
+    if (this.#held === null || now - this.#held.since >= LEADER_CHANGE_GRACE_MS) return false;
+    const { leader } = this.report;
+    const reports = [...this.#held.statuses.values()].map(({ report }) => report);
+    if (leader === null || !reports.every((each) => each.id === leader || isLinked(each, leader)))
+      return false;
+    return reports.filter((each) => each.leader !== null).length < this.responding.length;
+  }
+
+  #showHeld(): void {
+    for (const [id, received] of this.#held?.statuses ?? []) this.#show(id, received);
+    this.#held = null;
+  }
+
+  #show(id: string, { report, now, requestTime }: ReceivedStatus): void {
     for (const member of report.members) this.#trackMemberAddress(member.id, member.client, now);
     const contact = this.#polls.get(id);
     if (contact === undefined) return;
@@ -139,6 +178,7 @@ export class ClusterTracker {
     }
     const contact = this.#polls.get(id);
     if (contact === undefined) return;
+    this.#held?.statuses.delete(id);
     if (contact.failure === null) contact.since = now;
     contact.failure = failure;
     contact.otherClusterId = otherClusterId;
@@ -152,6 +192,11 @@ export class ClusterTracker {
   get addresses(): ReadonlyMap<string, string> {
     const known = this.members.filter(({ id, address }) => address !== '' && id !== this.#home);
     return new Map(known.map(({ id, address }) => [id, address]));
+  }
+
+  /** The ids of the members that answer. */
+  get responding(): readonly string[] {
+    return this.members.flatMap(({ id, condition }) => (condition === 'responding' ? id : []));
   }
 
   /** The current members, sorted by id. */

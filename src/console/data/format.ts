@@ -34,10 +34,11 @@ export function formatCount(number: number): string {
   return number.toLocaleString('en');
 }
 
-/** Formats a size in the largest binary unit, rounded down: `3 GiB`. */
+/** Formats a size in the largest binary unit, rounded down: `1.9 GiB`, `74 GiB`. */
 export function formatBytes(number: number): string {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, number)) / 10));
-  return `${Math.floor(number / 1_024 ** power)} ${UNITS[power] ?? ''}`;
+  const size = number / 1_024 ** power;
+  return `${size < 10 ? Math.floor(10 * size) / 10 : Math.floor(size)} ${UNITS[power] ?? ''}`;
 }
 
 /** Joins names as in a sentence: `a`, `a and b`, `a, b and c`. */

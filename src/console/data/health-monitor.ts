@@ -1,17 +1,22 @@
 /** Polls every node once a second, and keeps what the nodes answer. */
+import type { ArgumentsOf } from '../../admin/client.ts';
 import { ClusterTracker } from './cluster-tracker.ts';
 import { EventHistory } from './event-history.ts';
 import { toEventsReport } from './events-report.ts';
-import type { NodeHttpClient } from './node-http-client.ts';
+import { HOME_NODE, type NodeHttpClient, type PollResult } from './node-http-client.ts';
 
 const POLL_INTERVAL_MS = 1_000;
+/** How long the page waits for a relayed response before it also asks the member itself. */
+const RELAY_WAIT_MS = 300;
 
 export class HealthMonitor {
   readonly cluster = new ClusterTracker();
   readonly history = new EventHistory();
   readonly #nodes: NodeHttpClient;
-  /** The addresses with a request in flight. A slow node is not polled again before it has answered. */
+  /** The members with a request in flight. A slow node is not polled again before it has answered. */
   readonly #inFlight = new Set<string | null>();
+  /** The address through which the last status of each member came. */
+  readonly #via = new Map<string, string>();
   #changed: (() => void) | null = null;
 
   constructor(nodes: NodeHttpClient) {
@@ -32,13 +37,36 @@ export class HealthMonitor {
     };
   }
 
-  /** Returns the members that answer, with the addresses at which the page reaches them. Its own node is the first. */
-  responding(): readonly { readonly id: string; readonly address: string | null }[] {
-    const { members, homeNodeId } = this.cluster;
-    return members
-      .filter(({ condition }) => condition === 'responding')
-      .map(({ id, address }) => ({ id, address: id === homeNodeId ? null : address }))
-      .toSorted((a, b) => Number(a.address !== null) - Number(b.address !== null));
+  /** Returns where to send an action: to a node that the browser reaches, and that leads or is connected to the leader. */
+  addressForActions(): string {
+    return this.#via.get(this.cluster.report.leader ?? this.cluster.responding[0] ?? '') ?? HOME_NODE;
+  }
+
+  /**
+   * Reads a report of a member, which the node that served the page relays; null stands for that node. The browser tries
+   * the member's own address only if that fails or is slow. So the page outlives its node, and sees both sides of a
+   * partition.
+   */
+  async read<Name extends 'status' | 'events' | 'clients' | 'ages'>(
+    id: string | null,
+    name: Name,
+    params: ArgumentsOf<Name>,
+  ): Promise<PollResult<Name>> {
+    if (id === null) return await this.#nodes.poll(HOME_NODE, name, params);
+    const address = this.cluster.addresses.get(id);
+    if (address !== undefined && this.cluster.failure !== null)
+      return await this.#nodes.poll(address, name, params);
+    const relayed = this.#nodes.poll(HOME_NODE, name, { ...params, node: id });
+    if (address === undefined) return await relayed;
+    const waited = new Promise<null>((resolve) => setTimeout(() => resolve(null), RELAY_WAIT_MS));
+    const early = await Promise.race([relayed, waited]);
+    if (early !== null && 'json' in early) return early;
+    const direct = this.#nodes.poll(address, name, params);
+    const first = await Promise.race([relayed, direct]);
+    if ('json' in first) return first;
+    // If both fail, the direct request tells more: a stopped node refuses it, and a paused one lets it wait.
+    const late = await relayed;
+    return 'json' in late ? late : await direct;
   }
 
   #pollAll(): void {
@@ -47,40 +75,41 @@ export class HealthMonitor {
     // Each request that the login may not make would be recorded in the audit trail. The page is still drawn
     // again, so that the times on it go on.
     if (this.cluster.needsToken) return this.#changed();
-    const wanted = [[this.cluster.homeNodeId, null] as const, ...this.cluster.addresses];
-    for (const [id, address] of wanted) {
-      if (this.#inFlight.has(address)) continue;
-      this.#inFlight.add(address);
-      void this.#pollNode(id, address).finally(() => this.#inFlight.delete(address));
+    for (const id of [null, ...this.cluster.addresses.keys()]) {
+      if (this.#inFlight.has(id)) continue;
+      this.#inFlight.add(id);
+      void this.#pollNode(id).finally(() => this.#inFlight.delete(id));
     }
   }
 
-  /** The `address` of the node that served the page is always null, and its `id` is null until it has responded. */
-  async #pollNode(id: string | null, address: string | null): Promise<void> {
+  /** `id` is null for the node that served the page. */
+  async #pollNode(id: string | null): Promise<void> {
     const { cluster } = this;
     const fromMs = Date.now();
-    const response = await this.#nodes.poll(address, 'status', {});
+    const response = await this.read(id, 'status', {});
     const period = { fromMs, untilMs: Date.now() };
     const now = performance.now();
-    const report = 'json' in response ? response.json : null;
-    const node = report?.id ?? id;
+    if ('failure' in response) {
+      cluster.recordFailure(id ?? cluster.homeNodeId, response.failure, now);
+      return this.#changed?.();
+    }
+    const { json: report, via } = response;
     const isFirst = cluster.homeNodeId === null;
-    if (report !== null && address === null) cluster.recordHomeStatus(report, now, period);
-    else if (report !== null && id !== null) cluster.recordStatus(id, report, now, period);
-    else cluster.recordFailure(id, 'failure' in response ? response.failure : 'rejecting', now);
-    // The first response reveals the addresses of the other nodes, so poll them at once.
-    if (isFirst && report !== null) this.#pollAll();
+    if (id === null) cluster.recordHomeStatus(report, now, period);
+    else cluster.recordStatus(id, report, now, period);
+    // The first response names the other nodes, so poll them at once.
+    if (isFirst) this.#pollAll();
     this.#changed?.();
-    if (report === null || node === null || cluster.isOtherCluster(report)) return;
-    await this.#pollEvents(node, address);
+    if (cluster.isOtherCluster(report)) return;
+    this.#via.set(report.id, via);
+    await this.#pollEvents(report.id);
     this.#changed?.();
   }
 
-  async #pollEvents(node: string, address: string | null): Promise<void> {
-    const sentAt = performance.now();
-    const response = await this.#nodes.poll(address, 'events', { sinceMs: this.history.sinceMs(node) });
-    const receivedAt = performance.now();
-    const report = 'json' in response ? toEventsReport(response.json, node, { sentAt, receivedAt }) : null;
-    if (report !== null && !this.history.add(node, report, receivedAt)) await this.#pollEvents(node, address);
+  async #pollEvents(id: string): Promise<void> {
+    const response = await this.read(id, 'events', { sinceMs: this.history.sinceMs(id) });
+    if ('failure' in response) return;
+    const { json, times } = response;
+    if (!this.history.add(id, toEventsReport(json, id, times), times.receivedAt)) await this.#pollEvents(id);
   }
 }

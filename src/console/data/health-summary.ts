@@ -47,10 +47,8 @@ function toneOf({ findings: [worst], size, needed, failureTolerance }: ClusterHe
   return tone === 'good' && (failureTolerance === 0 || failureTolerance !== size - needed) ? 'warn' : tone;
 }
 
-function headlineOf(
-  { findings, size, needed, available, failureTolerance }: ClusterHealth,
-  voters: string,
-): string {
+function headlineOf(health: ClusterHealth, voters: string): string {
+  const { findings, size, needed, available, failureTolerance } = health;
   const found = (cause: FindingCause): Finding | undefined =>
     findings.find((finding) => finding.cause === cause);
   const waiting = found('not-founded')?.nodes.length;
@@ -65,5 +63,7 @@ function headlineOf(
   if (found('disk-full')) return 'Serves reads, but refuses writes: the disks are full';
   if (size === 1) return 'Serves on a single node, and tolerates no failure';
   if (failureTolerance === 0) return 'Serves, but tolerates no further failure';
+  if (toneOf(health) === 'good')
+    return `Healthy: tolerates ${failureTolerance === 1 ? 'one failure' : `${failureTolerance} failures`}`;
   return `Serves, and tolerates ${failureTolerance === 1 ? 'one more failure' : `${failureTolerance} more failures`}`;
 }

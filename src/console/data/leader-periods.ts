@@ -7,6 +7,8 @@ export interface LeaderPeriod {
   readonly from: number;
   /** When this leadership ended; null if the node still leads. */
   readonly to: number | null;
+  /** Set if a transfer has ended it, and no node has missed a leader after that. */
+  readonly wasTransferred?: true;
 }
 
 /**
@@ -57,10 +59,11 @@ export function toLeaderPeriods(
   }
   const inOrder = [...byTerm].toSorted(([a], [b]) => a - b);
   return inOrder.map(([term, reign], index) => {
-    const { leader, from } = reign;
+    const { leader, from, lostAt, transferredAt } = reign;
     const next = inOrder[index + 1]?.[1].from ?? null;
     if (next === null && present?.term === term) return { leader, term, from, to: null };
-    return { leader, term, from, to: periodEndOf(reign, next) };
+    const wasTransferred = transferredAt !== null && [...lostAt.values()].every((at) => at < transferredAt);
+    return { leader, term, from, to: periodEndOf(reign, next), ...(wasTransferred && { wasTransferred }) };
   });
 }
 

@@ -4,9 +4,11 @@ import { whyNoAnswer } from '../../admin/failures.ts';
 import { type ResponseOf, ROUTES, type RouteName } from '../../admin/routes.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { PollFailure } from './cluster-tracker.ts';
+import type { RequestTimes } from './events-report.ts';
 
 export type PollResult<Name extends RouteName> =
-  | { readonly json: ResponseOf<Name> }
+  /** `via` is the address that has answered, or `HOME_NODE`. */
+  | { readonly json: ResponseOf<Name>; readonly via: string; readonly times: RequestTimes }
   | { readonly failure: PollFailure };
 
 /** Stands for the address of the node that served the page. */
@@ -35,21 +37,22 @@ export class NodeHttpClient {
     this.#onRefused = onRefused;
   }
 
-  /** Reads from a node, and never rejects. `address` is its HOST:PORT, or null for the node that served this page. */
+  /** Reads from a node, and never rejects. `node` is its HOST:PORT, or `HOME_NODE`. */
   async poll<Name extends RouteName>(
-    address: string | null,
+    node: string,
     name: Name,
     params: ArgumentsOf<Name>,
   ): Promise<PollResult<Name>> {
-    const node = address ?? HOME_NODE;
+    const sentAt = performance.now();
     try {
-      return { json: await this.admin.call(name, params, { node, timeoutMs: TIMEOUT_MS }) };
+      const json = await this.admin.call(name, params, { node, timeoutMs: TIMEOUT_MS });
+      return { json, via: node, times: { sentAt, receivedAt: performance.now() } };
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
       if (whyNoAnswer(error) === 'late') return { failure: 'late' };
       if (whyNoAnswer(error) === 'unreachable')
         return { failure: (await isReachable(node)) ? 'rejecting' : 'silent' };
-      if (error.code === 'UNAUTHENTICATED' && address === null) this.#onRefused();
+      if (error.code === 'UNAUTHENTICATED' && node === HOME_NODE) this.#onRefused();
       return { failure: AUTH_ERROR_CODES.has(error.code) ? 'locked' : 'rejecting' };
     }
   }

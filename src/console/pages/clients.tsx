@@ -11,7 +11,9 @@ const ROWS_SHOWN = 200;
 
 export function ClientsPage(): VNode {
   const session = useSession();
-  const live = useLive((signal) => readUsage(session, signal), 'poll', [session.health.responding().length]);
+  const live = useLive((signal) => readUsage(session, signal), 'poll', [
+    session.health.cluster.responding.length,
+  ]);
   return (
     <Loaded live={live}>
       {({ principals, clients, gaps }) => (

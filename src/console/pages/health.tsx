@@ -2,15 +2,16 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
 import { ROUTES } from '../../admin/routes.ts';
+import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import { mergeEvents } from '../data/events.ts';
-import { formatBytes } from '../data/format.ts';
+import { formatBytes, formatDuration, formatList } from '../data/format.ts';
 import { type HealthSummary, summarizeHealth } from '../data/health-summary.ts';
 import { type LeaderPeriod, toLeaderPeriods } from '../data/leader-periods.ts';
-import { HOME_NODE } from '../data/node-http-client.ts';
 import { useFeedback } from '../parts/feedback.tsx';
 import { useSession } from '../parts/live.ts';
 import { download } from '../parts/value.tsx';
+import { linkTo } from '../store/address.ts';
 import { Charts } from '../views/charts.ts';
 import { LinksTable, NodesTable } from '../views/nodes-view.tsx';
 import { Findings, Summary } from '../views/summary-view.tsx';
@@ -30,11 +31,21 @@ export function HealthPage(): VNode {
   const { leader, term, zones, findings } = summary;
   const since = leaderSince(members, summary, now);
   const present = leader === null || since === null ? null : { leader, term, from: since };
-  const top = <Summary summary={summary} members={members} leaderSince={since} now={now} />;
-  if (cluster.needsToken) return top;
+  if (cluster.needsToken)
+    return (
+      <p class="empty">
+        {summary.headline}. Go to <a href={linkTo('keys')}>your keys</a>.
+      </p>
+    );
   return (
     <>
-      {top}
+      <Summary summary={summary} members={members} leaderSince={since} now={now} />
+      {reachesOnlyMinority(members) && (
+        <p class="notice warn">
+          This page reaches only {formatList(cluster.responding)}. If the network is split, the other nodes
+          may still serve.
+        </p>
+      )}
       <Findings findings={findings} />
       {zones.length > 0 && (
         <section class="wide">
@@ -46,8 +57,9 @@ export function HealthPage(): VNode {
         <section class="wide">
           <div class="row heading">
             <h2>Nodes</h2>
-            {rights.has('all') && <TransferButton leader={leader} />}
+            <span class="quiet">{describeLastBackup(cluster.report)}</span>
             {rights.has('snapshot') && <BackupButton />}
+            {rights.has('all') && <TransferButton leader={leader} />}
           </div>
           <NodesTable members={members} leader={leader} now={now} />
         </section>
@@ -65,6 +77,19 @@ export function HealthPage(): VNode {
       </div>
     </>
   );
+}
+
+function reachesOnlyMinority(members: readonly MemberView[]): boolean {
+  const voters = members.filter(({ role }) => role === 'voter');
+  const down = voters.filter(({ condition }) => condition === 'down');
+  return 2 * down.length > voters.length && members.some(({ condition }) => condition === 'responding');
+}
+
+function describeLastBackup({ nodes }: ClusterReport): string {
+  const serving = statusesOf(nodes).filter(({ phase }) => phase === 'serving');
+  if (serving.length === 0) return '';
+  const ages = serving.flatMap(({ backupMsAgo }) => backupMsAgo ?? []);
+  return ages.length === 0 ? 'No backup yet' : `Last backup ${formatDuration(Math.min(...ages))} ago`;
 }
 
 /** Returns when the leader took over, as a `performance.now()` time; null if there is none or the time is unknown. */
@@ -110,7 +135,6 @@ function Timeline({
 function TransferButton({ leader }: { readonly leader: string | null }): VNode {
   const { nodes, health } = useSession();
   const { ask } = useFeedback();
-  const node = health.responding().find(({ id }) => id === leader) ?? health.responding()[0];
   const voters = health.cluster.members.filter(
     ({ id, role, condition }) => id !== leader && role === 'voter' && condition !== 'down',
   );
@@ -135,18 +159,14 @@ function TransferButton({ leader }: { readonly leader: string | null }): VNode {
       verb: 'Transfer',
       act: async () => {
         const response = await nodes.admin.call('transfer', to === '' ? {} : { to }, {
-          node: node?.address ?? HOME_NODE,
+          node: health.addressForActions(),
         });
         return `${response.leader} leads now.`;
       },
     });
   };
   return (
-    <button
-      type="button"
-      disabled={leader === null || node === undefined || voters.length === 0}
-      onClick={onClick}
-    >
+    <button type="button" disabled={leader === null || voters.length === 0} onClick={onClick}>
       Transfer leadership
     </button>
   );
@@ -156,7 +176,7 @@ function BackupButton(): VNode {
   const { nodes, health } = useSession();
   const { ask } = useFeedback();
   const act = async (): Promise<string> => {
-    const options = { node: health.responding()[0]?.address ?? HOME_NODE, timeoutMs: BACKUP_WAIT_MS };
+    const options = { node: health.addressForActions(), timeoutMs: BACKUP_WAIT_MS };
     const pieces: Blob[] = [];
     for await (const piece of nodes.admin.download('snapshot', {}, options))
       pieces.push(new Blob([piece.slice()]));

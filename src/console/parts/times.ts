@@ -4,8 +4,8 @@ import { useSession } from './live.ts';
 
 /** Returns in words when each revision was created. It asks all nodes, because one that has restarted knows less. */
 export function useTimes(revisions: readonly number[]): readonly string[] {
-  const { nodes, health } = useSession();
-  const addresses = health.responding().map(({ address }) => address);
+  const { health } = useSession();
+  const ids = health.cluster.responding;
   const list = revisions.join();
   const [known, setKnown] = useState<
     ReadonlyMap<number, { readonly atMs: number; readonly spreadMs: number }>
@@ -15,8 +15,8 @@ export function useTimes(revisions: readonly number[]): readonly string[] {
   useEffect(() => {
     if (revisions.length === 0) return;
     latestList.current = list;
-    const answers = (addresses.length === 0 ? [null] : addresses).map((address) =>
-      nodes.poll(address, 'ages', { revisions: list }).then((response) => {
+    const answers = (ids.length === 0 ? [null] : ids).map((id) =>
+      health.read(id, 'ages', { revisions: list }).then((response) => {
         const ages = 'json' in response ? response.json.ages : [];
         const found = revisions.flatMap((revision, index) => {
           const age = ages[index] ?? null;
@@ -39,7 +39,7 @@ export function useTimes(revisions: readonly number[]): readonly string[] {
     void Promise.all(answers).then(() =>
       setAnsweredList((old) => (latestList.current === list ? list : old)),
     );
-  }, [list, addresses.length]);
+  }, [list, ids.length]);
   return revisions.map((revision) => {
     const time = known.get(revision);
     if (time === undefined) return answeredList === list ? 'time unknown' : '…';

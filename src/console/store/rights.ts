@@ -35,6 +35,11 @@ export class LoginRights {
     }));
   }
 
+  /** The name of the user; null if the cluster needs no login. */
+  get user(): string | null {
+    return /^user:(.+)$/su.exec(this.#principal)?.[1] ?? null;
+  }
+
   has(wanted: 'snapshot' | 'all'): boolean {
     return this.#rights.some(({ right }) => right === wanted || right === 'all');
   }

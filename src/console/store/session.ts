@@ -2,7 +2,7 @@
 import { connect, type Db, type ReadOptions } from '../../client/index.browser.ts';
 import { CONSOLE_CLIENT_NAME } from '../../wire/versions.ts';
 import { HealthMonitor } from '../data/health-monitor.ts';
-import { type Login, NodeHttpClient } from '../data/node-http-client.ts';
+import { HOME_NODE, type Login, NodeHttpClient } from '../data/node-http-client.ts';
 import { LoginRights } from './rights.ts';
 
 export interface Session {
@@ -17,7 +17,11 @@ export interface Session {
 /** Returns null if the node refuses the login. Calls `onEnded` if it does so later, for example after a revocation. */
 export async function openSession(login: Login | null, onEnded: () => void): Promise<Session | null> {
   const first = { isRefused: false };
-  const answer = await new NodeHttpClient(login, () => (first.isRefused = true)).poll(null, 'rights', {});
+  const answer = await new NodeHttpClient(login, () => (first.isRefused = true)).poll(
+    HOME_NODE,
+    'rights',
+    {},
+  );
   if (first.isRefused) return null;
   const [scheme, port] = location.protocol === 'https:' ? ['quorates', '443'] : ['quorate', '80'];
   const url = `${scheme}://${location.hostname}:${location.port || port}`;

@@ -19,17 +19,12 @@ const FIGURES = ['connections', 'watches', 'openRequests', 'reads', 'writes'] as
 const NONE: Figures = { connections: 0, watches: 0, openRequests: 0, reads: 0, writes: 0 };
 const MAX_COUNTED = 10_000;
 
-export async function readUsage({ db, nodes, health }: Session, signal: AbortSignal): Promise<Usage> {
-  const responding = health.responding();
+export async function readUsage({ db, health }: Session, signal: AbortSignal): Promise<Usage> {
+  const responding = health.cluster.responding;
   const [leases, sessions, answers] = await Promise.all([
     firstOf(db.leases.list({ signal }), MAX_COUNTED),
     firstOf(db.sessions.list({ signal }), MAX_COUNTED),
-    Promise.all(
-      responding.map(async ({ id, address }) => ({
-        id,
-        response: await nodes.poll(address, 'clients', {}),
-      })),
-    ),
+    Promise.all(responding.map(async (id) => ({ id, response: await health.read(id, 'clients', {}) }))),
   ]);
   const gaps =
     leases.more || sessions.more ? [`Only the first ${MAX_COUNTED} leases and sessions are counted.`] : [];

@@ -10,10 +10,11 @@ const COLUMNS = [
   'State',
   'Term',
   'Committed',
-  'Applied',
   'Behind',
   'Keys',
+  'Memory',
   'Disk free',
+  'Version',
   'Clients at',
 ] as const;
 
@@ -49,10 +50,11 @@ function nodeRow(member: MemberView, leader: string | null, now: number): VNode 
   const cells = [
     current === null ? '–' : formatCount(current.term),
     current === null ? '–' : formatCount(current.commitIndex),
-    current === null ? '–' : formatCount(current.appliedIndex),
     current === null ? '–' : lagText(member, current),
     current === null ? '–' : formatCount(current.keyCount),
+    current === null ? '–' : memoryText(current),
     current === null || current.freeBytes === null ? '–' : formatBytes(current.freeBytes),
+    current === null ? '–' : current.version,
   ];
   const state = stateBadgeOf(member, leader);
   return (
@@ -73,6 +75,12 @@ function nodeRow(member: MemberView, leader: string | null, now: number): VNode 
       </td>
     </tr>
   );
+}
+
+/** The size of the heap is 0 until the first full garbage collection has measured it. */
+function memoryText({ heap }: NodeStatus): string {
+  if (heap === null) return '–';
+  return `${heap.liveBytes === 0 ? '…' : formatBytes(heap.liveBytes)} of ${formatBytes(heap.limitBytes)}`;
 }
 
 /** Returns the age of a replica's state, and for other members the number of entries that they lack. */

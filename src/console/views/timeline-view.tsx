@@ -73,7 +73,7 @@ interface LeadersProps {
 }
 
 export function Leaders({ periods, now, span }: LeadersProps): VNode {
-  const blocks = periods.flatMap(({ leader, term, from, to }, index) => {
+  const blocks = periods.flatMap(({ leader, term, from, to, wasTransferred }, index) => {
     const next = periods[index + 1]?.from ?? now;
     const name = (
       <>
@@ -81,7 +81,7 @@ export function Leaders({ periods, now, span }: LeadersProps): VNode {
       </>
     );
     const bar = timelineBar('period', { from, to: to ?? next }, span, `${leader} led, term ${term}`, name);
-    return to === null || to >= next
+    return to === null || to >= next || wasTransferred
       ? [bar]
       : [bar, timelineBar('gap', { from: to, to: next }, span, 'no leader')];
   });

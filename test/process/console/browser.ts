@@ -1,4 +1,6 @@
+import path from 'node:path';
 import { chromium, type Browser, type Page } from 'playwright-core';
+import { expect } from 'vitest';
 import { findProgram } from '../../support/engine/system-packages.mjs';
 
 /** Prevents the browser's own network requests. */
@@ -18,4 +20,15 @@ export async function openBrowser(): Promise<Browser> {
 /** Waits until the page shows the text. The page polls the nodes once a second. */
 export async function reads(page: Page, text: string | RegExp, within = 'main'): Promise<void> {
   await page.locator(within, { hasText: text }).first().waitFor();
+}
+
+/** Saves a picture if CONSOLE_PICTURES names a folder, and checks that the page is not wider than the window. */
+export async function look(page: Page, name: string): Promise<void> {
+  const folder = process.env['CONSOLE_PICTURES'];
+  if (folder !== undefined) await page.screenshot({ path: path.join(folder, `${name}.png`) });
+  expect(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), name).toBe(0);
+}
+
+export async function click(page: Page, name: string, within = 'main'): Promise<void> {
+  await page.locator(within).getByRole('button', { name, exact: true }).first().click();
 }

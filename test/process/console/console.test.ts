@@ -10,7 +10,7 @@ import { Cluster } from '../../support/harness/cluster.mjs';
 import { connect, type Db } from '../../../src/client/index.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../../support/cluster.ts';
-import { openBrowser, reads } from './browser.ts';
+import { click, look, openBrowser, reads } from './browser.ts';
 
 const MANY_KEYS = 100_000;
 const KEYS_IN_TXN = 100;
@@ -52,13 +52,6 @@ async function open(
   return page;
 }
 
-/** Saves a picture if CONSOLE_PICTURES names a folder, and checks that the page is not wider than the window. */
-async function look(page: Page, name: string): Promise<void> {
-  const folder = process.env['CONSOLE_PICTURES'];
-  if (folder !== undefined) await page.screenshot({ path: path.join(folder, `${name}.png`) });
-  expect(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), name).toBe(0);
-}
-
 /** Presses Tab until the control with this text has the focus, and then Enter. */
 async function choose(page: Page, text: string): Promise<void> {
   await page.locator('a, button', { hasText: text }).first().waitFor();
@@ -67,10 +60,6 @@ async function choose(page: Page, text: string): Promise<void> {
     await page.keyboard.press('Tab');
   }
   await page.keyboard.press('Enter');
-}
-
-async function click(page: Page, name: string, within = 'main'): Promise<void> {
-  await page.locator(within).getByRole('button', { name, exact: true }).first().click();
 }
 
 test('with the keyboard alone, a user finds when a key changed and what it was, and reverts it', async () => {
@@ -276,6 +265,8 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   for (let number = 1; number <= 31; number += 1) await reports.push(`report ${number}.`, { type: 'pdf' });
   const later = await reports.push('yearly report', { delayMs: 7_200_000 });
   const page = await open('queues');
+  await reads(page, 'reports');
+  await look(page, 'queues');
   await page.getByRole('link', { name: 'reports' }).click();
   await reads(page, 'report 30.');
   await look(page, 'jobs');
@@ -299,6 +290,7 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   await page.getByLabel('Id of a job').fill(later.id);
   await click(page, 'Find');
   await reads(page, /delayedStarts in[12] h.*yearly report/su);
+  await look(page, 'job');
   await click(page, 'Cancel');
   await click(page, 'Cancel job', 'dialog');
   await reads(page, `This queue has no job ${later.id}`);

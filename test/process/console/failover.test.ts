@@ -32,7 +32,10 @@ async function open(url: string): Promise<{ readonly page: Page; readonly compla
   const complaints: string[] = [];
   page.on('pageerror', ({ message }) => complaints.push(message));
   page.on('console', (line) => {
-    if (line.type() === 'error' && !/ERR_CONNECTION|WebSocket connection/u.test(line.text()))
+    if (
+      line.type() === 'error' &&
+      !/ERR_CONNECTION|ERR_EMPTY_RESPONSE|status of 503|WebSocket connection/u.test(line.text())
+    )
       complaints.push(line.text());
   });
   await page.goto(url);
@@ -83,7 +86,7 @@ test('a page of another origin cannot read from a node', async () => {
 test('when the node that served the page is killed, the page shows the next leader, and the old node when it returns', async () => {
   const old = await cluster.leader();
   const { page, complaints } = await open(`http://${old.client}/`);
-  await reads(page, 'Serves, and tolerates one more failure', '.headline');
+  await reads(page, 'Healthy: tolerates one failure', '.headline');
   // On a busy machine, opening a page can delay the leader for long enough to cause an election.
   if ((await cluster.leader()) !== old) {
     const back = await quorate(['transfer', '--to', old.id, '--endpoints', cluster.endpoints]);
@@ -99,7 +102,7 @@ test('when the node that served the page is killed, the page shows the next lead
   await reads(page, new RegExp(`${next.id} leads after .* without a leader`, 'u'), '#events');
 
   await old.start();
-  await reads(page, 'Serves, and tolerates one more failure', '.headline');
+  await reads(page, 'Healthy: tolerates one failure', '.headline');
 
   // A page that is opened now must also show earlier events.
   const late = await open(`http://${next.client}/`);
@@ -135,7 +138,7 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   await reads(page, 'Log in to Quorate');
   await page.fill('#token', token);
   await page.keyboard.press('Enter');
-  await reads(page, 'Serves, and tolerates one more failure', '.headline');
+  await reads(page, 'Healthy: tolerates one failure', '.headline');
   expect(await page.isVisible('#token')).toBe(false);
   await nodes[0]?.kill9();
   await reads(page, 'Serves, but tolerates no further failure', '.headline');

@@ -14,7 +14,7 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
     'all is well',
     clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3')),
     'good',
-    'Serves, and tolerates one more failure',
+    'Healthy: tolerates one failure',
     [],
   ],
   [
@@ -176,7 +176,7 @@ test('a silent learner does not reduce the reported fault tolerance, and a remov
   expect(joining).toMatchObject({
     tone: 'good',
     failureTolerance: 1,
-    headline: 'Serves, and tolerates one more failure',
+    headline: 'Healthy: tolerates one failure',
   });
   expect(joining.findings).toMatchObject([
     {
@@ -275,4 +275,25 @@ test('the page switches to a successor, and does not return to the replaced clus
   const cluster = clusterOf(old, reportOf('n2'), successor);
   cluster.recordHomeStatus(old, 2_000);
   expect(cluster.report.nodes.map(({ status }) => status)).toEqual([successor]);
+});
+
+test('a transfer shows no warning, although the nodes report it one after the other', () => {
+  const cluster = clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3'));
+  for (const [id, leader, now] of [
+    ['n1', null, 2_000],
+    ['n2', 'n2', 2_010],
+    ['n3', 'n2', 2_020],
+    ['n1', 'n2', 3_000],
+  ] as const) {
+    cluster.recordStatus(id, reportOf(id, { term: 5, leader }), now);
+    expect(summarizeHealth(cluster)).toMatchObject({ tone: 'good', findings: [] });
+  }
+  expect(summarizeHealth(cluster).leader).toBe('n2');
+});
+
+test('a transfer that leaves the cluster without a leader is shown after two seconds', () => {
+  const cluster = clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3'));
+  for (const now of [2_000, 3_000, 4_000])
+    cluster.recordStatus('n1', reportOf('n1', { term: 5, leader: null }), now);
+  expect(summarizeHealth(cluster)).toMatchObject({ tone: 'bad', leader: null });
 });

@@ -21,7 +21,7 @@ test('a stopped node is shown as such, without its old figures', () => {
   const { members } = clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null);
   const text = textOf(NodesTable({ members, leader: 'n1', now: 13_000 })).replaceAll(/\s+/gu, ' ');
   expect(text).toContain('n1 Leader');
-  expect(text).toContain('n3 Down for 12 s – – – – – – n3.example:7400');
+  expect(text).toContain('n3 Down for 12 s – – – – – – – n3.example:7400');
 });
 
 test('a new node is shown as a learner, and never as stopped', () => {
@@ -56,7 +56,7 @@ test('numbers are formatted for people', () => {
     '1 d 1 h',
   ]);
   expect([1, 999, 1_000, 2_500].map(formatMilliseconds)).toEqual(['1 ms', '999 ms', '1 s', '2.5 s']);
-  expect([0, 1_023, 1_536, 80 * 2 ** 30].map(formatBytes)).toEqual(['0 B', '1023 B', '1 KiB', '80 GiB']);
+  expect([0, 1_023, 1_536, 80 * 2 ** 30].map(formatBytes)).toEqual(['0 B', '1023 B', '1.5 KiB', '80 GiB']);
   expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map(formatList)).toEqual([
     '',
     'a',

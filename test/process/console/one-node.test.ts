@@ -1,0 +1,147 @@
+/**
+ * The console in a browser that reaches one node, and when that node is cut off or paused.
+ * @module-tag chromium
+ * @module-tag long
+ */
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
+import type { Browser, Page } from 'playwright-core';
+import { startTestCluster } from 'quorate/testing';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
+import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
+import { quorate } from '../cli/cli-process.ts';
+import { click, look, openBrowser, reads } from './browser.ts';
+
+let browser: Browser;
+
+beforeAll(async () => {
+  browser = await openBrowser();
+});
+
+afterAll(() => browser.close());
+
+async function newPage(): Promise<Page> {
+  const page = await browser.newPage({ viewport: { width: 1_280, height: 1_000 } });
+  onTestFinished(() => page.close());
+  return page;
+}
+
+/** Forwards another port to the address, as `ssh -L` does. */
+async function tunnelTo(target: string): Promise<string> {
+  const server = createServer((near) => void pipeline(near, connect(parseEndpoint(target)), near, () => {}));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const address = server.address();
+  return `localhost:${typeof address === 'object' ? address?.port : ''}`;
+}
+
+async function goTo(page: Page, view: string): Promise<void> {
+  await page.evaluate(`location.hash = '#/${view}'`);
+}
+
+/** Collects in `warnings` what the page says about leaders and logins, even for an instant. A slow machine has others. */
+const RECORD_WARNINGS = `window.warnings = new Set();
+  new MutationObserver(() => {
+    for (const { outerHTML } of document.querySelectorAll('#summary.bad, .state.warn, .gap, main li:is(.warn, .bad)'))
+      if (/lead|deposed|password/i.test(outerHTML)) warnings.add(outerHTML);
+  }).observe(document.body, { subtree: true, childList: true, attributes: true })`;
+
+test.for(['its own port', 'a tunnel'])(
+  'all pages work after the warning about the certificate was accepted for one follower, at %s',
+  { timeout: 120_000 },
+  async (way) => {
+    await using cluster = await startCluster({ tls: true, args: NO_SPONTANEOUS_ELECTION });
+    const leader = await cluster.leader();
+    const [home, other] = await cluster.followers();
+    if (home === undefined || other === undefined) throw new Error('the cluster has no two followers');
+    const asClient = ['--endpoints', leader.client, '--tls', cluster.backend.clientKeys ?? ''];
+    const token = (await quorate(['access', 'token', 'add', 'ada', ...asClient])).out.trim();
+    const db = await cluster.connect({ only: [leader], discover: false, clientName: 'billing' });
+    const page = await newPage();
+    const address = way === 'a tunnel' ? await tunnelTo(home.client) : home.client;
+    await expect(page.goto(`https://${address}/`)).rejects.toThrow('ERR_CERT');
+    await page.click('#details-button');
+    await page.click('#proceed-link');
+    await page.fill('#token', token);
+    expect.soft((await cluster.status(home))?.unauthenticated).toEqual({});
+    await page.keyboard.press('Enter');
+    await reads(page, /(?:[\d.]+ MiB of [\d.]+ [MG]iB.*){3}/u, '#nodes');
+    await reads(page, 'Healthy', '.headline');
+    await reads(page, 'Logged in as ada', 'header');
+    await reads(page, (await cluster.status(home))?.version ?? 'no version', '#nodes');
+    const writes = page.locator('.u-legend', { hasText: /writes\s*[1-9]\d/u });
+    while (!(await writes.isVisible())) await Promise.all(['a', 'b', 'c'].map((key) => db.put(key, '')));
+
+    await page.evaluate(RECORD_WARNINGS);
+    await click(page, 'Transfer leadership');
+    await page.getByLabel('New leader').selectOption({ label: other.id });
+    await click(page, 'Transfer', 'dialog');
+    await reads(page, `${other.id} has led for`, '.leads');
+    await reads(page, 'No backup yet');
+    await click(page, 'Back up');
+    await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
+    await reads(page, /Last backup \d+ s ago/u);
+    await look(page, 'one-node');
+    expect(await page.evaluate('[...warnings]')).toEqual([]);
+
+    await goTo(page, 'clients');
+    await reads(page, new RegExp(`billing.*${leader.id}`, 'u'), 'tr');
+    await look(page, 'one-node-clients');
+    await goTo(page, 'keys?key=a&tab=edit');
+    await page.locator('textarea').fill('through one node');
+    await click(page, 'Save');
+    await reads(page, 'through one node', '.value');
+    await reads(page, 'ago', '.facts');
+    await db.queue('mails').push('hello');
+    await goTo(page, 'queues?queue=mails');
+    await click(page, 'Cancel');
+    await click(page, 'Cancel job', 'dialog');
+    await reads(page, 'no waiting jobs');
+    await db.lock('nightly');
+    await goTo(page, 'leases');
+    await reads(page, 'Revoke');
+    await goTo(page, 'locks');
+    await click(page, 'Release');
+    await click(page, 'Release', 'dialog');
+    await reads(page, 'No lock is in use');
+    await db.close();
+
+    await goTo(page, '');
+    await other.kill9();
+    await reads(page, 'Serves, but tolerates no further failure', '.headline');
+    await reads(page, new RegExp(`${other.id} *Down`, 'u'), '#nodes');
+    await leader.kill9();
+    await reads(page, `This page reaches only ${home.id}`);
+    await look(page, 'one-node-alone');
+  },
+);
+
+test('a page whose node is cut off shows both sides, and acts on the side of the leader', async () => {
+  await using cluster = await startTestCluster({ nodes: 3 });
+  const home = await cluster.leader();
+  const page = await newPage();
+  await page.goto(home.consoleUrl);
+  await reads(page, 'Healthy', '.headline');
+  await cluster.partition(home);
+  await reads(page, 'Serves, but tolerates no further failure', '.headline');
+  await reads(page, `leads, but ${home.id} has no leader`, '#findings');
+  await expect.poll(() => page.locator('#links .broken').count(), { timeout: 30_000 }).toBe(4);
+  await look(page, 'partition');
+  await click(page, 'Back up');
+  await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
+  await cluster.heal();
+  await reads(page, /Healthy|and tolerates one/u, '.headline');
+});
+
+test('a page whose node is paused shows the next leader', async () => {
+  await using cluster = await startCluster();
+  const home = await cluster.leader();
+  const page = await newPage();
+  await page.goto(`http://${home.client}/`);
+  await reads(page, 'Healthy', '.headline');
+  await cluster.pause(home);
+  await reads(page, `${home.id} does not answer`, '#findings');
+  await reads(page, `${(await cluster.leader()).id} has led for`, '.leads');
+});
