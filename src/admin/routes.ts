@@ -8,7 +8,7 @@ import { logbookSchema, startedDrillSchema } from './logbook.ts';
 import { choice, flag, integer, type ParamsOutput, text, timeoutMs } from './params.ts';
 import { PROBE_ROUTES } from './probe-routes.ts';
 import { route } from './route.ts';
-import { statusSchema } from './status.ts';
+import { startProblemSchema, statusSchema } from './status.ts';
 import { survivorReportSchema } from './survivor-report.ts';
 
 const { members, invited, registrations, placement } = statusSchema.entries;
@@ -49,6 +49,15 @@ export const ROUTES = {
     about: 'what this node knows, as JSON',
     params: { node },
     response: statusSchema,
+  }),
+  nextStart: route({
+    method: 'GET',
+    path: '/v1/next-start',
+    right: 'observe',
+    to: 'node',
+    about: 'what would stop the next start of this node',
+    params: { timeoutMs },
+    response: fields({ problems: list(startProblemSchema) }),
   }),
   events: route({
     method: 'GET',

@@ -3,6 +3,7 @@
  * a default that leads to no finding, because commands also read the status of older nodes.
  */
 import * as v from 'valibot';
+import { incidentsSchema } from './incidents.ts';
 import { fields, list, namedAddresses, oneOf, strings } from './json.ts';
 
 const memberSchema = fields({
@@ -61,6 +62,13 @@ const tablesSchema = fields({
 
 const durationsSchema = fields({ count: v.number(), medianMs: v.number(), slowestMs: v.number() });
 const NO_SAMPLES = { count: 0, medianMs: 0, slowestMs: 0 };
+
+/** An error with which the next start of a node would fail, or after which it would lack its data. */
+export const startProblemSchema = fields({
+  code: v.string(),
+  message: v.string(),
+  hint: v.nullable(v.string()),
+});
 
 export const statusSchema = fields({
   id: v.string(),
@@ -222,6 +230,23 @@ export const statusSchema = fields({
   leaderChanges: list(
     fields({ leader: v.string(), term: v.number(), msAgo: v.number(), leaderlessMs: v.number() }),
   ),
+  incidents: v.optional(list(incidentsSchema), []),
+  /** The result of `GET /v1/next-start` as of some seconds ago. Missing if the node cannot check its next start. */
+  startProblems: v.exactOptional(list(startProblemSchema)),
+  /** The certificates and access tokens that clients have used lately and that expire soon; at most 20. */
+  endingCredentials: v.optional(
+    list(
+      fields({
+        kind: oneOf('certificate', 'token'),
+        user: v.string(),
+        address: v.string(),
+        validMs: v.number(),
+      }),
+    ),
+    [],
+  ),
+  /** The time since the last drill; null if there was none. */
+  drillMsAgo: v.nullish(v.number(), null),
   /** The settings that should be the same on all nodes, by name. */
   settings: v.optional(v.record(v.string(), v.string()), {}),
   /** The settings that differ between this node and another one, by name. */
@@ -276,6 +301,7 @@ export const statusSchema = fields({
 
 export type NodeStatus = v.InferOutput<typeof statusSchema>;
 export type MemberStatus = v.InferOutput<typeof memberSchema>;
+export type StartProblem = v.InferOutput<typeof startProblemSchema>;
 export type TablesStatus = v.InferOutput<typeof tablesSchema>;
 export type NodeCondition = Pick<NodeStatus, 'phase' | 'waitingFor'>;
 

@@ -1,7 +1,7 @@
 /** Finds problems in how the cluster is operated: versions, settings, machines, certificates, access and backups. */
 import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './finding-causes.ts';
-import { DEMO_CLUSTER_NAME, withMachineComment, renewalAdvice } from './suggested-commands.ts';
+import { DEMO_CLUSTER_NAME, renewalAdvice } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
 import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
@@ -11,8 +11,8 @@ export function checkVersions({ responding }: ClusterFacts): readonly Finding[] 
   if (by.size < 2) return [];
   const [oldest] = [...by.keys()].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const nodes = by.get(oldest ?? '') ?? [];
-  const command = withMachineComment(nodes.join(', '), 'quorate --version');
-  return [{ cause: 'versions-differ', nodes, what: `versions differ: ${formatGroups(by)}`, command }];
+  const what = `versions differ: ${formatGroups(by)}. Finish the upgrade, unless a node is held back on purpose`;
+  return [{ cause: 'versions-differ', nodes, what, command: null }];
 }
 
 export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): readonly Finding[] {
@@ -44,15 +44,14 @@ export function checkSharedMachines({ present, size }: ClusterFacts): readonly F
   // Report nothing if the cluster survives the loss of any one host. Also skip clusters of one or two nodes, which
   // cannot tolerate a failure wherever they run.
   if (size < 3 || size - nodes.length > Math.floor(size / 2)) return [];
-  const command = 'quorate help start --all';
   if (isLoopback(host)) {
     // A demo runs all nodes on one machine on purpose.
     if (present[0]?.status.cluster === DEMO_CLUSTER_NAME) return [];
     const what = 'all nodes run on this machine, which is good only for tests: start each on its own machine';
-    return [{ cause: 'on-loopback', nodes: [], what, command }];
+    return [{ cause: 'on-loopback', nodes: [], what, command: null }];
   }
-  const what = `${nodes.join(', ')} are all on ${host}: when that machine fails, the cluster stops`;
-  return [{ cause: 'one-machine', nodes, what, command }];
+  const what = `${nodes.join(', ')} are all on ${host}: when that machine fails, the cluster stops. Give each node its own machine`;
+  return [{ cause: 'one-machine', nodes, what, command: null }];
 }
 
 export function checkInsecureAccess({ responding }: ClusterFacts): readonly Finding[] {
@@ -60,7 +59,7 @@ export function checkInsecureAccess({ responding }: ClusterFacts): readonly Find
   if (open.length === 0) return [];
   const addresses = open.map(({ client }) => client).join(', ');
   const what = `any program that reaches ${addresses} can read and write everything: use TLS, or let only trusted machines connect`;
-  return [{ cause: 'open-to-all', nodes: open.map(({ id }) => id), what, command: 'quorate start --help' }];
+  return [{ cause: 'open-to-all', nodes: open.map(({ id }) => id), what, command: null }];
 }
 
 /**
@@ -123,8 +122,7 @@ export function checkNodejsVersion({ responding }: ClusterFacts): readonly Findi
       .map(({ id }) => id);
     if (nodes.length === 0) return [];
     const what = `Node.js ${major} on ${nodes.join(', ')} has had no security fixes since ${end}: install a current LTS release`;
-    const command = withMachineComment(nodes.join(', '), 'node --version');
-    return [{ cause: 'nodejs-outdated', nodes, what, command }];
+    return [{ cause: 'nodejs-outdated', nodes, what, command: null }];
   });
 }
 
@@ -135,7 +133,7 @@ export function checkNodejsHooks({ responding }: ClusterFacts): readonly Finding
       cause: 'nodejs-unsupported',
       nodes,
       what: `the Node.js of ${nodes.join(', ')} does not support ${broken}: upgrade Quorate, or use an earlier LTS release of Node.js`,
-      command: withMachineComment(nodes.join(', '), 'node --version'),
+      command: null,
     }),
   );
 }
@@ -170,6 +168,39 @@ function certificateFinding(
       command: null,
     },
   ];
+}
+
+/** Reports each user once for its certificates and once for its tokens, with the earliest end. */
+export function checkClientCredentials({ responding }: ClusterFacts): readonly Finding[] {
+  const all = responding
+    .flatMap(({ status }) => status.endingCredentials)
+    .toSorted((a, b) => a.validMs - b.validMs);
+  return all.flatMap((credential): readonly Finding[] => {
+    const { kind, user, validMs } = credential;
+    const same = all.filter((other) => other.kind === kind && other.user === user);
+    if (same[0] !== credential) return [];
+    const addresses = [...new Set(same.map(({ address }) => address))].join(', ');
+    const fact = `the ${kind} of the client ${user} at ${addresses} ${validMs === 0 ? 'has expired' : `expires in ${formatDuration(validMs)}`}`;
+    if (kind !== 'certificate')
+      return [
+        {
+          cause: 'token-ends',
+          nodes: [],
+          what: `${fact}: give it a new one if it is to go on`,
+          command: null,
+        },
+      ];
+    const what = `${fact}. Run quorate certs --renew ${user} with --dir set to the folder that has the cluster's ca.key, and give the client the new files`;
+    return [{ cause: 'client-certificate-ends', nodes: [], what, command: null }];
+  });
+}
+
+/** If there never was a drill, the longest uptime counts as the time without one. */
+export function checkDrills({ responding, size }: ClusterFacts): readonly Finding[] {
+  const ageMs = Math.max(...responding.map(({ status }) => status.drillMsAgo ?? status.uptimeMs));
+  if (size < 3 || ageMs <= threshold('drillMs')) return [];
+  const what = `there was no drill for ${formatDuration(ageMs)}: one shows what a failure of the leader costs your clients`;
+  return [{ cause: 'drill-overdue', nodes: [], what, command: 'quorate drill --help' }];
 }
 
 function groupNodesBy(

@@ -8,6 +8,8 @@ import {
   checkBackupFolder,
   checkBackups,
   checkCertificates,
+  checkClientCredentials,
+  checkDrills,
   checkInsecureAccess,
   checkSharedMachines,
   checkNodejsHooks,
@@ -18,7 +20,9 @@ import {
 import { checkCommits } from './commits.ts';
 import { checkImport } from './import.ts';
 import { checkLostWrites } from './lost-writes.ts';
-import { checkLinks } from './links.ts';
+import { checkLinks, withoutEffectsOfPartition } from './links.ts';
+import { checkNextStart } from './next-start.ts';
+import { checkRecentPast } from './recent-past.ts';
 import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies, checkSnapshots } from './resources.ts';
 import {
   checkMembershipChanges,
@@ -31,7 +35,7 @@ import {
 import { checkCopies, checkRefusedNodes, withoutEffectsOf } from './refusals.ts';
 import { type ClusterReport, statusesOf } from './report.ts';
 import { checkTableQuotas, checkFencedWrites } from './table-quotas.ts';
-import { checkZones, describeZones, withoutEffectsOfCutZones, type ZoneHealth } from './zones.ts';
+import { checkZones, describeZones, type ZoneHealth } from './zones.ts';
 
 export interface ClusterHealth extends Pick<ClusterFacts, 'leader' | 'size' | 'needed'> {
   /** All findings, the worst first. */
@@ -66,6 +70,8 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkFencedWrites,
   checkClockSkew,
   checkCertificates,
+  checkClientCredentials,
+  checkNextStart,
   checkSettingsMatch,
   checkVersions,
   checkNodejsHooks,
@@ -74,6 +80,7 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkInsecureAccess,
   checkBackupFolder,
   checkBackups,
+  checkDrills,
 ];
 
 const NOT_ONE_CLUSTER: ReadonlySet<FindingCause> = new Set(['two-clusters', 'peers-differ', 'not-founded']);
@@ -105,7 +112,11 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
   const refused = checkRefusedNodes(facts);
   if (waiting.length > 0) return [...waiting, ...refused, ...checkCertificates(facts)];
   const found = CHECKS.flatMap((check) => check(facts));
-  return [...refused, ...withoutEffectsOfCutZones(withoutEffectsOf(refused, found))];
+  return [
+    ...refused,
+    ...withoutEffectsOfPartition(withoutEffectsOf(refused, found)),
+    ...checkRecentPast(facts, found),
+  ];
 }
 
 function failsStatusCheck({ cause, nodes }: Finding, report: ClusterReport): boolean {

@@ -9,10 +9,13 @@ export type Severity = 'critical' | 'warning' | 'note';
 interface CauseInfo {
   readonly level: Severity;
   /**
-   * Set if `quorate status --check` fails with this finding: the cluster is not whole, so an operator must not take
-   * down another node. Other findings, such as a slow disk, must not block the restart that may mend them.
+   * Set if `quorate status --check` fails with this finding: the cluster is not whole, or would not be whole after a
+   * restart, so an operator must not take down a node.
+   * Other findings, such as a slow disk, must not block the restart that may mend them.
    */
   readonly check?: 'fails' | 'fails if the node answers';
+  /** Missing for a finding about the present. One about the past lasts for a quarter of an hour. */
+  readonly about?: 'past' | 'future';
   readonly meaning: string;
 }
 
@@ -94,6 +97,11 @@ const TABLE = {
     check: 'fails',
     meaning: 'The nodes of a zone run, but are connected to no node of another zone.',
   },
+  'network-split': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'The nodes run, but form groups without a connection between them.',
+  },
   'certificate-refused': {
     level: 'warning',
     check: 'fails',
@@ -120,7 +128,18 @@ const TABLE = {
     meaning: 'A node has lost data or has a wrong state, and is fetching it from the others.',
   },
   'node-starting': { level: 'warning', check: 'fails', meaning: 'A node has been starting for a long time.' },
-  'link-missing': { level: 'warning', meaning: 'Two nodes are running but not connected to each other.' },
+  'start-blocked': {
+    level: 'warning',
+    check: 'fails',
+    about: 'future',
+    meaning: 'A node runs, but its next start would fail, or would not find its data.',
+  },
+  'start-unchecked': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'A node has not finished the checks of its next start in time.',
+  },
+  'link-missing': { level: 'warning', meaning: 'Some pairs of running nodes are not connected.' },
   'link-one-way': {
     level: 'warning',
     meaning: 'Of two nodes, only one sees their connection as open.',
@@ -158,10 +177,48 @@ const TABLE = {
     check: 'fails',
     meaning: 'A node cannot make a snapshot, so its log grows and it gives no backup.',
   },
+  'node-restarts': {
+    level: 'warning',
+    about: 'past',
+    meaning: 'Nodes have crashed more than once, or a node has restarted often.',
+  },
+  'elections-frequent': {
+    level: 'warning',
+    about: 'past',
+    meaning: 'The cluster has lost its leader several times.',
+  },
+  'commits-slow': {
+    level: 'warning',
+    about: 'past',
+    meaning: 'The leader has often waited long for a majority.',
+  },
+  'node-pauses': {
+    level: 'warning',
+    about: 'past',
+    meaning: 'The process of a node has stood still several times.',
+  },
+  'disk-pauses': { level: 'warning', about: 'past', meaning: 'Several syncs of a disk were very slow.' },
+  'link-flapping': {
+    level: 'warning',
+    about: 'past',
+    meaning: 'Connections between running nodes have broken several times.',
+  },
+  'link-slow': { level: 'warning', about: 'past', meaning: 'Messages between nodes were often late.' },
+  'clients-refused': {
+    level: 'warning',
+    about: 'past',
+    meaning: 'A node has refused connections or requests, because it was at a limit.',
+  },
   'certificate-ends': {
     level: 'warning',
     meaning: 'The certificate of a node, or its CA, expires within 30 days.',
   },
+  'client-certificate-ends': {
+    level: 'warning',
+    about: 'future',
+    meaning: 'The certificate of a client that is connected, or was lately, expires within 30 days.',
+  },
+  'memory-filling': { level: 'warning', meaning: 'A node will soon be short of memory for keys.' },
   'disk-filling': { level: 'warning', meaning: 'A disk will soon have less free space than its reserve.' },
   'quota-reached': {
     level: 'warning',
@@ -197,10 +254,21 @@ const TABLE = {
     meaning: 'A member is being removed.',
   },
   'node-not-serving': { level: 'note', check: 'fails', meaning: 'A node is starting or stopping.' },
+  'node-repaired': {
+    level: 'note',
+    about: 'past',
+    meaning: 'A node has found damaged or missing data, and has replaced it.',
+  },
+  'transfers-frequent': { level: 'note', about: 'past', meaning: 'The leadership was transferred often.' },
+  'token-ends': {
+    level: 'note',
+    about: 'future',
+    meaning: 'An access token that is in use expires within 30 days.',
+  },
   'leader-elsewhere': { level: 'note', meaning: 'The leader is not in the zone that the placement prefers.' },
   'capacity-low': {
     level: 'note',
-    meaning: 'If a zone is lost, the other nodes may not carry the present load.',
+    meaning: 'A node is fully busy, or the others would be without one node or zone.',
   },
   'versions-differ': { level: 'note', meaning: 'An upgrade is not finished.' },
   'node-out-of-reach': {
@@ -217,6 +285,7 @@ const TABLE = {
     meaning: 'A node runs on a Node.js that gets no more security fixes.',
   },
   'backup-overdue': { level: 'note', meaning: 'No snapshot was saved for a long time.' },
+  'drill-overdue': { level: 'note', meaning: 'There was no drill for a long time.' },
   'one-node': { level: 'note', meaning: 'A cluster of one node tolerates no failure.' },
   'on-loopback': {
     level: 'note',

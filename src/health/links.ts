@@ -1,49 +1,120 @@
-/** Finds pairs of nodes that are not connected, from what both of them report. */
+/** Finds nodes that are not connected, from what both of them report. A partition is one finding. */
+import { isLinked } from '../admin/status.ts';
 import type { Finding } from './finding-causes.ts';
 import { probePeerCommand } from './suggested-commands.ts';
 import { type ClusterFacts, rejectionBetween, type RespondingNode } from './cluster-facts.ts';
 
+const NETWORK_ADVICE = 'check the firewall, the routes and the addresses in peers';
+
 export function checkLinks(facts: ClusterFacts): readonly Finding[] {
-  // Skip nodes that are still starting or are empty, because they have not connected to their peers yet.
+  // Skip nodes that are still starting or are empty, because they have not connected to their peers yet. A retired node
+  // keeps no connection.
   const nodes = facts.responding.filter(
-    ({ status }) => status.phase !== 'starting' && status.clusterId !== null && status.forks.length === 0,
+    ({ status: { phase, clusterId, forks } }) =>
+      phase !== 'starting' && phase !== 'retired' && clusterId !== null && forks.length === 0,
   );
-  return nodes.flatMap((one, index) =>
-    nodes.slice(index + 1).flatMap((other) => checkLinkBetween(facts, one, other)),
-  );
+  const findings: Finding[] = [];
+  const missing: (readonly [string, string])[] = [];
+  for (const [index, one] of nodes.entries()) {
+    for (const other of nodes.slice(index + 1)) {
+      const found = checkLinkBetween(facts, one, other);
+      if (found === 'missing') missing.push([one.id, other.id]);
+      else if (found !== null) findings.push(found);
+    }
+  }
+  const across = missing.filter(([one, other]) => !groupOf(facts, one).includes(other));
+  const within = missing.filter((pair) => !across.includes(pair));
+  return [...describePartition(facts, across.flat()), ...describeMissingLinks(facts, within), ...findings];
 }
 
 function checkLinkBetween(
   facts: ClusterFacts,
   one: RespondingNode,
   other: RespondingNode,
-): readonly Finding[] {
+): Finding | 'missing' | null {
   const there = isLinkedOrUnlisted(one, other.id);
   const back = isLinkedOrUnlisted(other, one.id);
-  if (there && back) return [];
+  if (there && back) return null;
   const nodes = [one.id, other.id];
   const rejection = rejectionBetween(facts, one.id, other.id);
-  if (rejection !== undefined)
-    return [
-      {
-        cause: 'link-missing',
-        nodes,
-        what: `${one.id} and ${other.id} reject each other: ${rejection}`,
-        command: null,
-      },
-    ];
-  if (there === back) {
-    const what = `${one.id} and ${other.id} are running but not connected: check the firewall, the routes and the addresses in peers`;
-    return [{ cause: 'link-missing', nodes, what, command: probePeerCommand(facts, one.id, other.id) }];
+  if (rejection !== undefined) {
+    const what = `${one.id} and ${other.id} reject each other: ${rejection}`;
+    return { cause: 'link-missing', nodes, what, command: null };
   }
+  if (there === back) return 'missing';
   const [connected, disconnected] = there ? [one, other] : [other, one];
   const what = `${connected.id} sees the connection to ${disconnected.id} as open, ${disconnected.id} does not: packets are lost in one direction`;
-  return [
-    { cause: 'link-one-way', nodes, what, command: probePeerCommand(facts, disconnected.id, connected.id) },
-  ];
+  return {
+    cause: 'link-one-way',
+    nodes,
+    what,
+    command: probePeerCommand(facts, disconnected.id, connected.id),
+  };
 }
 
 /** A node that does not list `to` as a member yet is not expected to be connected to it. */
 function isLinkedOrUnlisted({ status }: RespondingNode, to: string): boolean {
   return status.members.find(({ id }) => id === to)?.linked !== false;
+}
+
+/** Returns the nodes that `first` reaches, also through others, sorted. A rejection shows that the network works. */
+function groupOf(facts: ClusterFacts, first: string): readonly string[] {
+  const reports = (from: string, to: string): boolean =>
+    facts.responding.some(({ id, status }) => id === from && isLinked(status, to));
+  const group = new Set([first]);
+  for (const member of group) {
+    for (const { id } of facts.report.nodes) {
+      if (group.has(id)) continue;
+      if (reports(member, id) || reports(id, member) || rejectionBetween(facts, member, id) !== undefined)
+        group.add(id);
+    }
+  }
+  return [...group].toSorted();
+}
+
+/** The affected nodes are those outside the leader's group, or without a leader outside the largest group. */
+function describePartition(facts: ClusterFacts, ids: readonly string[]): readonly Finding[] {
+  const groups = new Map(ids.map((id) => groupOf(facts, id)).map((group) => [group.join(), group]));
+  const leads = (group: readonly string[]): number => Number(group.includes(facts.leader ?? ''));
+  const [main, ...others] = [...groups.values()].toSorted(
+    (a, b) => leads(b) - leads(a) || b.length - a.length,
+  );
+  if (main === undefined) return [];
+  const nodes = others.flat();
+  const sides = [main, ...others].map((group) => `(${group.join(', ')})`).join(' and ');
+  const what = `the network is split into ${sides}, which run but are not connected: ${NETWORK_ADVICE}`;
+  return [
+    { cause: 'network-split', nodes, what, command: probePeerCommand(facts, nodes[0] ?? '', main[0] ?? '') },
+  ];
+}
+
+function describeMissingLinks(
+  facts: ClusterFacts,
+  pairs: readonly (readonly [string, string])[],
+): readonly Finding[] {
+  const [first] = pairs;
+  if (first === undefined) return [];
+  const nodes = [...new Set(pairs.flat())].toSorted();
+  const what = `there is no connection ${formatPairs(pairs)}, although they run: ${NETWORK_ADVICE}`;
+  return [{ cause: 'link-missing', nodes, what, command: probePeerCommand(facts, ...first) }];
+}
+
+/** Names each pair of nodes once. If all pairs have a node in common, it comes first, since it is the likely cause. */
+export function formatPairs(pairs: readonly (readonly string[])[]): string {
+  const ids = [...new Set(pairs.flat())].toSorted();
+  const common = ids.find((id) => pairs.every((pair) => pair.includes(id)));
+  if (common !== undefined) return `between ${common} and ${ids.filter((id) => id !== common).join(', ')}`;
+  return `between ${[...new Set(pairs.map((pair) => pair.toSorted().join(' and ')))].join(', ')}`;
+}
+
+/** Leaves out the findings that only repeat that a zone is cut off, or that the network is split. */
+export function withoutEffectsOfPartition(findings: readonly Finding[]): readonly Finding[] {
+  const nodesOf = (cause: Finding['cause']): readonly string[] =>
+    findings.flatMap((finding) => (finding.cause === cause ? finding.nodes : []));
+  const inCutZones = nodesOf('zone-cut-off');
+  const cutOff = new Set([...inCutZones, ...nodesOf('network-split')]);
+  return findings.filter(({ cause, nodes }) => {
+    if (cause === 'network-split') return !nodes.every((id) => inCutZones.includes(id));
+    return !(cause === 'node-cut-off' || cause === 'node-behind') || !nodes.every((id) => cutOff.has(id));
+  });
 }

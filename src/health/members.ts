@@ -35,7 +35,7 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
   }
   if (leader === null) {
     const what = `there is no leader, although ${available.length} of ${all} are available: their logs show which nodes are connected`;
-    return [{ cause: 'no-leader', nodes: [], what, command: 'quorate status' }];
+    return [{ cause: 'no-leader', nodes: [], what, command: null }];
   }
   const [replica] = facts.replicas;
   if (size < 3 && replica !== undefined && currentPlacement(facts.report) === null) {
@@ -182,19 +182,12 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
       phase === 'repairing'
         ? state
         : `${id} is fetching its data from the others: it has no vote yet, so keep the other nodes running`;
-    return [
-      {
-        cause: 'node-repairing',
-        nodes: [id],
-        what,
-        command: facts.leader === null ? null : 'quorate status',
-      },
-    ];
+    return [{ cause: 'node-repairing', nodes: [id], what, command: null }];
   }
   // A node that has stopped because of a fork is reported as `history-forked`.
   if (phase === 'serving' || (phase === 'forked' && status.forks.length > 0)) return [];
   if (phase !== 'starting' || uptimeMs < threshold('startingMs'))
-    return [{ cause: 'node-not-serving', nodes: [id], what: state, command: 'quorate status' }];
+    return [{ cause: 'node-not-serving', nodes: [id], what: state, command: null }];
   const what = `${id} has been starting for ${formatDuration(uptimeMs)}: ${waitingFor}`;
   const unlinked = status.members.find(({ linked }) => !linked);
   const command =
@@ -267,7 +260,7 @@ export function checkForkedHistories({ report }: ClusterFacts): readonly Finding
       stopped === null
         ? message
         : `${message}. To keep what only ${stopped} has, stop it and run quorate snapshot save with --data set to its directory`,
-    command: stopped === null ? 'quorate status' : null,
+    command: null,
   }));
 }
 

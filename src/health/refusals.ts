@@ -50,6 +50,7 @@ const EFFECTS_OF_REFUSAL: ReadonlySet<FindingCause> = new Set([
   'node-starting',
   'node-repairing',
   'node-not-serving',
+  'network-split',
   'link-missing',
   'link-one-way',
 ]);

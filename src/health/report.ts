@@ -9,6 +9,8 @@ export interface NodeReport {
   readonly status: NodeStatus | null;
   /** Why the status request failed; null if it succeeded, or has not ended yet. */
   readonly error: string | null;
+  /** Why the node has not answered the request to check its next start. */
+  readonly startCheckError?: string;
   /** When the request was sent and answered, in milliseconds since 1970. */
   readonly requestTime?: { readonly fromMs: number; readonly untilMs: number } | undefined;
   /** True if a process at the address has responded, but has rejected the request. */

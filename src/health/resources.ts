@@ -127,17 +127,24 @@ function formatNodesWithDetail(
 
 /** Finds nodes that are short of memory for keys. Keys are always kept in memory, so free disk space does not help. */
 export function checkMemory(facts: ClusterFacts): readonly Finding[] {
-  const short = facts.responding.filter(({ id, status }) => status.shortOfMemory.includes(id));
   const nodes = votersBlockingGrowth(facts, 'shortOfMemory');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
     const what = `writes that grow the store are refused: memory is full of keys, ${listed}. Add memory, or delete keys and discard all history with quorate compact`;
     return [{ cause: 'memory-full', nodes, what, command: withMachineComment(nodes.join(', '), 'free -m') }];
   }
-  return short.map(({ id, status }): Finding => {
+  return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {
+    if (!status.shortOfMemory.includes(id)) return checkMemoryFilling(status);
     const what = `${id} has little memory left for more keys: ${formatHeapUsage(status)}`;
     return { cause: 'memory-short', nodes: [id], what, command: withMachineComment(id, 'free -m') };
   });
+}
+
+function checkMemoryFilling(status: NodeStatus): readonly Finding[] {
+  const { id, heap } = status;
+  if (heap === null || heap.liveBytes <= threshold('heapShare') * heap.limitBytes) return [];
+  const what = `the memory of ${id} is filling up: ${formatHeapUsage(status)}. Add memory or delete keys, before writes are refused`;
+  return [{ cause: 'memory-filling', nodes: [id], what, command: null }];
 }
 
 function formatHeapUsage({ heap }: NodeStatus): string {

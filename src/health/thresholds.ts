@@ -1,4 +1,5 @@
 /** The limits above which a check reports a finding. docs/reference/doctor.md shows this table. */
+import { EXPIRY_WARNING_MS } from '../wire/defaults.ts';
 
 interface Threshold {
   readonly what: string;
@@ -45,7 +46,7 @@ const THRESHOLDS = {
     why: 'A replica checks its state four times a second, and a round trip to another continent takes as long again.',
   },
   busyShare: {
-    what: 'the nodes that a lost zone leaves are too busy',
+    what: 'the nodes that a lost node or zone leaves are too busy',
     value: 0.8,
     unit: 'of their time',
     why: 'Beyond this, requests wait longer than they run.',
@@ -80,6 +81,54 @@ const THRESHOLDS = {
     unit: 'times a minute',
     why: 'With fewer measurements the median depends on chance.',
   },
+  crashes: {
+    what: 'nodes crash often',
+    value: 2,
+    unit: 'crashes in 15 min',
+    why: 'A cluster is built to survive a crash, but a second one is rarely chance.',
+  },
+  restarts: {
+    what: 'a node restarts often',
+    value: 4,
+    unit: 'restarts in 15 min',
+    why: 'An upgrade, going back and a second attempt take three.',
+  },
+  repeats: {
+    what: 'elections, pauses, very slow syncs or broken connections are frequent',
+    value: 3,
+    unit: 'times in 15 min',
+    why: 'One fault or drill can cause two. Transfers and orderly restarts do not count.',
+  },
+  leaderChanges: {
+    what: 'transfers are frequent, above',
+    value: 5,
+    unit: 'changes of leader in 15 min',
+    why: 'A rolling restart of five nodes causes at most as many.',
+  },
+  slowSeconds: {
+    what: 'commits or round trips are often slow, or a node is often overloaded',
+    value: 5,
+    unit: 'seconds in 15 min',
+    why: 'A failover or a peak of load affects one or two.',
+  },
+  lateHeartbeatSeconds: {
+    what: 'heartbeats are often late',
+    value: 20,
+    unit: 'seconds in 15 min',
+    why: 'One burst of late heartbeats counts for ten.',
+  },
+  fullyBusyShare: {
+    what: 'a node is fully busy',
+    value: 0.9,
+    unit: 'of its time',
+    why: 'Any further load only lengthens its queues.',
+  },
+  heapShare: {
+    what: 'memory fills up, above',
+    value: 0.6,
+    unit: 'of the heap',
+    why: 'Writes are refused from 0.75 on.',
+  },
   fillingReserves: {
     what: 'a disk fills up, below',
     value: 2,
@@ -106,7 +155,7 @@ const THRESHOLDS = {
   },
   certificateMs: {
     what: 'a certificate expires soon',
-    value: 30 * 24 * 3_600_000,
+    value: EXPIRY_WARNING_MS,
     unit: 'ms',
     why: 'Enough time to notice it and to copy new certificates to all machines.',
   },
@@ -127,6 +176,12 @@ const THRESHOLDS = {
     value: 8 * 24 * 3_600_000,
     unit: 'ms',
     why: 'With one backup a week, one was missed. Copies that were made by other means do not count.',
+  },
+  drillMs: {
+    what: 'a drill is overdue',
+    value: 90 * 24 * 3_600_000,
+    unit: 'ms',
+    why: 'With one drill a month, two were missed.',
   },
 } as const satisfies Record<string, Threshold>;
 

@@ -151,7 +151,7 @@ export function checkZones(facts: ClusterFacts): readonly Finding[] {
     ...zones.flatMap((zone) => checkZoneState(facts, zone)),
     ...checkVotersMatchPlacement(facts, zones),
     ...checkLeaderZone(facts, zones),
-    ...checkSpareCapacity(zones),
+    ...[...checkSpareCapacity(zones), ...checkBusyNodes(facts)].slice(0, 1),
   ];
 }
 
@@ -166,15 +166,6 @@ function checkZoneState(facts: ClusterFacts, { zone, nodes, state }: ZoneHealth)
   if (state === 'up' || nodes.length === 1) return [];
   const what = `zone ${zone} is down, or cut off from here: none of ${nodes.join(', ')} answers or is connected. Start them as before, or repair the network`;
   return [{ cause: 'zone-down', nodes, what, command: startNodeCommand(facts, first) }];
-}
-
-/** Leaves out the findings about single nodes and links that only repeat that their zone is cut off. */
-export function withoutEffectsOfCutZones(findings: readonly Finding[]): readonly Finding[] {
-  const zones = findings.filter(({ cause }) => cause === 'zone-cut-off').map(({ nodes }) => nodes);
-  const isEffect = ({ cause, nodes }: Finding): boolean =>
-    (cause === 'link-missing' || cause === 'node-cut-off') &&
-    zones.some((zone) => nodes.filter((id) => zone.includes(id)).length === 1);
-  return findings.filter((finding) => !isEffect(finding));
 }
 
 function checkVotersMatchPlacement(facts: ClusterFacts, zones: readonly ZoneHealth[]): readonly Finding[] {
@@ -206,4 +197,17 @@ function checkSpareCapacity(zones: readonly ZoneHealth[]): readonly Finding[] {
   if (worst === undefined || worst.share <= threshold('busyShare')) return [];
   const what = `without zone ${worst.zone}, the other nodes may not carry the present load: they would be up to ${formatShare(worst.share)} busy`;
   return [{ cause: 'capacity-low', nodes: [], what, command: 'quorate top' }];
+}
+
+function checkBusyNodes({ responding }: ClusterFacts): readonly Finding[] {
+  const nodes = responding.flatMap(({ id, status }) =>
+    (status.busyShare ?? 0) > threshold('fullyBusyShare') ? id : [],
+  );
+  const share = spreadLoad(responding, responding.slice(1)) ?? 0;
+  if (nodes.length === 0 && share <= threshold('busyShare')) return [];
+  const what =
+    nodes.length > 0
+      ? `the event loop of ${nodes.join(', ')} is busy nearly all the time, so requests wait`
+      : `if a node fails, the others may not carry the present load: they would be up to ${formatShare(share)} busy`;
+  return [{ cause: 'capacity-low', nodes, what, command: 'quorate top' }];
 }

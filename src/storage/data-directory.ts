@@ -11,7 +11,14 @@ import type { MemberRecord, Membership, MembershipAt } from '../raft/contract/me
 import { QuorateError } from '../wire/errors.ts';
 import type { Genesis, LogTail, NamedAddress } from '../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../wire/versions.ts';
-import { assertFeatureLevel, corruptError, ioError, wrongNodeError } from './contract/errors.ts';
+import {
+  assertFeatureLevel,
+  corruptError,
+  deletedError,
+  ioError,
+  unusableDirectoryError,
+  wrongNodeError,
+} from './contract/errors.ts';
 import { chainStart } from './contract/hash-chain.ts';
 import type { DirectoryHandle, Disk, KeyValueEngine, LogStore } from './contract/interfaces.ts';
 import {
@@ -21,6 +28,8 @@ import {
   hasSnapshots,
   classifyDataFolder,
   DELETED_FOLDER,
+  errorCodeOf,
+  LOG_FOLDER,
 } from './directory/folder-inspection.ts';
 import {
   decodeIdentity,
@@ -54,6 +63,7 @@ import {
   readLostFolders,
 } from './directory/lost-folders.ts';
 import { ACCESS_FILE, type AccessRecord, encodeAccessRecord } from './directory/access-file.ts';
+import { checkContents, checkPermissions } from './disk/check-open-files.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
 import { openLog } from './log/log-opening.ts';
 import type { DurableLog } from './log/log-store.ts';
@@ -477,7 +487,8 @@ export class DataDirectory {
 
   async #wrapDiskErrors(work: () => Promise<void>): Promise<void> {
     await work().catch((error: unknown) => {
-      throw wrapIfDiskFailure(this.#parts.handle.path, error);
+      const { path } = this.#parts.handle;
+      throw errorCodeOf(error) === 'ENOENT' ? deletedError(path, error) : wrapIfDiskFailure(path, error);
     });
   }
 
@@ -507,6 +518,28 @@ export class DataDirectory {
     if (memberSince === 0 && this.#log.baseIndex <= (genesis?.succession?.lastIndex ?? -1))
       throw corruptError(`${handle.path} has lost the first snapshot of its cluster`);
     return this.#log;
+  }
+
+  /**
+   * Rejects if a start with these options would not find this directory intact on the local disk. It changes nothing.
+   * The node goes on writing, so the caller should believe only an error that it gets twice.
+   */
+  async checkReopening({ path, nodeId }: Pick<DataDirectoryOptions, 'path' | 'nodeId'>): Promise<void> {
+    const [own, next] = [this.#parts.handle, LOCAL_DISK.at(path)];
+    try {
+      await checkPermissions(next);
+      if ((await this.#engine.isAt?.(`${next.path}/${LOG_FOLDER}`)) === false) {
+        if (next.path === own.path) throw deletedError(`${own.path}, or its log,`);
+        const hint = 'Correct the setting data, or move the directory while the node is stopped.';
+        throw unusableDirectoryError(next.path, `is not the directory in use, which is ${own.path}`, hint);
+      }
+      const found = await readIdentity(next, nodeId, this.#parts.options.levels);
+      if (found?.incarnation !== this.#identity.incarnation)
+        throw deletedError(`${next.path}/${IDENTITY_FILE}`);
+      await checkContents(next, this.#snapshots);
+    } catch (error) {
+      throw toUnusableFolderError(next.path, error);
+    }
   }
 
   /** Waits for pending writes, closes the log and all files, and releases the directory's lock. */

@@ -37,6 +37,7 @@ export { assertFeatureLevel } from './contract/errors.ts';
 export type { KeptFolder } from './directory/lost-folders.ts';
 export { isDataLoss } from './directory/data-loss.ts';
 export { isOutOfDescriptors } from './disk/descriptor-retry.ts';
+export { beginRun, type Run } from './disk/runs-file.ts';
 export { ScratchFile } from './disk/scratch-file.ts';
 export type { PeerWriteCounts } from './directory/peer-write-counts.ts';
 export type { Schedule } from './log/watermark.ts';

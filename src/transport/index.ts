@@ -19,6 +19,7 @@ export {
   createPeerTlsContext,
 } from './sockets/tls-keys.ts';
 export type { TlsKeys, CertificateCheckResult } from './sockets/tls-keys.ts';
+export { checkListenAddress } from './listener/check-address.ts';
 export { listen } from './listener/listener.ts';
 export type { Listener } from './listener/listener.ts';
 export { LISTENER_LIMITS } from './listener/listener-options.ts';

@@ -127,3 +127,6 @@ export { HIGHEST_MAX_LEASES } from '../ops/leases.ts';
 
 /** A shortage of disk space begins below the reserve, and ends when this multiple of the reserve is free. */
 export const SHORTAGE_END_SHARE: number = 5 / 4;
+
+/** A certificate or token counts as expiring soon from this long before its end. */
+export const EXPIRY_WARNING_MS = 30 * 24 * 3_600_000;

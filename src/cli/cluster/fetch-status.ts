@@ -112,12 +112,32 @@ export function reportOfOneCluster(
   return buildReport(ofOwn, nodeIdsByAddress);
 }
 
-/** Like `fetchClusterReport`, but reports every node that answers, even if they belong to several clusters. */
+/**
+ * Like `fetchClusterReport`, but reports every node that answers, even if they belong to several clusters. Each node also
+ * checks its next start now.
+ */
 export async function fetchReportOfAllNodes(
   connection: ConnectionSettings,
   timeoutMs: number,
 ): Promise<ClusterReport> {
-  return buildReport(await fetchAllStatuses(connection, timeoutMs), new Map());
+  const report = buildReport(await fetchAllStatuses(connection, timeoutMs), new Map());
+  const nodes = await Promise.all(report.nodes.map((node) => withNextStart(connection, node, timeoutMs)));
+  return { ...report, nodes };
+}
+
+async function withNextStart(
+  connection: ConnectionSettings,
+  node: NodeReport,
+  timeoutMs: number,
+): Promise<NodeReport> {
+  if (node.status?.startProblems === undefined) return node;
+  try {
+    const { problems } = await nodeClient(connection).call('nextStart', {}, { node: node.client, timeoutMs });
+    return { ...node, status: { ...node.status, startProblems: problems } };
+  } catch (error) {
+    if (!QuorateError.is(error)) throw error;
+    return { ...node, startCheckError: describeError(error) };
+  }
 }
 
 export function listEndpoints({ endpoints }: ConnectionSettings): readonly string[] {

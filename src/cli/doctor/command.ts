@@ -11,13 +11,13 @@ export function addDoctorCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .summary('find problems of the cluster, and say how to fix each')
     .description(
       'Check all members and list the problems found, worst first: one line per cause, with what to ' +
-        'do. Each finding is checked again after a second. If nodes have just started, the check takes up to ten ' +
+        'do. It covers the present, the last 15 minutes, and what would stop the next start of a node. Each finding is checked again after a second. If nodes have just started, the check takes up to ten ' +
         'seconds. Exit code 7 if a finding needs attention; notes do not affect the exit code.',
     )
     .addHelpText(
       'after',
-      '\nExamples:\n  quorate doctor\n  quorate doctor -o json | jq -r .cause\n' +
-        '  quorate doctor && ./restart-the-next-node.sh\n\nAll causes and thresholds: docs/reference/doctor.md.',
+      '\nExamples:\n  quorate doctor\n  quorate doctor -o json | jq -r .cause\n\n' +
+        'Before a restart, use quorate status --check.\nAll causes and thresholds: docs/reference/doctor.md.',
     )
     .action(async (_flags: object, command: Command) => {
       const { connection, timeoutMs, out } = readClientFlags(command, io, STATUS_TIMEOUT_MS);

@@ -34,13 +34,17 @@ export async function pollUntilFindingsRepeat(
     const { findings, leader, zones } = diagnose(report);
     if (describeTwoClusters(report.nodes) !== null) return { report, leader, zones, findings };
     const isLasting = findings.every((finding) => !needsAction(finding) || before.has(findingKey(finding)));
-    const isSure = isLasting && areVotersPastStartup(report);
+    const isSure = isLasting && (areVotersPastStartup(report) || !findings.some(mayComeFromStartup));
     // A cluster that has had some problem at every poll is not healthy, even if the problem keeps changing.
     if (isSure || !findings.some(needsAction) || polls === MAX_POLLS)
       return { report, leader, zones, findings };
     before = new Set(findings.map(findingKey));
     await pause(threshold('recheckMs'));
   }
+}
+
+function mayComeFromStartup({ cause }: Finding): boolean {
+  return needsAction({ cause }) && CAUSES[cause].about === undefined;
 }
 
 function areVotersPastStartup(report: ClusterReport): boolean {

@@ -43,15 +43,17 @@ export function addStartCommand(parent: Command, io: Io, setExitCode: (code: Exi
     .addHelpText('after', START_HELP)
     .action(async (flags: Readonly<Record<string, unknown>>) => {
       const { dieWithParent = false, config: _config, ...settingFlags } = flags;
-      const [{ runStart }, { commandLineOf }] = await Promise.all([
+      const [{ runStart }, { commandLineOf }, { readNextSettings }] = await Promise.all([
         import('./start.ts'),
         import('./recovery-hints.ts'),
+        import('./next-settings.ts'),
       ]);
       const input = await readSettingsInput(command, io, settingFlags);
       setExitCode(
         await runStart(input, io, {
           dieWithParent: dieWithParent === true,
           commandLine: commandLineOf(command),
+          readNextSettings: () => readNextSettings(input, command.opts<{ config?: string }>().config),
         }),
       );
     });

@@ -30,6 +30,7 @@ export interface StartCommandOptions {
   readonly dieWithParent: boolean;
   /** The command line that started the node. */
   readonly commandLine: string;
+  readonly readNextSettings: () => Promise<NodeSettings>;
 }
 
 export async function runStart(
@@ -63,11 +64,7 @@ async function runNode(
   // Install the signal handlers before the node starts, so that a signal during startup also stops it gracefully.
   using stopping = new StopSignals({ stopsOnSighup: createSighupFilter(log) });
   const retryForMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
-  const node = await startNodeWithRetries(settings, log, {
-    stopping,
-    retryForMs,
-    commandLine: options.commandLine,
-  });
+  const node = await startNodeWithRetries(settings, log, { ...options, stopping, retryForMs });
   if (node === null) return EXIT.ok;
   parent?.onPartition((peers) => node.cutOff(peers));
   log.info({ ...addressesOf(node, settings), waitingFor: node.status().waitingFor }, 'listening');
@@ -82,11 +79,10 @@ async function runNode(
   return EXIT.ok;
 }
 
-interface StartRetryOptions {
+interface StartRetryOptions extends StartCommandOptions {
   readonly stopping: StopSignals;
   /** 0 on a terminal, where a person waits for the error. */
   readonly retryForMs: number;
-  readonly commandLine: string;
 }
 
 /**
@@ -96,7 +92,7 @@ interface StartRetryOptions {
 async function startNodeWithRetries(
   settings: NodeSettings,
   log: Logger,
-  { stopping, retryForMs, commandLine }: StartRetryOptions,
+  { stopping, retryForMs, commandLine, readNextSettings }: StartRetryOptions,
 ): Promise<RunningNode | null> {
   // The server code is imported only now, so that errors in the settings are reported without waiting for it to load.
   const { openNode } = await import('../../server/node/open-node.ts');
@@ -104,7 +100,7 @@ async function startNodeWithRetries(
   let logged = '';
   for (;;) {
     try {
-      return await openNode(settings, { log });
+      return await openNode(settings, { log, readNextSettings });
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'RESOURCE_UNAVAILABLE' || performance.now() >= until)
         throw error;

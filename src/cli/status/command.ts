@@ -18,7 +18,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
     .addOption(
       flagWithoutEnv(
         '--check',
-        'exit code 7 unless all members are running, vote (unless they are replicas), have disk space and agree on a leader',
+        'exit code 7 unless all members are running, vote (unless they are replicas), have disk space, agree on a leader and could start again',
       ),
     )
     .addHelpText(

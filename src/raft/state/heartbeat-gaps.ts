@@ -7,7 +7,7 @@ import type { Millis } from '../contract/types.ts';
  */
 const MIN_GAP_HEARTBEATS = 3;
 /** The highest factor by which election timeouts are multiplied when heartbeats are often delayed. */
-const MAX_TIMEOUT_MULTIPLIER = 3;
+export const MAX_TIMEOUT_MULTIPLIER = 3;
 const GAP_WINDOW_MS = 10_000;
 
 /**

@@ -14,7 +14,13 @@ import { handleDrillMeasurements, handleLogbook } from './logbook.ts';
 import { handleMemberChange, handleMemberList, handlePlacement } from './members.ts';
 
 export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = {
-  status: (_params, { admin }) => admin.status(),
+  status: (_params, { admin }) => {
+    admin.node.nextStart?.refreshIfDue();
+    return admin.status();
+  },
+  nextStart: async ({ timeoutMs }, { admin }) => ({
+    problems: (await admin.node.nextStart?.check(timeoutMs)) ?? [],
+  }),
   events: ({ sinceMs }, { admin }) => admin.node.events.since(sinceMs),
   clients: (_params, { admin }) => sumUsage(admin.node.core()?.clientUsage() ?? []),
   ages: ({ revisions }, { admin }) => ({

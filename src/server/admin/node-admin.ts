@@ -41,6 +41,7 @@ import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { refusalOf } from '../status/phases.ts';
+import type { StartChecker } from '../status/start-checker.ts';
 import { queueMetrics } from '../status/queue-metrics.ts';
 
 /** The sender of a request. It has no address if a follower has passed the request on. */
@@ -98,6 +99,7 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   /** Whether the running core has replayed its log and the entry that made the node a member. */
   hasState(): boolean;
   readonly audit?: AuditSink | undefined;
+  readonly nextStart?: StartChecker | undefined;
   /** Returns the parts that count connections and their traffic. A part is null until the node has started it. */
   ports(): {
     readonly descriptors: { readonly stats: DescriptorStats } | null;

@@ -12,15 +12,24 @@ import { checkStandaloneDirectory } from './members/standalone.ts';
  */
 export async function openNodeDirectory(host: NodeHost, settings: NodeSettings): Promise<NodeDirectory> {
   const directory = await host.openDirectory(settings);
-  const { genesis } = directory.identity;
-  const rejection =
-    checkStandaloneDirectory(settings, directory.identity) ??
-    (genesis === null
-      ? null
-      : (checkClusterName(settings, genesis) ?? checkPeerAddresses(settings, directory.identity)));
+  const rejection = checkSettingsFitDirectory(settings, directory.identity);
   if (rejection === null) return directory;
   await directory.close();
   throw rejection;
+}
+
+/** Returns the error with which a node with these settings refuses the directory, or null. */
+export function checkSettingsFitDirectory(
+  settings: NodeSettings,
+  identity: IdentityRecord,
+): QuorateError | null {
+  const { genesis } = identity;
+  return (
+    checkStandaloneDirectory(settings, identity) ??
+    (genesis === null
+      ? null
+      : (checkClusterName(settings, genesis) ?? checkPeerAddresses(settings, identity)))
+  );
 }
 
 /**

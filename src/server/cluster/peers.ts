@@ -109,7 +109,7 @@ export class Peers {
   readonly #links: PeerLinks;
   readonly #joinScheduler: JoinScheduler;
   readonly #joinResponder: JoinResponder;
-  readonly #metrics = new PeerMetrics();
+  readonly #metrics: PeerMetrics;
 
   constructor({ settings, directory, host, recentEvents, effects }: PeersParts) {
     this.#clock = host.clock;
@@ -118,6 +118,7 @@ export class Peers {
     this.#directory = directory;
     this.#identity = directory.identity;
     this.#recentEvents = recentEvents;
+    this.#metrics = new PeerMetrics(recentEvents.incidents);
     this.#effects = effects;
     this.lastClients = new Map(directory.identity.lastClients.map(({ id, address }) => [id, address]));
     this.#linkFailures = new Map(settings.peers.map(({ id }) => [id, null]));
@@ -412,6 +413,7 @@ export class Peers {
     this.members.onLinkUp(peer, hello.zone);
     this.#supportedLevels.linkUp(peer, hello.maxLevel);
     this.#recentEvents.linkUp(name, hello.client);
+    this.#metrics.recordLinkUp(name, hello.processId, this.#clock.now());
     this.forks.linkUp(peer);
     this.founding.linkUp(hello);
     this.#effects.post({ type: 'peerUp', peer, client: hello.client });

@@ -5,6 +5,7 @@ import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { ClientEffects, PeerEffects } from '../runtime/core/loop-types.ts';
 import type { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../maintenance/snapshots/restore.ts';
+import type { IncidentLog } from '../runtime/metrics/incident-log.ts';
 import type { Scheduler } from '../scheduling/scheduler.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 
@@ -12,6 +13,7 @@ import type { QuorateError } from '../../wire/errors.ts';
 export interface CoreNode {
   readonly peers: PeerEffects;
   readonly clients: ClientEffects;
+  readonly incidents: IncidentLog;
   readonly scheduler: Scheduler;
   /**
    * Sends the queued messages. Called at the end of every event-loop turn, and after a message is queued outside a

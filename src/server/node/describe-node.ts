@@ -4,7 +4,7 @@ import type { NodeAccess } from '../access/authentication/node-access.ts';
 import type { ValueStorageStats } from '../../kv/rows/value-blocks.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { IdentityRecord } from '../../storage/index.ts';
+import type { IdentityRecord, Run } from '../../storage/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import { releaseOfLevel } from '../../wire/versions.ts';
@@ -19,6 +19,7 @@ import type { LogbookRecord } from '../../kv/logbook/logbook-table.ts';
 import type { BackupJobs } from '../runtime/events/backup-jobs.ts';
 import { scheduleOf } from '../runtime/events/backup-schedule.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
+import { storedIncidents } from '../runtime/events/stored-incidents.ts';
 import { NEVER_SCRUBBED } from '../maintenance/integrity/scrubber.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
@@ -51,7 +52,10 @@ export interface StatusSources {
     | 'rejectedPeers'
     | 'copies'
   > | null;
-  readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
+  readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders' | 'incidents'>;
+  readonly restarts: Run['restarts'];
+  readonly startProblems: NodeStatus['startProblems'];
+  readonly endingCredentials: NodeStatus['endingCredentials'];
   readonly connections: number;
   readonly freeBytes: number | null;
   readonly keptFolders: NodeStatus['keptFolders'];
@@ -128,6 +132,9 @@ export function describeNode(sources: StatusSources): NodeStatus {
     recent: { syncs: syncs.status(now), timerDelays: wakes.status(now) },
     busyShare: core?.load.busyShare(now) ?? null,
     leaderChanges: sources.recentEvents.leaders.changes(now),
+    ...recentPast(sources, now),
+    ...(sources.startProblems === undefined ? {} : { startProblems: sources.startProblems }),
+    endingCredentials: sources.endingCredentials,
     settings: { ...sharedSettings(settings), ...trustSettings(sources) },
     settingMismatches: sources.peers?.settingMismatches ?? [],
     rejectedPeers: sources.peers?.rejectedPeers ?? [],
@@ -145,6 +152,21 @@ export function describeNode(sources: StatusSources): NodeStatus {
     backupEveryMs: scheduleOf(lastBackup).everyMs,
     ...sources.backupJobs.status(now - started.at),
     wallClock: wall,
+  };
+}
+
+function recentPast(
+  { lifecycle, recentEvents, restarts, started }: StatusSources,
+  now: Millis,
+): Pick<NodeStatus, 'incidents' | 'drillMsAgo'> {
+  const incidents = recentEvents.incidents.summarize(now);
+  const nowMs = started.machine.wallNow?.();
+  if (nowMs === undefined) return { incidents, drillMsAgo: null };
+  const { failover = [], drill = [] } = lifecycle?.core?.machine.logbook ?? {};
+  const lastDrill = drill.at(-1);
+  return {
+    incidents: [...incidents, ...storedIncidents(failover, restarts, nowMs)],
+    drillMsAgo: lastDrill === undefined ? null : Math.max(0, nowMs - lastDrill.atMs),
   };
 }
 

@@ -152,6 +152,7 @@ export class NodeCore implements RunningCore {
       stages: this.meters.stages,
       timerFired: (lateMs, at) => {
         this.meters.wakes.observe(lateMs, at);
+        node.incidents.recordSecond('pause', at, { lastedMs: lateMs });
         this.load.sample(at);
       },
       flush: () => {
@@ -413,6 +414,7 @@ export class NodeCore implements RunningCore {
       if (error !== null) return this.#diskFailed(error);
       const now = this.#clock.now();
       this.meters.recordLogWrite(now - begunAt, now);
+      this.#node.incidents.recordSecond('slow-sync', now, { lastedMs: now - begunAt });
       this.post({ type: 'persisted', through: write.seq });
     });
     this.meters.stages.enter(before);

@@ -11,7 +11,7 @@ import type { OpenConnection } from '../../api/connection.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { logIdOf } from '../../storage/index.ts';
+import { logIdOf, type Run } from '../../storage/index.ts';
 import { DAMAGED_RULES, NodeAccess } from '../access/authentication/node-access.ts';
 import { StoredAccess } from '../access/authentication/stored-access.ts';
 import { encodeFirstRules } from '../access/authorization/first-rules.ts';
@@ -26,7 +26,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import { AsyncWorkMeter } from '../scheduling/async-work-meter.ts';
 import { asQuorateError, interruptionError, missingTlsError } from './node-errors.ts';
-import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
+import type { NodeDirectory, NodeHost, PresentRun } from '../runtime/host/node-host.ts';
 import type { BoundListeners, NodeHandlers, PortLimits } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/core/loop-types.ts';
@@ -48,6 +48,7 @@ import { logStartProgress } from './start-progress.ts';
 import { conditionOf } from './node-condition.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
 import { createClientEffects, createPeerEffects } from './effects.ts';
+import { StartChecker } from '../status/start-checker.ts';
 import { notServingYet, refusalOf } from '../status/phases.ts';
 import {
   directoryOf,
@@ -88,6 +89,8 @@ export class RunningNode {
   readonly #disk: DiskMonitor;
   readonly #heap: HeapMonitor | null;
   readonly #recentEvents: RecentEvents;
+  readonly #nextStart: StartChecker | undefined;
+  #run: Run | undefined;
   #state = INITIAL_STATE;
   #isReady = false;
   #hasFailed = false;
@@ -121,6 +124,9 @@ export class RunningNode {
       save: async (record) => await this.#directory?.saveAccess(record),
       failed: (error) => this.#fail(error),
     });
+    const { findStartProblems } = host;
+    this.#nextStart =
+      findStartProblems && new StartChecker(host.clock, () => findStartProblems(this.#presentRun));
     this.#admin = new NodeAdmin(
       {
         core: () => this.core,
@@ -133,6 +139,7 @@ export class RunningNode {
         accessSaved: () => this.#storedAccess.saved,
         hasState: () => (this.core?.loop.access ?? null) !== null,
         audit: host.audit,
+        nextStart: this.#nextStart,
         ports: () => ({ descriptors: this.#descriptors, peers: this.#peers, etcd: this.#protocols.etcd }),
         init: (options) => this.init(options),
         recover: (request) => this.#recover(request),
@@ -207,6 +214,15 @@ export class RunningNode {
 
   get #lifecycle(): CoreLifecycle | null {
     return lifecycleOf(this.#state);
+  }
+
+  get #presentRun(): PresentRun {
+    return {
+      settings: this.#settings,
+      clusterUsesTls: this.#access.state?.rules.usesTls === true,
+      hasLinks: (this.#peers?.linked.size ?? 0) > 0,
+      directory: () => (this.#state.type === 'member' && this.core !== null ? this.#directory : null),
+    };
   }
 
   #transition(transition: NodeTransition): void {
@@ -323,7 +339,14 @@ export class RunningNode {
     const { maxOpenFiles, clock } = this.#host;
     if (maxOpenFiles === undefined || !hasLimits(port)) return;
     const { maxConnections } = this.#settings.limits;
-    this.#descriptors = new DescriptorMonitor({ port, maxConnections, maxOpenFiles, clock, log: this.#log });
+    this.#descriptors = new DescriptorMonitor({
+      port,
+      maxConnections,
+      maxOpenFiles,
+      clock,
+      log: this.#log,
+      onFull: () => this.#recentEvents.incidents.record('port-full', clock.now()),
+    });
     this.#descriptors.start();
   }
 
@@ -342,6 +365,7 @@ export class RunningNode {
     );
     const directory = await openNodeDirectory(this.#host, this.#settings).finally(stopProgressLog);
     this.#transition({ type: 'directoryOpened', directory });
+    if (this.#host.beginRun !== undefined) this.#run = await this.#host.beginRun(this.#settings.dataDir);
     if (directory.identity.retired !== null) await this.survivor.resume(directory);
     this.#joinCluster(directory);
   }
@@ -356,6 +380,8 @@ export class RunningNode {
         { code: 'REPAIRING' },
         `${replaces.reason}; this node asks the others to let it join again`,
       );
+    if (replaces !== null && replaces.successor === undefined)
+      this.#recentEvents.incidents.record('repair', this.#host.clock.now());
     const peers: Peers = new Peers({
       settings: this.#settings,
       directory,
@@ -438,6 +464,7 @@ export class RunningNode {
       node: {
         peers: createPeerEffects(peers, this.#log),
         clients: createClientEffects(this.#clients, this.#log, this.#host.tap),
+        incidents: this.#recentEvents.incidents,
         scheduler: this.#clients.scheduler,
         voters: () => peers.members.voters,
         flush: () => this.#endOfTurn(),
@@ -494,6 +521,9 @@ export class RunningNode {
       lifecycle: this.#lifecycle,
       peers: this.#peers,
       recentEvents: this.#recentEvents,
+      restarts: this.#run?.restarts ?? [],
+      startProblems: this.#nextStart?.problems,
+      endingCredentials: this.#protocols.authenticator.endingCredentials,
       connections: this.#clients.port.count,
       freeBytes: this.#disk.freeBytes,
       keptFolders: this.#directory?.keptFolders ?? [],
@@ -548,6 +578,7 @@ export class RunningNode {
     await this.#lifecycle?.close();
     await this.#host.audit?.stop();
     await this.#storedAccess.saved;
+    if (this.#run !== undefined && !this.#hasFailed) await this.#run.end();
     await this.#directory?.close();
   }
 

@@ -1,3 +1,4 @@
+import { beginRun } from '../../storage/index.ts';
 import { findBrokenHooks, systemClock } from '../../transport/index.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { NodeCertificates } from '../access/certificates/node-certificates.ts';
@@ -8,11 +9,14 @@ import type { Logger } from '../runtime/host/logger.ts';
 import { RunningNode } from './node.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { createTlsHost, machineHost } from './machine-host.ts';
+import { findStartProblems } from './next-start.ts';
 
 export interface OpenOptions {
   readonly log: Logger;
   /** @default this machine */
   readonly host?: NodeHost;
+  /** Returns the settings that the next start would have, or rejects as it would. @default the same settings */
+  readonly readNextSettings?: () => Promise<NodeSettings>;
 }
 
 /**
@@ -30,7 +34,7 @@ export interface OpenOptions {
 export async function openNode(settings: NodeSettings, options: OpenOptions): Promise<RunningNode> {
   const { log } = options;
   const audit = await openAuditTrail(settings, options.host ?? machineHost, log);
-  const machine = options.host ?? (await openMachineHost(settings, log));
+  const machine = options.host ?? (await openMachineHost(settings, options));
   const host = { ...machine, audit };
   const node = new RunningNode(
     settings,
@@ -41,9 +45,18 @@ export async function openNode(settings: NodeSettings, options: OpenOptions): Pr
   return node;
 }
 
-async function openMachineHost({ id, tls = null }: NodeSettings, log: Logger): Promise<NodeHost> {
+async function openMachineHost(
+  settings: NodeSettings,
+  { log, readNextSettings = () => Promise.resolve(settings) }: OpenOptions,
+): Promise<NodeHost> {
+  const { id, tls = null } = settings;
   const host = tls === null ? machineHost : createTlsHost(await NodeCertificates.open({ id, tls }, log));
-  return { ...host, brokenHooks: await checkHooks(log) };
+  return {
+    ...host,
+    brokenHooks: await checkHooks(log),
+    beginRun: (dataDir) => beginRun(dataDir, Date.now()),
+    findStartProblems: (run) => findStartProblems(readNextSettings, run),
+  };
 }
 
 /** Only warns, because a node serves well-behaved clients without its guards. */

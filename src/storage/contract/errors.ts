@@ -57,6 +57,19 @@ export function lockedError(path: string, cause?: unknown): QuorateError {
   });
 }
 
+/** Returns the error for a file or folder of an open data directory that is no longer at its path. */
+export function deletedError(path: string, cause?: unknown): QuorateError {
+  const hint =
+    'If it was moved, move it back. Otherwise restart only this node, which then fetches the data from a majority of the others. ' +
+    'If they lack it too, first export the keys from a node that still runs.';
+  return unusableDirectoryError(
+    path,
+    'was deleted, moved or replaced while the node was running',
+    hint,
+    cause,
+  );
+}
+
 export function unusableDirectoryError(
   path: string,
   why: string,

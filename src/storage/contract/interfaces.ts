@@ -12,6 +12,8 @@ import type { ChainPoint } from './hash-chain.ts';
  * handles each completion as an event.
  */
 export interface KeyValueEngine {
+  /** Whether the open database is the one in `folder`, and not a copy of it. Only the local disk can tell. */
+  isAt?(folder: string): Promise<boolean>;
   /** Writes one atomic batch, which is durable when `done` is called without an error. Calls must not overlap. */
   write(batch: EngineBatch, done: (error: Error | null) => void): void;
   /**

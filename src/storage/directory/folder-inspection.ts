@@ -5,6 +5,7 @@
  *   quorate.access      the newest access rules that the node has applied; stays when the data is replaced
  *   quorate.watermark   how many writes to the log were durable; reveals writes that LevelDB has lost
  *   quorate.remembered  how many durable writes each peer has reported; reveals a peer whose disk was rolled back
+ *   quorate.runs        when the node was last restarted, and whether it had crashed; only for `quorate doctor`
  *   log/                the LevelDB database; its lock protects the whole directory
  *   lost/, lost.2/, …   data that the node has given up, kept until its cluster is known to have it (lost-folders.ts)
  *   snapshots/          snapshots of the state machine; created with the first snapshot
@@ -21,6 +22,7 @@ import { snapshotIdOfFile } from '../snapshots/manifest.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 
 export const LOG_FOLDER = 'log';
+export const RUNS_FILE = 'quorate.runs';
 export const LOST_FOLDER = 'lost';
 /** Collects the files that are given up. It gets the name of a lost folder when it has all of them. */
 export const UNFINISHED_LOST_FOLDER = 'lost.partial';
@@ -49,6 +51,7 @@ const PARTIAL_CREATION_FILES: ReadonlySet<string> = new Set([
   ACCESS_FILE,
   temporaryName(ACCESS_FILE),
   LOG_FOLDER,
+  RUNS_FILE,
   WATERMARK_FILE,
   temporaryName(WATERMARK_FILE),
   temporaryName(IDENTITY_FILE),

@@ -1,11 +1,12 @@
 /** KeyValueEngine on LevelDB. Only this file imports the package `level`. */
 import { closeSync, fstatSync, openSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { callbackify } from 'node:util';
 import { type BatchOperation, Level } from 'level';
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
-import { corruptError, ioError, lockedError } from '../contract/errors.ts';
+import { corruptError, deletedError, ioError, lockedError } from '../contract/errors.ts';
 import { isError } from '../../wire/thrown.ts';
 
 declare module 'level' {
@@ -73,6 +74,13 @@ export class LevelEngine implements KeyValueEngine {
     this.#commit(batch, (error) => done(error ?? this.#checkLockFile()));
   }
 
+  async isAt(folder: string): Promise<boolean> {
+    const found = await stat(path.join(folder, 'LOCK')).catch(() => null);
+    if (found === null || this.#closed) return false;
+    const held = fstatSync(this.#lockFile);
+    return held.dev === found.dev && held.ino === found.ino;
+  }
+
   async range(
     gte: Uint8Array,
     lte: Uint8Array,
@@ -136,13 +144,13 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   /**
-   * Returns a DATA_LOCKED error if LevelDB's lock file was removed; otherwise null. Once the file is gone, a second
+   * Returns an error if LevelDB's lock file was removed; otherwise null. Once the file is gone, a second
    * process can open the database, and would not see this process's later writes. `write` therefore calls this method
    * after each sync, and reports the write as failed. The check is one fstat of about 2 µs.
    */
   #checkLockFile(): Error | null {
     if (fstatSync(this.#lockFile).nlink > 0) return null;
-    return lockedError(this.#location, new Error('its LOCK file was removed while it was open'));
+    return deletedError(`${this.#location}, or its file LOCK,`);
   }
 }
 

@@ -80,6 +80,26 @@ export async function findDatabaseDamage(files: DatabaseFiles): Promise<FileDama
 }
 
 /**
+ * Like `findDatabaseDamage`, with bounded work, for a database that is open. It verifies only the newest table. It also
+ * verifies the write-ahead log, which an open database never reads.
+ */
+export async function findDamageWhileOpen(files: DatabaseFiles): Promise<FileDamage | null> {
+  const { live, unusable } = await findLiveFiles(files);
+  if (live === null) return unusable;
+  const [missing] = missingTables(files, live);
+  if (missing !== undefined) return { file: missing, offset: 0, what: MISSING };
+  const file = `${String(live.firstLog).padStart(6, '0')}.log`;
+  const content = await files.read(file);
+  if (content === null) return { file, offset: 0, what: MISSING };
+  for (const part of readLogFile(content))
+    if (part.kind === 'damaged' || (part.kind === 'torn' && part.offset === 0))
+      return { file, offset: part.offset, what: part.kind === 'torn' ? 'it ends too early' : part.what };
+  const newest = Math.max(...live.tables);
+  const isNewest = (name: string): boolean => TABLE_NAME.test(name) && Number.parseInt(name, 10) === newest;
+  return await findDamagedTable(files, files.names.filter(isNewest));
+}
+
+/**
  * Verifies the tables, and returns the first damage that affects data. If only Bloom filters are damaged, returns the
  * first such damage. Returns null if all tables are intact. Reads the next tables while it verifies the current one.
  */

@@ -24,8 +24,8 @@ describe('two processes', () => {
     await written(log, append(commands(1, 5, 1)));
     await rm(path.join(folder, 'log', 'LOCK'));
     expect(await startChild(program, 'open', folder).next()).toBe('open');
-    expect(await rejection(written(log, append(commands(6, 9, 1))))).toBe('DATA_LOCKED');
-    expect(await rejection(written(log, append(commands(6, 9, 1))))).toBe('DATA_LOCKED');
+    expect(await rejection(written(log, append(commands(6, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
+    expect(await rejection(written(log, append(commands(6, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
     await directory.close();
   });
 });

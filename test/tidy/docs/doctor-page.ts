@@ -1,3 +1,4 @@
+import { SLOW_MS } from '../../../src/admin/incidents.ts';
 import { CAUSES } from '../../../src/health/finding-causes.ts';
 import { formatDuration } from '../../../src/health/format.ts';
 import { THRESHOLD_TABLE } from '../../../src/health/thresholds.ts';
@@ -40,17 +41,34 @@ A command on a line of its own is safe to paste: it needs no editing and destroy
 whether systemd, a container or a shell runs a node. It says that the majority is lost only if too many voters answer that they
 have no usable data. A node that does not answer may still have its data.
 
-The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which need an operator, and 0 if there are only notes. So
-\`quorate doctor && ./restart-the-next-node.sh\` only continues with a healthy cluster. \`-o json\` prints one object per line, with
+The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which need an operator, and 0 if there are only notes.
+\`-o json\` prints one object per line, with
 \`level\`, \`cause\`, \`nodes\`, \`what\` and \`command\`, which may be null. The names of causes are stable, their descriptions are not.
 
 \`quorate status\`, \`quorate top\` and the console show the same findings, as they are at that moment; \`doctor\` leaves out those that
-pass within a second. \`quorate status --check\` asks a narrower question: is the cluster whole, so that the next node may be taken
-down? It exits with 7 for the causes that the table marks.
+pass within a second. \`quorate status --check\` asks a narrower question: may a node be restarted now? It exits with 7 for the causes
+that the table marks.
+
+## The next start
+
+Each node repeats the checks of a start: it reads its settings file and its TLS files, opens its audit file, tries its addresses, and examines
+its data directory and its program. Any error is \`start-blocked\`. \`doctor\` and \`status\` get a fresh result; that of \`top\` and the console
+is up to 20 seconds old.
+
+A node cannot see changes to its flags, its variables or its unit of systemd. Of its data it reads the newest part of the log and both ends of
+each snapshot; the hourly check of the disk reads the rest.
+
+## The last quarter of an hour
+
+Repeated crashes, elections, pauses, broken connections and slow commits are reported for 15 minutes, with the time since the last one. Slow
+means ${SLOW_MS} ms or more. These findings never fail \`status --check\`. Crashes, restarts and elections are stored; a node forgets the others
+when it restarts. A drill counts like the fault that it makes.
+
+## Causes
 `;
 
 const THRESHOLDS = `## Thresholds
 
-\`doctor\` reports a problem only if two consecutive checks find it. The nodes' own measurements are of the last minute, and of
+\`doctor\` reports a problem only if two consecutive checks find it. The nodes' medians are of the last minute, and of
 at most 32 values.
 `;

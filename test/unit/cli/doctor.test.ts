@@ -81,9 +81,13 @@ function rejects(code: string): Change {
   return { rejectedPeers: [{ peer: 'n3', code, message: 'the reason' }] };
 }
 
+function counted(kind: string, count: number, peer: string | null = null): Change {
+  return { incidents: [{ kind, peer, count, longestMs: 900, lastMsAgo: 5_000 }] };
+}
+
 /** The commands that change nothing and need no editing, however a node is run. */
 const SAFE_COMMAND =
-  /^(?:quorate (?:status|top|\w+ list(?: --principal \S+)?|recover --dry-run|[a-z ]+ --help|help start --all|--version|snapshot save "\S+ \S+")|nc -vz \S+ \d+|df -h|free -m|date -u|node --version|(?:dmesg|iostat|top) [^A-Z#]+?)(?: {3}# on the machine of .+)?$/u;
+  /^(?:quorate (?:report|top|\w+ list(?: --principal \S+)?|recover --dry-run|[a-z ]+ --help|snapshot save "\S+ \S+")|nc -vz \S+ \d+|df -h|free -m|date -u|(?:dmesg|vmstat|iostat|top) [^A-Z#]+?)(?: {3}# on the machine of .+)?$/u;
 
 const STALLED = {
   members: IDS.map((id) => ({ id, client: '', peer: `${id}:7401`, isStalled: id === 'n2' })),
@@ -224,6 +228,75 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['node-duplicate n3'],
       {},
     ],
+    ['crashes', { n2: counted('crash', 2) }, ['node-restarts n2'], { n2: counted('crash', 1) }],
+    [
+      'restarts that a peer has seen',
+      { n2: counted('restart', 4, 'n3') },
+      ['node-restarts n3'],
+      { n2: counted('restart', 3, 'n3') },
+    ],
+    [
+      'elections',
+      { n2: counted('failover', 3, 'n1') },
+      ['elections-frequent'],
+      { n2: counted('failover', 2, 'n1') },
+    ],
+    [
+      'transfers',
+      { n2: counted('leader-change', 6) },
+      ['transfers-frequent'],
+      { n2: counted('leader-change', 5) },
+    ],
+    ['slow commits', { n2: counted('slow-commit', 5) }, ['commits-slow'], { n2: counted('slow-commit', 4) }],
+    ['pauses', { n2: counted('pause', 3) }, ['node-pauses n2'], { n2: counted('pause', 2) }],
+    ['very slow syncs', { n2: counted('slow-sync', 3) }, ['disk-pauses n2'], { n2: counted('slow-sync', 2) }],
+    [
+      'a link that flaps',
+      { n2: counted('reconnect', 3, 'n3') },
+      ['link-flapping n2 n3'],
+      { n2: counted('reconnect', 2, 'n3') },
+    ],
+    [
+      'slow round trips',
+      { n2: counted('slow-round-trip', 5, 'n3') },
+      ['link-slow n2 n3'],
+      { n2: counted('slow-round-trip', 4, 'n3') },
+    ],
+    [
+      'late heartbeats',
+      { n2: counted('late-heartbeats', 20, 'n1') },
+      ['link-slow n1 n2'],
+      { n2: counted('late-heartbeats', 19, 'n1') },
+    ],
+    ['overload', { n2: counted('overload', 5) }, ['clients-refused n2'], { n2: counted('overload', 4) }],
+    ['a full port', { n2: counted('port-full', 1) }, ['clients-refused n2'], {}],
+    ['a repair', { n2: counted('repair', 1) }, ['node-repaired n2'], {}],
+    [
+      'pauses that break connections',
+      { n1: counted('reconnect', 3, 'n2'), n2: counted('pause', 3) },
+      ['node-pauses n2'],
+      {},
+    ],
+    [
+      'the same wrong file on all nodes',
+      all({ startProblems: [{ code: 'CONFIG_INVALID', message: 'a file', hint: null }] }),
+      ['start-blocked n1 n2 n3'],
+      all({ startProblems: [] }),
+    ],
+    [
+      'a token that ends',
+      all({ endingCredentials: [{ kind: 'token', user: 'app', address: 'a', validMs: 5 }] }),
+      ['token-ends'],
+      {},
+    ],
+    [
+      'memory that fills up',
+      { n2: { heap: { liveBytes: 61, limitBytes: 100 } } },
+      ['memory-filling n2'],
+      { n2: { heap: { liveBytes: 60, limitBytes: 100 } } },
+    ],
+    ['no capacity to spare', all({ busyShare: 0.6 }), ['capacity-low'], all({ busyShare: 0.5 })],
+    ['no drill', all({ drillMsAgo: 91 * DAY_MS }), ['drill-overdue'], all({ drillMsAgo: 89 * DAY_MS })],
     ['a missing link', { n2: withoutLinksTo('n3'), n3: withoutLinksTo('n2') }, ['link-missing n2 n3'], {}],
     ['a link one way', { n3: withoutLinksTo('n2') }, ['link-one-way n2 n3'], { n3: withoutLinksTo() }],
     ['a slow disk', { n2: recent(75, 0) }, ['disk-slow n2'], { n2: recent(74, 0) }],
@@ -435,6 +508,24 @@ describe('the doctor reports no failure for learners, leaving nodes and removed 
   ])('%s', (_, changes, causes) => {
     expect(causesIn(changes, ids)).toEqual(causes);
   });
+});
+
+test('a partition of five nodes is one finding, beside what it means for the quorum', () => {
+  const ids = [...IDS, 'n4', 'n5'];
+  const side = (own: readonly string[]): Change => ({
+    members: ids.map((id) => ({ id, client: '', peer: `${id}:7401`, linked: own.includes(id) })),
+  });
+  const minority = { ...side(['n4', 'n5']), leader: null };
+  expect(causesIn({ ...all(side(IDS)), n4: minority, n5: minority }, ids)).toEqual([
+    'quorum-at-risk n4 n5',
+    'network-split n4 n5',
+  ]);
+});
+
+test('no finding about the past fails status --check', () => {
+  expect(Object.values(CAUSES).filter(({ about, check }) => about === 'past' && check !== undefined)).toEqual(
+    [],
+  );
 });
 
 test('no overdue backup is reported while a node that may have made one is down', () => {

@@ -12,7 +12,7 @@ const ALERTS = new Map(
     .map((rule) => [rule.slice(0, rule.indexOf('\n')), rule]),
 );
 
-/** The findings that explain each alert. An alert without any needs a history, which the statuses do not have. */
+/** The findings that explain each alert. */
 const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   NoLeader: ['no-quorum', 'no-leader', 'writes-stalled', 'not-founded', 'peers-differ'],
   WritesRejected: ['disk-full', 'memory-full'],
@@ -23,25 +23,26 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   QuorumAtRisk: ['quorum-at-risk', 'two-nodes', 'one-node'],
   NodeBehind: ['node-behind', 'node-cut-off', 'node-starting', 'node-repairing'],
   StateOld: ['replica-behind'],
-  NodeRepaired: ['disk-damaged', 'node-repairing'],
-  LeaderChangesOften: [],
-  DiskSlow: ['disk-slow'],
-  EventLoopSlow: ['loop-slow'],
+  NodeRepaired: ['disk-damaged', 'node-repairing', 'node-repaired'],
+  LeaderChangesOften: ['elections-frequent', 'transfers-frequent'],
+  DiskSlow: ['disk-slow', 'disk-pauses'],
+  EventLoopSlow: ['loop-slow', 'capacity-low'],
   CapacityLow: ['capacity-low'],
   DiskFilling: ['disk-filling', 'disk-short'],
   SnapshotsFail: ['snapshot-failing'],
-  MemoryFilling: ['memory-short'],
+  MemoryFilling: ['memory-filling', 'memory-short'],
   ClockOff: ['clock-off'],
   CertificateEnds: ['certificate-ends'],
   CertificateEndsSoon: ['certificate-ends', 'certificate-ended'],
   BackupOverdue: ['backup-stopped', 'backup-overdue'],
   ArchiveStalled: ['backup-failing'],
-  DrillOverdue: [],
+  DrillOverdue: ['drill-overdue'],
   VersionsDiffer: ['versions-differ'],
 };
 
 test('every alert is listed with the findings that explain it', () => {
   expect([...ALERTS.keys()]).toEqual(Object.keys(EXPLAINED_BY));
+  expect(Object.values(EXPLAINED_BY)).not.toContainEqual([]);
 });
 
 test('every critical finding has a critical alert, except two-clusters, and every critical alert a critical finding', () => {
@@ -64,6 +65,10 @@ test.each([
   ['EventLoopSlow', `delay_seconds > ${threshold('lateWakeMs') / 1_000}\n`],
   ['CapacityLow', `> ${threshold('busyShare')}\n`],
   ['DiskFilling', `< ${threshold('fillingReserves')} * quorate_disk_reserve_bytes`],
+  ['LeaderChangesOften', `[15m])) > ${threshold('leaderChanges')}\n`],
+  ['EventLoopSlow', `[5m]) > ${threshold('fullyBusyShare')}\n`],
+  ['MemoryFilling', `> ${threshold('heapShare')}\n`],
+  ['DrillOverdue', `> ${threshold('drillMs') / DAY_MS} * 86400`],
   ['ClockOff', `> ${threshold('clockOffMs') / 1_000}\n`],
   ['CertificateEnds', `< ${threshold('certificateMs') / DAY_MS} * 86400`],
   ['BackupOverdue', `> ${threshold('missedBackups')} * max by (job) (quorate_backup_interval_seconds`],

@@ -52,9 +52,9 @@ describe('a data directory with snapshots', () => {
     const folder = await temporaryFolder();
     const { directory, log } = await openLogIn(folder);
     await rm(path.join(folder, 'log', 'LOCK'));
-    expect(await rejection(written(log, append(commands(1, 9, 1))))).toBe('DATA_LOCKED');
+    expect(await rejection(written(log, append(commands(1, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
     await log.close();
-    expect(await rejection(directory.openLog(MEMBERS))).toBe('DATA_LOCKED');
+    expect(await rejection(directory.openLog(MEMBERS))).toBe('DATA_DIR_UNUSABLE');
   });
 
   it('is refused as corrupt if its identity is missing, even if its log is missing too', async () => {

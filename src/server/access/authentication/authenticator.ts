@@ -3,6 +3,7 @@
  * simulator runs it too. As in etcd, a token or password counts before a certificate, and where no login is needed, a
  * credential that is not accepted is ignored.
  */
+import type { NodeStatus } from '../../../admin/status.ts';
 import type { AccessChange } from '../../../kv/access/changes.ts';
 import {
   certificateCredential,
@@ -18,6 +19,7 @@ import { addressPrincipal, percentEncode, userPrincipal } from '../../../wire/na
 import { describeCertificateError } from '../../../wire/tls-failures.ts';
 import type { Authentication, Identity, LoginClient, Presented } from '../../runtime/host/listening.ts';
 import type { NodeHost } from '../../runtime/host/node-host.ts';
+import { EndingCredentials } from './ending-credentials.ts';
 import { type LoginLifetimeParts, LoginLifetimes } from './login-lifetimes.ts';
 import { createLoginToken, LoginTokens } from './login-tokens.ts';
 import { PasswordChecks } from './password-checks.ts';
@@ -53,6 +55,7 @@ export class Authenticator implements Authentication {
   readonly #parts: AuthenticatorParts;
   readonly #passwords: PasswordChecks;
   readonly #logins = new LoginTokens();
+  readonly #ending = new EndingCredentials();
   readonly #lifetimes: LoginLifetimes;
   /** For each cached result of a password check, the addresses whose login is in the audit trail already. */
   readonly #audited = new WeakMap<PasswordKey, Set<string>>();
@@ -90,9 +93,14 @@ export class Authenticator implements Authentication {
     return this.#nowMs < endsAtMs && !isRevoked(this.#rules, userNameOf(principal) ?? '', credential);
   }
 
-  keepOpen({ login, endsAtMs }: Identity): number {
-    if (login === undefined) return endsAtMs;
+  get endingCredentials(): NodeStatus['endingCredentials'] {
+    return this.#ending.list(this.#rules, this.#nowMs);
+  }
+
+  keepOpen(identity: Identity): number {
+    const { login } = identity;
     const nowMs = this.#nowMs;
+    if (login === undefined) return this.#ending.recordUse(identity, nowMs);
     this.#lifetimes.recordUse(login, nowMs);
     return nowMs + this.#lifetimes.renewEveryMs;
   }

@@ -1,8 +1,9 @@
 /** Logs a warning once a day for each certificate that expires within 30 days, and an error once it has expired. */
+import { EXPIRY_WARNING_MS } from '../../../wire/defaults.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
-const WARNING_DAYS = 30;
+const WARNING_DAYS = EXPIRY_WARNING_MS / DAY_MS;
 /** The maximum number of certificates whose last warning is remembered. This bounds the memory. */
 const MAX_REMEMBERED = 1_000;
 

@@ -31,6 +31,8 @@ interface DescriptorMonitorParts {
   readonly maxOpenFiles: NonNullable<NodeHost['maxOpenFiles']>;
   readonly clock: Pick<HostClock, 'now' | 'schedule'>;
   readonly log: Logger;
+  /** Called after each second in which the port has refused or closed a connection. */
+  readonly onFull?: () => void;
 }
 
 export class DescriptorMonitor {
@@ -38,6 +40,7 @@ export class DescriptorMonitor {
   #maxOpenFiles: number | null = null;
   /** The descriptors that the client port may use now. */
   #maxPortDescriptors = Number.POSITIVE_INFINITY;
+  #overLimitSeen = 0;
   #overLimitLogged = 0;
   #warnedAt = Number.NEGATIVE_INFINITY;
   #cancelPoll: Cancel = () => {};
@@ -95,6 +98,8 @@ export class DescriptorMonitor {
   #warnOfFullPort(): void {
     const { clock, log } = this.#parts;
     const { connectionsOverLimit, ...limits } = this.stats;
+    if (connectionsOverLimit > this.#overLimitSeen) this.#parts.onFull?.();
+    this.#overLimitSeen = connectionsOverLimit;
     const count = connectionsOverLimit - this.#overLimitLogged;
     if (count === 0 || clock.now() - this.#warnedAt < WARN_EVERY_MS) return;
     this.#overLimitLogged = connectionsOverLimit;

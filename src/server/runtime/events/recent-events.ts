@@ -1,28 +1,36 @@
 /** Logs what happens to a node, and stores it for the console. */
 import type { EventsResponse } from '../../../admin/activity.ts';
-import type { Millis } from '../../../raft/contract/types.ts';
+import type { Millis, Term } from '../../../raft/contract/types.ts';
+import { MAX_TIMEOUT_MULTIPLIER } from '../../../raft/state/heartbeat-gaps.ts';
 import type { LinkWarning } from '../../../transport/index.ts';
 import type { HostClock } from '../host/node-host.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { LeaderChangeLog } from './leader-change-log.ts';
 import type { Logger } from '../host/logger.ts';
 import { BUCKETS_MS } from '../metrics/histogram.ts';
+import { IncidentLog } from '../metrics/incident-log.ts';
 import type { RunningCore } from '../core/running-core.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import { ConsoleOrigins } from './console-origins.ts';
 import { NodeEvents } from './node-events.ts';
 import { RequestLoad } from './request-load.ts';
 
+/** How often the core is examined for incidents. A busy loop has thousands of turns a second. */
+const SAMPLE_MS = 100;
+
 export class RecentEvents {
   /** The node's logger, which also stores events. */
   readonly log: Logger;
   readonly links = new LinkWarningLog();
   readonly leaders = new LeaderChangeLog();
+  readonly incidents = new IncidentLog();
   readonly consoleOrigins: ConsoleOrigins;
   readonly #events = new NodeEvents();
   readonly #load = new RequestLoad();
   readonly #clock: HostClock;
   readonly #startedAt: Millis;
+  #sampled = { at: -Infinity, overloads: 0, damages: 0 };
+  #ledTerm: Term | null = null;
 
   constructor(log: Logger, clock: HostClock, { tls }: Pick<NodeSettings, 'tls'>) {
     this.consoleOrigins = new ConsoleOrigins((tls ?? null) !== null);
@@ -55,10 +63,29 @@ export class RecentEvents {
   }
 
   /** Samples the load and logs leader changes. Called after every event-loop turn. */
-  turn({ loop, meters }: Pick<RunningCore, 'loop' | 'meters'>): void {
+  turn(core: Pick<RunningCore, 'loop' | 'meters' | 'raft'>): void {
+    const { loop, meters } = core;
     const now = this.#clock.now();
     this.#load.sampleIfDue(meters, now - this.#startedAt);
     this.leaders.logLeaderChange(loop.view, this.log, now);
+    if (loop.view.leader !== null && loop.view.term !== this.#ledTerm) {
+      if (this.#ledTerm !== null) this.incidents.record('leader-change', now);
+      this.#ledTerm = loop.view.term;
+    }
+    if (now - this.#sampled.at >= SAMPLE_MS) this.#sampleIncidents(core, now);
+  }
+
+  #sampleIncidents({ loop, meters, raft }: Pick<RunningCore, 'loop' | 'meters' | 'raft'>, now: Millis): void {
+    const { incidents } = this;
+    const overloads = meters.rejections.get('OVERLOADED') ?? 0;
+    const damages = this.problems.get('CORRUPT') ?? 0;
+    if (overloads > this.#sampled.overloads) incidents.recordSecond('overload', now);
+    if (damages > this.#sampled.damages) incidents.record('repair', now);
+    this.#sampled = { at: now, overloads, damages };
+    incidents.recordSecond('slow-commit', now, { lastedMs: raft.commitWaitMs(now) ?? 0 });
+    const leader = loop.view.reachableLeader;
+    if (leader !== null && raft.timeoutMultiplier(now) === MAX_TIMEOUT_MULTIPLIER)
+      incidents.recordSecond('late-heartbeats', now, { peer: nodeNameOf(leader) });
   }
 
   since(sinceMs: Millis): EventsResponse {

@@ -76,7 +76,7 @@ export interface Authentication {
   identify(presented: Presented): Identity | string;
   identifyPassword(name: string, password: string, client: LoginClient): Promise<Identity | null>;
   isStillValid(identity: Identity): boolean;
-  /** Counts a request, new or still open, as a use of its login token. Returns when it must be checked again. */
+  /** Counts a request, new or still open, as a use of its credential. Returns when it must be checked again. */
   keepOpen(identity: Identity): number;
   /** Tells the other nodes which login tokens are in use. Call it about once a second. */
   renewLogins(): Promise<void>;

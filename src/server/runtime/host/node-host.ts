@@ -2,13 +2,14 @@
  * The node's interface to its machine: time, randomness, disk and network. The node accesses these only through this
  * interface. `machineHost` implements it for a real machine, and the simulator has its own implementation.
  */
+import type { StartProblem } from '../../../admin/status.ts';
 import type { ApiResponse } from '../../../api/connection.ts';
 import type { MemoryOptions } from '../../../kv/rows/memory-options.ts';
 import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { RaftOutput } from '../../../raft/contract/io.ts';
 import type { Millis, LogPosition } from '../../../raft/contract/types.ts';
-import type { DataDirectory } from '../../../storage/index.ts';
+import type { DataDirectory, Run } from '../../../storage/index.ts';
 import type { Cancel, Clock, DialPeer } from '../../../transport/index.ts';
 import type { ReadLevel, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { VersionRange } from '../../../wire/versions.ts';
@@ -39,6 +40,10 @@ export interface NodeHost {
   /** Returns an id for the hello to peers: 32 hex digits that no other process gets, not even after a restart. */
   newProcessId(): string;
   openDirectory(settings: NodeSettings): Promise<NodeDirectory>;
+  /** Records a start in the open data directory. If this is missing, the node does not know of its restarts. */
+  readonly beginRun?: (dataDir: string) => Promise<Run>;
+  /** Finds what would stop the next start, and never rejects. If this is missing, the next start is not checked. */
+  readonly findStartProblems?: (run: PresentRun) => Promise<readonly StartProblem[]>;
   /** Reads the stored access rules without opening or changing the data directory; null if there are none. */
   readAccessFile(dataDir: string): Promise<Uint8Array | null>;
   /** Reports the free space for the data directory, or null if it is unknown. */
@@ -85,6 +90,15 @@ export interface NodeHost {
   readonly tap?: LoopObserver;
 }
 
+/** What the checks of the next start need to know of the running node. */
+export interface PresentRun {
+  readonly settings: NodeSettings;
+  readonly clusterUsesTls: boolean;
+  readonly hasLinks: boolean;
+  /** Returns null unless the node serves, because it may be replacing its files. */
+  directory(): NodeDirectory | null;
+}
+
 /** The part of a data directory that the node uses. */
 export type NodeDirectory = Pick<
   DataDirectory,
@@ -111,6 +125,7 @@ export type NodeDirectory = Pick<
   | 'hasRedundantData'
   | 'deleteLostData'
   | 'snapshots'
+  | 'checkReopening'
   | 'close'
 >;
 

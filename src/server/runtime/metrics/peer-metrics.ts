@@ -1,6 +1,10 @@
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import { Histogram } from './histogram.ts';
+import type { IncidentLog } from './incident-log.ts';
+
+/** A peer that has restarted answers late while it loads its state and catches up. That is no incident. */
+const CATCH_UP_MS = 60_000;
 
 export interface PeerTraffic {
   /** The name of the other node. */
@@ -27,6 +31,20 @@ interface Link {
 /** The counters for each other node that outlast its connections. A name gets them only as a member. */
 export class PeerMetrics {
   readonly #peers = new Map<string, PeerCounters>();
+  /** The process of each peer when it was last connected. */
+  readonly #processes = new Map<string, { readonly id: string; readonly settledAt: Millis }>();
+  readonly #incidents: IncidentLog;
+
+  constructor(incidents: IncidentLog) {
+    this.#incidents = incidents;
+  }
+
+  recordLinkUp(name: string, processId: string, now: Millis): void {
+    const known = this.#processes.get(name);
+    if (known?.id === processId) return this.#incidents.record('reconnect', now, { peer: name });
+    if (known !== undefined) this.#incidents.record('restart', now, { peer: name });
+    this.#processes.set(name, { id: processId, settledAt: known === undefined ? now : now + CATCH_UP_MS });
+  }
 
   recordUnsent(name: string): void {
     this.#countersOf(name).unsentMessages += 1;
@@ -35,7 +53,10 @@ export class PeerMetrics {
   recordReceived(name: string, received: PeerMessage, now: Millis): void {
     if (received.type !== 'raft' || received.message.type !== 'appendResponse') return;
     const { result, sentAt } = received.message;
-    if (result.accepted && sentAt <= now) this.#countersOf(name).roundTrips.observe(now - sentAt);
+    if (!result.accepted || sentAt > now) return;
+    this.#countersOf(name).roundTrips.observe(now - sentAt);
+    if (sentAt >= (this.#processes.get(name)?.settledAt ?? Infinity))
+      this.#incidents.recordSecond('slow-round-trip', now, { peer: name, lastedMs: now - sentAt });
   }
 
   trafficOf(links: readonly Link[]): readonly PeerTraffic[] {

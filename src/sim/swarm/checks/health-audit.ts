@@ -3,7 +3,7 @@
  * simulator knows. It only observes: it draws no random number and schedules no event.
  */
 import { type ClusterHealth, diagnose } from '../../../health/diagnose.ts';
-import { type FindingCause, needsAction } from '../../../health/finding-causes.ts';
+import { CAUSES, type FindingCause, needsAction } from '../../../health/finding-causes.ts';
 import { clusterReportOf, NO_RESPONSE, type NodeReport } from '../../../health/report.ts';
 import { parseStatus } from '../../../admin/status.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
@@ -142,9 +142,10 @@ export class HealthAudit {
   }
 }
 
+/** Findings about the past neither excuse a missed outage, nor are they false once the faults have ended. */
 function alarmsOf({ health }: Verdict): readonly FindingCause[] {
   return health.findings.flatMap((each) =>
-    needsAction(each) && !STANDING.has(each.cause) ? each.cause : [],
+    needsAction(each) && CAUSES[each.cause].about !== 'past' && !STANDING.has(each.cause) ? each.cause : [],
   );
 }
 

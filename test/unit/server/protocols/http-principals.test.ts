@@ -52,6 +52,7 @@ const OPEN: Readonly<Record<string, readonly string[]>> = {
 const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/metrics': READ,
   '/v1/status': READ,
+  '/v1/next-start': READ,
   '/v1/events': READ,
   '/v1/clients': READ,
   '/v1/ages': READ,

@@ -1,0 +1,53 @@
+/** What has disturbed a node in the last quarter of an hour. The node counts, and `health` judges. */
+import * as v from 'valibot';
+import { fields, oneOf } from './json.ts';
+
+export const INCIDENT_WINDOW_MS = 15 * 60_000;
+/** A pause, sync, commit or round trip is an incident from this length on, which is about an election timeout. */
+export const SLOW_MS = 500;
+
+export const incidentsSchema = fields({
+  /**
+   *   kind              counts
+   *   failover          the elections after the loss of a leader, by the cluster's logbook
+   *   leader-change     all changes of leader, also transfers
+   *   restart           the starts of this node or of a peer, except for the first one
+   *   crash             those of its own restarts before which it had not stopped in order
+   *   reconnect         the new connections to a process that was connected before
+   *   repair            how often the node found damaged or missing data
+   *
+   *   kind              counts the seconds in which
+   *   pause             a pause of the process ended
+   *   slow-sync         a slow write to the log ended
+   *   slow-commit       the leader had waited long for a majority
+   *   slow-round-trip   a peer answered the leader late
+   *   late-heartbeats   a follower had the longest election timeouts, because heartbeats were often late
+   *   overload          requests were refused with OVERLOADED
+   *   port-full         the client port refused or closed connections
+   */
+  kind: oneOf(
+    'failover',
+    'leader-change',
+    'restart',
+    'crash',
+    'reconnect',
+    'repair',
+    'pause',
+    'slow-sync',
+    'slow-commit',
+    'slow-round-trip',
+    'late-heartbeats',
+    'overload',
+    'port-full',
+  ),
+  /** The other node that is concerned, or the leader that was lost; null if there is none. */
+  peer: v.nullable(v.string()),
+  count: v.number(),
+  /** null for the kinds without a duration. */
+  longestMs: v.nullable(v.number()),
+  lastMsAgo: v.number(),
+});
+
+/** The incidents of one kind with one peer. */
+export type Incidents = v.InferOutput<typeof incidentsSchema>;
+export type IncidentKind = Incidents['kind'];

@@ -1,0 +1,28 @@
+/** Repeats what `quorate start` does before it opens its node, for the checks of the next start. */
+import { constants } from 'node:fs';
+import { access } from 'node:fs/promises';
+import { resolveForMachine } from '../../server/config/machine-memory.ts';
+import { readSettingsFile } from '../../server/config/resolve.ts';
+import type { NodeSettings } from '../../server/config/settings.ts';
+import type { SettingsInput } from '../../server/config/sources.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
+
+/** `config` is the value of `--config`. Flags, variables and the content of a pipe are assumed to stay the same. */
+export async function readNextSettings(
+  input: SettingsInput,
+  config: string | undefined,
+): Promise<NodeSettings> {
+  await requireProgram(process.execPath, constants.X_OK);
+  await requireProgram(process.argv[1] ?? process.execPath, constants.R_OK);
+  const isFile = config !== undefined && config === input.file?.path;
+  return resolveForMachine(isFile ? { ...input, file: await readSettingsFile(config) } : input);
+}
+
+async function requireProgram(file: string, mode: number): Promise<void> {
+  await access(file, mode).catch((cause: unknown) => {
+    const hint = 'Install it again. If the service now starts another installation, restart the node.';
+    const message = `the program of this node cannot be run: ${messageOf(cause)}`;
+    throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
+  });
+}

@@ -1,0 +1,24 @@
+/** Reports what would stop the next start of a node. The node finds that itself (server/node/next-start.ts). */
+import type { ClusterFacts } from './cluster-facts.ts';
+import type { Finding } from './finding-causes.ts';
+import { statusesOf } from './report.ts';
+
+export function checkNextStart({ report }: ClusterFacts): readonly Finding[] {
+  const nodesByText = new Map<string, readonly string[]>();
+  for (const { id, startProblems = [] } of statusesOf(report.nodes)) {
+    for (const { message, hint } of startProblems) {
+      const text = hint === null ? message : `${message}. Hint: ${hint.replace(/\.$/u, '')}`;
+      nodesByText.set(text, [...(nodesByText.get(text) ?? []), id]);
+    }
+  }
+  const blocked = [...nodesByText].map(([text, nodes]): Finding => {
+    const what = `${nodes.join(', ')} would not start again as before: ${text}`;
+    return { cause: 'start-blocked', nodes, what, command: null };
+  });
+  const unchecked = report.nodes.flatMap(({ id, startCheckError }): readonly Finding[] => {
+    if (startCheckError === undefined) return [];
+    const what = `${id} could not check its next start (${startCheckError}): one of its disks or its name service may hang. If it is only busy, raise --timeout`;
+    return [{ cause: 'start-unchecked', nodes: [id], what, command: null }];
+  });
+  return [...blocked, ...unchecked];
+}

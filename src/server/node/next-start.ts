@@ -1,0 +1,130 @@
+/**
+ * Finds what would stop the next start of a running node. It reads the settings again, and calls the functions that a
+ * start calls. The steps that the running node is in the way of, such as locking the data directory, have variants that
+ * change nothing. A step that is added to the start needs a row in `STEPS`.
+ */
+import type { StartProblem } from '../../admin/status.ts';
+import { isDataLoss } from '../../storage/index.ts';
+import { checkListenAddress, SETTINGS_MUST_BE_EQUAL } from '../../transport/index.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { messageOf } from '../../wire/thrown.ts';
+import { openAuditTrail } from '../access/audit/trail.ts';
+import { NodeCertificates } from '../access/certificates/node-certificates.ts';
+import { CERTS_HINT } from '../access/certificates/tls-files.ts';
+import { sharedSettings } from '../cluster/members/link-options.ts';
+import { checkSettingsFitDirectory } from '../cluster/node-directory.ts';
+import type { HostPort, NodeSettings } from '../config/settings.ts';
+import { minFreeBytesToStart } from '../maintenance/space/disk-thresholds.ts';
+import type { Logger } from '../runtime/host/logger.ts';
+import type { PresentRun } from '../runtime/host/node-host.ts';
+import { machineHost } from './machine-host.ts';
+import { missingTlsError } from './node-errors.ts';
+
+const SILENT: Logger = { error: () => {}, warn: () => {}, info: () => {}, debug: () => {} };
+
+/** Each step throws or rejects with the error that it finds. */
+const STEPS: readonly ((next: NodeSettings, run: PresentRun) => Promise<unknown> | void)[] = [
+  (next) => openAuditTrail(next, machineHost, SILENT).then((trail) => trail.stop()),
+  checkTls,
+  checkAddresses,
+  checkFreeSpace,
+  checkDirectory,
+  checkHandshake,
+];
+
+/** Never rejects. The steps run one after the other, so a disk that hangs blocks few threads. */
+export async function findStartProblems(
+  readSettings: () => Promise<NodeSettings>,
+  run: PresentRun,
+): Promise<readonly StartProblem[]> {
+  const errors: unknown[] = [];
+  const next = await readSettings().catch((error: unknown) => {
+    errors.push(error);
+    return run.settings;
+  });
+  for (const step of STEPS) {
+    try {
+      await step(next, run);
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  return errors.map((error) => ({
+    code: QuorateError.is(error) ? error.code : 'INTERNAL',
+    message: messageOf(error),
+    hint: hintOf(error, run),
+  }));
+}
+
+/** Replaces the hints that assume a node that is new, or that has stopped. */
+function hintOf(error: unknown, run: PresentRun): string | null {
+  const hint = QuorateError.is(error) ? (error.details.hint ?? null) : null;
+  if (hint === CERTS_HINT)
+    return 'Copy all files that belong together, or put the old ones back; that needs no restart.';
+  if (!isDataLoss(error)) return hint;
+  return run.directory()?.hasOtherVoters === true
+    ? 'Save a backup. Then restart only this node, which fetches the data from a majority of the others.'
+    : 'No other node has this data: save a backup while the node still runs, and restore it.';
+}
+
+async function checkTls(
+  { id, tls = null, insecure }: NodeSettings,
+  { clusterUsesTls }: PresentRun,
+): Promise<void> {
+  if (tls !== null) await NodeCertificates.open({ id, tls }, SILENT);
+  else if (clusterUsesTls && !insecure) throw missingTlsError();
+}
+
+async function checkAddresses(next: NodeSettings, { settings }: PresentRun): Promise<void> {
+  const ownPorts = listenAddressesOf(settings).map(({ port }) => port);
+  for (const address of listenAddressesOf(next)) await checkListenAddress(address, ownPorts);
+}
+
+function listenAddressesOf({ standalone, clientListen, peerListen }: NodeSettings): readonly HostPort[] {
+  return standalone === true ? [clientListen] : [clientListen, peerListen];
+}
+
+/** The running node reports a shortage by itself, so only a reserve that was raised matters here. */
+async function checkFreeSpace(
+  { dataDir, diskReserveBytes }: NodeSettings,
+  { settings }: PresentRun,
+): Promise<void> {
+  if (diskReserveBytes <= settings.diskReserveBytes) return;
+  const freeBytes = await new Promise<number | null>((resolve) => {
+    machineHost.freeBytes(dataDir, resolve);
+  });
+  if (freeBytes === null || freeBytes >= minFreeBytesToStart(diskReserveBytes)) return;
+  throw new QuorateError(
+    'NO_SPACE',
+    `with diskReserveBytes ${diskReserveBytes} it would wait for free disk space`,
+  );
+}
+
+async function checkDirectory(next: NodeSettings, run: PresentRun): Promise<void> {
+  const check = async (): Promise<void> =>
+    await run.directory()?.checkReopening({ path: next.dataDir, nodeId: next.id });
+  // A compaction can replace a file between two reads. It does not replace the same file twice.
+  await check().catch((first: unknown) =>
+    check().catch((second: unknown) => {
+      if (messageOf(first) === messageOf(second)) throw second;
+    }),
+  );
+  const identity = run.directory()?.identity;
+  const rejection = identity === undefined ? null : checkSettingsFitDirectory(next, identity);
+  if (rejection !== null) throw rejection;
+}
+
+/** The connected peers have the present values, or they would have refused this node. */
+function checkHandshake(next: NodeSettings, { settings, hasLinks }: PresentRun): void {
+  const [before, after] = [settings, next].map(
+    (each): Readonly<Record<string, string>> => ({
+      ...sharedSettings(each),
+      tls: (each.tls ?? null) === null ? 'off' : 'on',
+    }),
+  );
+  const name = [...SETTINGS_MUST_BE_EQUAL, 'tls'].find((each) => before?.[each] !== after?.[each]);
+  if (!hasLinks || name === undefined) return;
+  const message = `${name} would be ${after?.[name]}, which the other nodes refuse while theirs is ${before?.[name]}`;
+  const hint = 'Undo the change, or make it on all nodes and restart them together.';
+  throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
+}

@@ -1,0 +1,64 @@
+/**
+ * Checks that the files of an open data directory could be opened again. A running node does not notice most of these
+ * faults, because it keeps its descriptors. Nothing here may open LevelDB's file LOCK: closing it would release the lock.
+ */
+import { constants } from 'node:fs';
+import { access } from 'node:fs/promises';
+import path from 'node:path';
+import { corruptError, dataLossError, unusableDirectoryError } from '../contract/errors.ts';
+import type { DirectoryHandle } from '../contract/interfaces.ts';
+import { errorCodeOf, LOG_FOLDER } from '../directory/folder-inspection.ts';
+import { findDamageWhileOpen } from '../level-files/read-database.ts';
+import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
+import type { SnapshotStore } from '../snapshots/interfaces.ts';
+import { SNAPSHOT_FOLDER } from '../snapshots/manifest.ts';
+import { listFolder } from './local-disk.ts';
+import { logDatabaseFiles, throwOrWarnOnDamage } from './log-files.ts';
+
+const { R_OK, W_OK, X_OK } = constants;
+/** The files and folders that a node must be able to write. It only reads or replaces the others. */
+const WRITABLE: ReadonlyMap<string, number> = new Map([
+  [LOG_FOLDER, R_OK | W_OK | X_OK],
+  [SNAPSHOT_FOLDER, R_OK | W_OK | X_OK],
+  [`${LOG_FOLDER}/LOCK`, R_OK | W_OK],
+  [WATERMARK_FILE, R_OK | W_OK],
+]);
+const OWN_FILE = /^(?:quorate\.[a-z]+|log|snapshots|(?:log|snapshots)\/.*)$/u;
+
+/** Rejects with DATA_DIR_UNUSABLE if this user lacks a permission, or if the file system is read-only. */
+export async function checkPermissions(handle: DirectoryHandle): Promise<void> {
+  const names = (await handle.list()) ?? [];
+  const ofLog = (await listLog(handle)).map((name) => `${LOG_FOLDER}/${name}`);
+  const own = [...names, ...ofLog].filter((name) => OWN_FILE.test(name));
+  const results = await Promise.allSettled(
+    own.map((name) => access(path.join(handle.path, name), WRITABLE.get(name) ?? R_OK)),
+  );
+  for (const [place, result] of results.entries()) {
+    if (result.status === 'fulfilled' || errorCodeOf(result.reason) === 'ENOENT') continue;
+    throw unusableDirectoryError(
+      path.join(handle.path, own[place] ?? ''),
+      `cannot be used by this user (${errorCodeOf(result.reason)})`,
+      'Give it back its owner, mode and attributes.',
+    );
+  }
+}
+
+/** Rejects with CORRUPT or REPAIRING. It reads a few megabytes, and leaves the rest to the scrubber. */
+export async function checkContents(handle: DirectoryHandle, snapshots: SnapshotStore): Promise<void> {
+  const damage = await findDamageWhileOpen(logDatabaseFiles(await listLog(handle), handle.files));
+  if (damage !== null) throwOrWarnOnDamage(handle.path, damage, () => {});
+  const slots = await handle.files.read(WATERMARK_FILE);
+  const watermark = slots === null ? null : decodeWatermarkFile(slots).newest;
+  if (watermark === null) throw dataLossError(`${handle.path}/${WATERMARK_FILE} is missing or damaged`);
+  if (watermark.writes > 0 && (await handle.inspectLog()).kind === 'empty')
+    throw dataLossError(`the log of ${handle.path} was emptied`);
+  for (const manifest of snapshots.manifests) {
+    if (!(await snapshots.isManifestIntact(manifest)))
+      throw corruptError(`snapshot ${manifest.id} of ${handle.path} is missing or damaged`);
+    for (const chunk of new Set([0, manifest.chunks.length - 1])) await snapshots.read(manifest.id, chunk);
+  }
+}
+
+async function listLog(handle: DirectoryHandle): Promise<readonly string[]> {
+  return (await listFolder(path.join(handle.path, LOG_FOLDER))) ?? [];
+}

@@ -1,0 +1,134 @@
+/**
+ * Whatever would stop the next start of a running node fails `status --check` and `doctor`.
+ *
+ * @module-tag long
+ */
+import { chmod, cp, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
+import { waitFor } from '../../support/harness/wait-for.mjs';
+import { TestAuthority } from '../../support/test-authority.ts';
+import { quorate } from './cli-process.ts';
+
+/** Makes a fault, and returns the function that undoes it. */
+type Fault = () => Promise<() => Promise<void>>;
+
+function overwritten(file: string, content: string): Fault {
+  return async () => {
+    const before = await readFile(file);
+    await writeFile(file, content);
+    return () => writeFile(file, before);
+  };
+}
+
+function moved(file: string): Fault {
+  return async () => {
+    await rename(file, `${file}-away`);
+    return () => rename(`${file}-away`, file);
+  };
+}
+
+function replacedByCopy(folder: string): Fault {
+  return async () => {
+    const moveBack = await moved(folder)();
+    await cp(`${folder}-away`, folder, { recursive: true });
+    return () => rm(folder, { recursive: true }).then(moveBack);
+  };
+}
+
+function worldWritable(file: string): Fault {
+  return () => chmod(file, 0o666).then(() => () => chmod(file, 0o600));
+}
+
+test('each fault is named at once, and no longer when it is undone', { timeout: 240_000 }, async () => {
+  await using cluster = await startCluster({ tls: true, args: NO_SPONTANEOUS_ELECTION });
+  const { folder, peers, clientKeys } = cluster.backend;
+  const node = cluster.node('n3');
+  const { id, dataDir: data, client } = node;
+  const [tls, root] = [path.join(clientKeys ?? '', '..', id), path.join(clientKeys ?? '', '..', 'root')];
+  const [config, audit] = [path.join(folder, 'node.json'), path.join(folder, 'audit')];
+  const settings = { id, data, client, peers, tls, cluster: 'test', auditFile: `${audit}/trail` };
+  await mkdir(audit);
+  await writeFile(config, JSON.stringify(settings));
+  await node.stop();
+  await node.start(['--config', config, ...NO_SPONTANEOUS_ELECTION]);
+  await cluster.wholeAgain();
+  const run = (...args: string[]) => quorate([...args, '--endpoints', `quorates://${client}`, '--tls', root]);
+  await run('snapshot', 'save', path.join(folder, 'saved'), '--local');
+  const edited = (change: object): Fault => overwritten(config, JSON.stringify({ ...settings, ...change }));
+  const ofLog = await readdir(`${data}/log`);
+  const logFile = (end: string): string => `${data}/log/${ofLog.find((name) => name.endsWith(end))}`;
+  const foreign = new TestAuthority().keys(id);
+
+  const faults: readonly (readonly [Fault, string])[] = [
+    [overwritten(`${tls}/tls.crt`, foreign.cert), 'tls.key is not the key of'],
+    [overwritten(`${tls}/ca.crt`, foreign.ca), 'is not signed by the CA'],
+    [moved(`${tls}/tls.key`), 'a file for TLS cannot be read'],
+    [worldWritable(`${tls}/tls.key`), 'can be written by every user'],
+    [moved(audit), 'the audit trail cannot be written'],
+    [moved(config), 'the configuration file cannot be read'],
+    [overwritten(config, '{,}'), 'is not JSON'],
+    [edited({ hartbeatMs: 50 }), 'hartbeatMs'],
+    [edited({ heartbeatMs: 60 }), 'which the other nodes refuse'],
+    [edited({ cluster: 'other' }), 'belongs to cluster'],
+    [edited({ tls: undefined }), 'this cluster uses TLS'],
+    [edited({ client: cluster.node('n1').client }), 'another process listens on'],
+    [edited({ client: '192.0.2.1:7400' }), 'cannot listen on'],
+    [edited({ data: `${data}2` }), 'is not the directory in use'],
+    [moved(data), 'was deleted, moved or replaced'],
+    [replacedByCopy(data), 'was deleted, moved or replaced'],
+    [moved(`${data}/quorate.identity`), 'quorate.identity was deleted'],
+    [overwritten(`${data}/quorate.identity`, 'junk'), 'fails its checks'],
+    [moved(`${data}/quorate.watermark`), 'quorate.watermark is missing'],
+    [moved(`${data}/snapshots`), 'snapshot '],
+    [moved(`${data}/log/CURRENT`), 'log/CURRENT'],
+    [moved(logFile('.log')), '.log, at byte 0'],
+    [moved(logFile('.ldb')), '.ldb, at byte 0'],
+  ];
+  for (const [fault, text] of faults) {
+    const undo = await fault();
+    expect
+      .soft(await run('status', '--check'), text)
+      .toMatchObject({ code: 7, err: expect.stringContaining(text) });
+    await undo();
+  }
+  expect(await run('status', '--check')).toMatchObject({ code: 0, err: '' });
+
+  await writeFile(`${tls}/tls.crt`, foreign.cert);
+  expect(await run('doctor')).toMatchObject({ code: 7, out: expect.stringContaining('start-blocked\tn3\t') });
+});
+
+test('a node whose files are deleted says so when it stops', async () => {
+  await using cluster = await startCluster();
+  const node = cluster.node('n3');
+  const db = await cluster.connect();
+  await rm(node.dataDir, { recursive: true, maxRetries: 3 });
+  await db.put('a', 'b');
+  await waitFor('its end', () => !node.alive || undefined);
+  expect(node.log.join('\n')).toContain('was deleted, moved or replaced while the node was running');
+  expect(node.log.join('\n')).not.toContain('another process');
+});
+
+test('the doctor names a connected client whose certificate ends tomorrow, until it is renewed', async () => {
+  await using cluster = await startCluster({ tls: true, nodes: 1 });
+  const certs = path.join(cluster.backend.clientKeys ?? '', '..');
+  const doctor = () => quorate(['doctor', '--endpoints', cluster.endpoints, '--tls', `${certs}/root`]);
+  const connectFor = async (days: string) => {
+    expect(await quorate(['certs', '--dir', certs, '--renew', 'client', '--days', days])).toMatchObject({
+      code: 0,
+    });
+    const db = await cluster.connect();
+    await db.get('a');
+    return db;
+  };
+  const db = await connectFor('1');
+  expect(await doctor()).toMatchObject({
+    code: 7,
+    out: expect.stringMatching(/the certificate of the client client at \S+ expires in 24 h/u),
+  });
+  await db.close();
+  await connectFor('90');
+  expect((await doctor()).out).not.toContain('client-certificate-ends');
+});
