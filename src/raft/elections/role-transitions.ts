@@ -40,6 +40,9 @@ export function newFollower(now: Millis): Follower {
  */
 export function becomeFollower(core: RaftState, term: Term, leader: MemberId | null, now: Millis): Follower {
   invariant(term >= core.term, 'the term must not decrease');
+  // A leader can learn of its successor's term from a response, before the request for its vote says why the term began.
+  const hasSentTimeoutNow = (core.transfer?.timeoutNowSentAt ?? -Infinity) > -Infinity;
+  if (core.role.kind === 'leader' && hasSentTimeoutNow && term === core.term + 1) core.transferTerm = term;
   if (term > core.term) core.votedFor = null;
   core.term = term;
   core.leader = leader;

@@ -50,6 +50,8 @@ export function benchOptions(name: string): RaftOptions {
 export class BenchNode {
   readonly name: string;
   readonly disk: Disk;
+  /** Whether the last change of leadership was announced as part of a transfer. */
+  isTransfer = false;
   readonly #bench: Bench;
   readonly #options: Partial<RaftOptions>;
   #raft: Raft | null = null;
@@ -164,6 +166,7 @@ export class BenchNode {
     const output = this.raft.drain(this.#bench.now);
     this.wakeAt = output.wakeAt;
     this.#pauses.expectTurnAt(output.wakeAt);
+    this.isTransfer = output.leadership?.isTransfer ?? this.isTransfer;
     if (output.leadership !== null) this.#tell(describeLeadership(nodeId(this.name), output.leadership));
     for (const settled of output.results) this.#tell(describeResult(settled));
     for (const peer of output.regressedPeers) this.#tell(`finds that ${peer} has lost acknowledged entries`);

@@ -77,6 +77,10 @@ export class Cluster implements Bench {
     return this.#node(name).raft.status();
   }
 
+  isTransfer(name: string): boolean {
+    return this.#node(name).isTransfer;
+  }
+
   disk(name: string): Disk {
     return this.#node(name).disk;
   }

@@ -138,3 +138,13 @@ test('a late transfer message is ignored if the log has changed', () => {
   );
   expect(cluster.status('A').role).toBe('leader');
 });
+
+test('a leader that learns of the term of its successor from a response still announces a transfer', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.run(300);
+  cluster.hold(({ type }) => type === 'vote');
+  cluster.input('A', { type: 'transfer', ref: 7, to: nodeId('C') });
+  cluster.run(60);
+  expect(cluster.status('A')).toMatchObject({ term: 2, leader: null });
+  expect(cluster.isTransfer('A')).toBe(true);
+});
