@@ -192,6 +192,7 @@ function observedDirectory(
         ? directory.yieldToSuccessor(...successor)
         : renew(() => directory.yieldToSuccessor(...successor)),
     saveLastClients: (clients) => directory.saveLastClients(clients),
+    checkReopening: () => Promise.reject(new Error('only the local disk can be checked')),
     retire: (record) => directory.retire(record),
     foundSuccessor: (...beginning) => directory.foundSuccessor(...beginning),
     get keptFolders() {

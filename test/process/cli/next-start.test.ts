@@ -12,6 +12,8 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { quorate } from './cli-process.ts';
 
+const PATIENT = ['--timeout', '20s'];
+
 /** Makes a fault, and returns the function that undoes it. */
 type Fault = () => Promise<() => Promise<void>>;
 
@@ -53,10 +55,11 @@ test('each fault is named at once, and no longer when it is undone', { timeout: 
   await mkdir(audit);
   await writeFile(config, JSON.stringify(settings));
   await node.stop();
-  await node.start(['--config', config, ...NO_SPONTANEOUS_ELECTION]);
+  await node.start(['--config', config, '--snapshot-log-bytes', '65536', ...NO_SPONTANEOUS_ELECTION]);
   await cluster.wholeAgain();
-  const run = (...args: string[]) => quorate([...args, '--endpoints', `quorates://${client}`, '--tls', root]);
-  await run('snapshot', 'save', path.join(folder, 'saved'), '--local');
+  const run = (...args: string[]) => quorate([...args, ...PATIENT, '--endpoints', `quorates://${client}`, '--tls', root]);
+  await (await cluster.connect()).put('large', 'x'.repeat(200_000));
+  await waitFor('a snapshot', async () => (await node.status()).snapshotIndex > 0 || undefined);
   const edited = (change: object): Fault => overwritten(config, JSON.stringify({ ...settings, ...change }));
   const ofLog = await readdir(`${data}/log`);
   const logFile = (end: string): string => `${data}/log/${ofLog.find((name) => name.endsWith(end))}`;
@@ -77,8 +80,6 @@ test('each fault is named at once, and no longer when it is undone', { timeout: 
     [edited({ client: cluster.node('n1').client }), 'another process listens on'],
     [edited({ client: '192.0.2.1:7400' }), 'cannot listen on'],
     [edited({ data: `${data}2` }), 'is not the directory in use'],
-    [moved(data), 'was deleted, moved or replaced'],
-    [replacedByCopy(data), 'was deleted, moved or replaced'],
     [moved(`${data}/quorate.identity`), 'quorate.identity was deleted'],
     [overwritten(`${data}/quorate.identity`, 'junk'), 'fails its checks'],
     [moved(`${data}/quorate.watermark`), 'quorate.watermark is missing'],
@@ -100,12 +101,16 @@ test('each fault is named at once, and no longer when it is undone', { timeout: 
   expect(await run('doctor')).toMatchObject({ code: 7, out: expect.stringContaining('start-blocked\tn3\t') });
 });
 
-test('a node whose files are deleted says so when it stops', async () => {
-  await using cluster = await startCluster();
-  const node = cluster.node('n3');
-  const db = await cluster.connect();
+test('a node whose files are moved or deleted says so, while it is idle and when a write stops it', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const node = cluster.node('n1');
+  for (const fault of [moved(node.dataDir), replacedByCopy(node.dataDir)]) {
+    const undo = await fault();
+    expect(await quorate(['status', '--check', ...PATIENT, '--endpoints', node.client])).toMatchObject({ code: 7, err: expect.stringContaining('was deleted, moved or replaced') });
+    await undo();
+  }
   await rm(node.dataDir, { recursive: true, maxRetries: 3 });
-  await db.put('a', 'b');
+  await fetch(`http://${node.client}/v1/kv/a`, { method: 'PUT', body: 'b' }).catch(() => {});
   await waitFor('its end', () => !node.alive || undefined);
   expect(node.log.join('\n')).toContain('was deleted, moved or replaced while the node was running');
   expect(node.log.join('\n')).not.toContain('another process');
@@ -114,7 +119,7 @@ test('a node whose files are deleted says so when it stops', async () => {
 test('the doctor names a connected client whose certificate ends tomorrow, until it is renewed', async () => {
   await using cluster = await startCluster({ tls: true, nodes: 1 });
   const certs = path.join(cluster.backend.clientKeys ?? '', '..');
-  const doctor = () => quorate(['doctor', '--endpoints', cluster.endpoints, '--tls', `${certs}/root`]);
+  const doctor = () => quorate(['doctor', ...PATIENT, '--endpoints', cluster.endpoints, '--tls', `${certs}/root`]);
   const connectFor = async (days: string) => {
     expect(await quorate(['certs', '--dir', certs, '--renew', 'client', '--days', days])).toMatchObject({
       code: 0,

@@ -22,6 +22,7 @@ import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 import { NEVER_FULL } from '../../../../support/client-memory.ts';
+import { IncidentLog } from '../../../../../src/server/runtime/metrics/incident-log.ts';
 import { newScheduler } from '../../../../support/scheduler.ts';
 
 const INCARNATION = '1'.repeat(32);
@@ -93,6 +94,7 @@ export class LoneNode {
         },
         dataLost: (why) => void this.losses.push(why),
         voters: () => genesis.voters.map(({ id }) => memberNamed(id)),
+        incidents: new IncidentLog(),
         scheduler: newScheduler(),
         flush: () => {},
         stopped: () => {},
