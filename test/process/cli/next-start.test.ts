@@ -57,7 +57,8 @@ test('each fault is named at once, and no longer when it is undone', { timeout: 
   await node.stop();
   await node.start(['--config', config, '--snapshot-log-bytes', '65536', ...NO_SPONTANEOUS_ELECTION]);
   await cluster.wholeAgain();
-  const run = (...args: string[]) => quorate([...args, ...PATIENT, '--endpoints', `quorates://${client}`, '--tls', root]);
+  const run = (...args: string[]) =>
+    quorate([...args, ...PATIENT, '--endpoints', `quorates://${client}`, '--tls', root]);
   await (await cluster.connect()).put('large', 'x'.repeat(200_000));
   await waitFor('a snapshot', async () => (await node.status()).snapshotIndex > 0 || undefined);
   const edited = (change: object): Fault => overwritten(config, JSON.stringify({ ...settings, ...change }));
@@ -106,7 +107,10 @@ test('a node whose files are moved or deleted says so, while it is idle and when
   const node = cluster.node('n1');
   for (const fault of [moved(node.dataDir), replacedByCopy(node.dataDir)]) {
     const undo = await fault();
-    expect(await quorate(['status', '--check', ...PATIENT, '--endpoints', node.client])).toMatchObject({ code: 7, err: expect.stringContaining('was deleted, moved or replaced') });
+    expect(await quorate(['status', '--check', ...PATIENT, '--endpoints', node.client])).toMatchObject({
+      code: 7,
+      err: expect.stringContaining('was deleted, moved or replaced'),
+    });
     await undo();
   }
   await rm(node.dataDir, { recursive: true, maxRetries: 3 });
@@ -119,7 +123,8 @@ test('a node whose files are moved or deleted says so, while it is idle and when
 test('the doctor names a connected client whose certificate ends tomorrow, until it is renewed', async () => {
   await using cluster = await startCluster({ tls: true, nodes: 1 });
   const certs = path.join(cluster.backend.clientKeys ?? '', '..');
-  const doctor = () => quorate(['doctor', ...PATIENT, '--endpoints', cluster.endpoints, '--tls', `${certs}/root`]);
+  const doctor = () =>
+    quorate(['doctor', ...PATIENT, '--endpoints', cluster.endpoints, '--tls', `${certs}/root`]);
   const connectFor = async (days: string) => {
     expect(await quorate(['certs', '--dir', certs, '--renew', 'client', '--days', days])).toMatchObject({
       code: 0,
