@@ -14,7 +14,7 @@ import { quorate } from './cli-process.ts';
 const PATIENCE_MS = 60_000;
 const STALL_MS = 500;
 /** Tests run on a busy machine and on any supported Node.js, so these findings are expected and ignored. */
-const OF_THIS_MACHINE = /^(?:loop-slow|capacity-low|nodejs-outdated)/u;
+const OF_THIS_MACHINE = /^(?:loop-slow|node-pauses|disk-pauses|capacity-low|nodejs-outdated)/u;
 
 interface Told {
   readonly code: number | null;
