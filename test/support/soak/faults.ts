@@ -42,9 +42,10 @@ export const FAULTS = {
   'a partition in two': links(['partition'], MINORITY, ({ cluster, order, amount }) =>
     cluster.partition(order.slice(0, amount), order.slice(amount)),
   ),
-  'a partition without a majority': links(['partition'], NOTHING, ({ cluster, order }) =>
-    cluster.partition(order.slice(0, order.length - 3), order.slice(-3, -1), order.slice(-1)),
-  ),
+  'a partition without a majority': links(['partition'], NOTHING, ({ cluster, order }) => {
+    const minority = (order.length - 1) / 2;
+    return cluster.partition(order.slice(0, minority), order.slice(minority, -1), order.slice(-1));
+  }),
   'a star': links(['partition'], NOTHING, ({ cluster, order: [hub, ...rest] }) =>
     cluster.partition(...rest.map((node) => (hub === undefined ? [node] : [hub, node]))),
   ),
