@@ -10,6 +10,12 @@
  *   --out FILE      the report as JSON; default: in the temporary folder
  *
  * Exits with 1 if a guarantee was violated or a lane failed, and prints a replay command for each.
+ *
+ * With --ordinary, one cluster serves the same programs for the whole time (docs/internals/long-run.md). It takes
+ * --minutes, --seed, and:
+ *
+ *   --fault-seconds S   the time from one fault to the next; default 180
+ *   --out FOLDER        for the report, the plot, the samples and the logs; default: in the temporary folder
  */
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -22,6 +28,7 @@ import { parseArgs } from 'node:util';
 import { withEngine } from '../../test/support/engine/engine.mjs';
 import { EngineMissing } from '../../test/support/engine/missing.mjs';
 import { numberOf } from '../../test/support/number-of.mjs';
+import { runOrdinaryUse } from './support/ordinary-use.mjs';
 import { reportOf, tableOf } from './support/soak-report.mjs';
 
 /** @typedef {import('./support/soak-report.mjs').Account} Account */
@@ -36,15 +43,30 @@ const { values } = parseArgs({
     seed: { type: 'string' },
     replay: { type: 'string' },
     out: { type: 'string' },
+    ordinary: { type: 'boolean', default: false },
+    'fault-seconds': { type: 'string', default: '180' },
   },
 });
 
 try {
-  process.exitCode = values.on === 'containers' ? await withEngine(soak) : await soak({});
+  if (values.ordinary) process.exitCode = await ordinaryUse();
+  else process.exitCode = values.on === 'containers' ? await withEngine(soak) : await soak({});
 } catch (error) {
   if (!(error instanceof EngineMissing)) throw error;
   process.stderr.write(`${error.message}\n`);
   process.exitCode = 1;
+}
+
+async function ordinaryUse() {
+  if (values.on !== 'processes' || values.clusters !== '1' || (values.nodes ?? values.replay) !== undefined)
+    throw new Error('--ordinary takes only --minutes, --seed, --fault-seconds and --out');
+  const seed = numberOf('--seed', values.seed ?? `${randomInt(2 ** 31)}`);
+  return await runOrdinaryUse({
+    seed,
+    durationMs: numberOf('--minutes', values.minutes) * 60_000,
+    faultEveryMs: numberOf('--fault-seconds', values['fault-seconds']) * 1_000,
+    out: path.resolve(values.out ?? path.join(tmpdir(), `quorate-soak-${seed}`)),
+  });
 }
 
 /** @param {Readonly<Record<string, string>>} env @returns {Promise<number>} */

@@ -20,6 +20,8 @@ export interface WorkloadOptions {
   /** The size of each value. It begins with its unique part. */
   readonly valueBytes: number;
   readonly timeoutMs: number;
+  /** Stands before every key. @default '' */
+  readonly prefix?: string;
 }
 
 export const USUAL_LOAD: WorkloadOptions = {
@@ -31,9 +33,9 @@ export const USUAL_LOAD: WorkloadOptions = {
 };
 
 /** Few keys, so that clients affect each other. Two groups, so that a scan does not affect all clients. */
-const KEYS = ['a/1', 'a/2', 'b/1', 'b/2'].map(bytes);
-const COUNTERS = ['n/1', 'n/2'].map(bytes);
-const PREFIXES = ['a/', 'b/'].map(bytes);
+const KEYS = ['a/1', 'a/2', 'b/1', 'b/2'];
+const COUNTERS = ['n/1', 'n/2'];
+const PREFIXES = ['a/', 'b/'];
 
 export class Workload {
   readonly #clients: readonly RecordingClient[];
@@ -59,7 +61,7 @@ export class Workload {
     this.#clients = [...pinned, ...free, ...reading].map((client) => new RecordingClient(client, recorder));
     const writers = pinned.length + free.length;
     this.#lanes = this.#clients.map((client, place) => {
-      const script = new Script(place, place < writers ? 0 : FIRST_READ, options.valueBytes);
+      const script = new Script(place, place < writers ? 0 : FIRST_READ, options);
       return this.#run(client, script, options.rate);
     });
   }
@@ -91,25 +93,28 @@ class Script {
   readonly #place: number;
   readonly #from: number;
   readonly #valueBytes: number;
+  readonly #prefix: string;
   readonly #seen = new Map<string, number>();
   #key: Bytes | null = null;
   #count = 0;
 
   /** `from`: the first of the hundred draws that are allowed. */
-  constructor(place: number, from: number, valueBytes: number) {
+  constructor(place: number, from: number, { valueBytes, prefix = '' }: WorkloadOptions) {
     this.#place = place;
     this.#from = from;
     this.#valueBytes = valueBytes;
+    this.#prefix = prefix;
   }
 
   next(): Asked {
     this.#count += 1;
-    const key = pick(KEYS);
+    const key = this.#pick(KEYS);
     this.#key = key;
     const draw = this.#from + Math.random() * (100 - this.#from);
     if (draw < 25) return this.#put(key, []);
     if (draw < 40) return this.#put(key, this.#conditions(key));
-    if (draw < 50) return write({ type: 'increment', key: pick(COUNTERS), by: BigInt(1 + this.#place) });
+    if (draw < 50)
+      return write({ type: 'increment', key: this.#pick(COUNTERS), by: BigInt(1 + this.#place) });
     if (draw < FIRST_READ) {
       return write({
         type: 'delete',
@@ -119,10 +124,10 @@ class Script {
       });
     }
     if (draw < 85) return read({ type: 'get', keys: [key] });
-    if (draw < 93) return read({ type: 'get', keys: [pick(COUNTERS)] });
+    if (draw < 93) return read({ type: 'get', keys: [this.#pick(COUNTERS)] });
     return read({
       type: 'scan',
-      range: prefixRange(pick(PREFIXES)),
+      range: prefixRange(this.#pick(PREFIXES)),
       limit: 0,
       reverse: false,
       keysOnly: false,
@@ -134,6 +139,10 @@ class Script {
     if (this.#key === null) return;
     const revision = revisionIn(heard);
     if (revision !== null) this.#seen.set(String(this.#key), revision);
+  }
+
+  #pick(keys: readonly string[]): Bytes {
+    return bytes(this.#prefix + pick(keys));
   }
 
   #put(key: Bytes, conditions: readonly Condition[]): Asked {

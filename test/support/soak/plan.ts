@@ -56,7 +56,7 @@ function drawRound(random: RandomStream, kinds: readonly FaultKind[], nodes: num
   return { strikes, holdMs: random.between(500, 4_000), restMs: random.between(200, 1_200) };
 }
 
-function drawStrike(random: RandomStream, kind: FaultKind, nodes: number): Strike {
+export function drawStrike(random: RandomStream, kind: FaultKind, nodes: number): Strike {
   return {
     kind,
     afterMs: random.between(0, 800),
@@ -66,7 +66,7 @@ function drawStrike(random: RandomStream, kind: FaultKind, nodes: number): Strik
   };
 }
 
-function shuffled(random: RandomStream, count: number): readonly number[] {
+export function shuffled(random: RandomStream, count: number): readonly number[] {
   const left = Array.from({ length: count }, (_, place) => place);
   const order: number[] = [];
   while (left.length > 0) order.push(...left.splice(random.below(left.length), 1));

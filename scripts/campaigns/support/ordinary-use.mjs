@@ -1,0 +1,63 @@
+/** Installs what the long run of ordinary use needs, and starts it. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cp, mkdir, readdir, readFile, rm, symlink } from 'node:fs/promises';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { attempt } from '../../../test/support/engine/command.mjs';
+import { COMPILER, howToInstall, provide } from '../../../test/support/engine/system-packages.mjs';
+import { ProcessGroup } from '../../../test/support/harness/process-group.mjs';
+import { buildGoProgram, GO } from '../../../test/support/programs/go-programs.mjs';
+import { installNode, installPackages } from '../../../test/support/programs/npm-packages.mjs';
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const NODE_VERSION = '24';
+const RUN = 'test/support/soak/ordinary';
+
+/**
+ * Returns the exit code.
+ * @param {Omit<import('../../../test/support/soak/ordinary/results.ts').RunOptions, 'commit' | 'goProgram'>} options
+ * @returns {Promise<number>}
+ */
+export async function runOrdinaryUse(options) {
+  await mkdir(options.out, { recursive: true });
+  if ((await readdir(options.out)).length > 0)
+    throw new Error(`${options.out} is not empty: name another --out`);
+  const commit =
+    (await attempt('git', ['describe', '--always', '--dirty'], { cwd: ROOT }))?.trim() ?? 'unknown';
+  const group = await ProcessGroup.create();
+  try {
+    const copy = await copyProject(path.join(group.folder, 'project'));
+    const missing = await provide([COMPILER, ...GO], (line) => process.stdout.write(`${line}\n`));
+    if (missing.length > 0) throw new Error(howToInstall(missing));
+    const goProgram = await buildGoProgram(path.join(copy, RUN, 'programs/etcd-client.go'));
+    const node = await installNode(NODE_VERSION, path.join(group.folder, 'node'));
+    const args = [path.join(copy, RUN, 'main.ts'), JSON.stringify({ ...options, commit, goProgram })];
+    const child = spawn(node, args, { cwd: copy, stdio: ['ignore', 'inherit', 'inherit'] });
+    group.add(child);
+    const [code] = await once(child, 'exit');
+    return code ?? 1;
+  } finally {
+    await group.close();
+  }
+}
+
+/** Nodes restart for hours, so they use a copy that a build or a checkout does not change. @param {string} copy */
+async function copyProject(copy) {
+  for (const name of ['package.json', 'dist', 'src', 'test/support', 'examples/stores']) {
+    await cp(path.join(ROOT, name), path.join(copy, name), {
+      recursive: true,
+      filter: (file) => path.basename(file) !== 'node_modules',
+    });
+  }
+  await symlink(path.join(ROOT, 'node_modules'), path.join(copy, 'node_modules'));
+  const manifest = path.join(copy, 'examples/stores/package.json');
+  const libraries = Object.entries(JSON.parse(await readFile(manifest, 'utf8')).dependencies)
+    .filter(([name]) => name !== 'quorate')
+    .map((library) => library.join('@'));
+  // With the manifest, npm would also install the example's test tools.
+  await rm(manifest);
+  await installPackages(libraries, path.dirname(manifest));
+  return copy;
+}
