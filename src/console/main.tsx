@@ -95,7 +95,7 @@ function Frame({ session, logOut }: { readonly session: Session; readonly logOut
           )}
           {rights.user !== null && (
             <span class="quiet user">
-              Logged in as <Name text={rights.user} limit={40} />
+              <span>Logged in as</span> <Name text={rights.user} limit={40} />
             </span>
           )}
           {login !== null && (

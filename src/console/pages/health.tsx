@@ -5,7 +5,7 @@ import { ROUTES } from '../../admin/routes.ts';
 import { type ClusterReport, statusesOf } from '../../health/report.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import { mergeEvents } from '../data/events.ts';
-import { formatBytes, formatDuration, formatList } from '../data/format.ts';
+import { formatBytes, formatDuration } from '../data/format.ts';
 import { type HealthSummary, summarizeHealth } from '../data/health-summary.ts';
 import { type LeaderPeriod, toLeaderPeriods } from '../data/leader-periods.ts';
 import { useFeedback } from '../parts/feedback.tsx';
@@ -40,12 +40,6 @@ export function HealthPage(): VNode {
   return (
     <>
       <Summary summary={summary} members={members} leaderSince={since} now={now} />
-      {reachesOnlyMinority(members) && (
-        <p class="notice warn">
-          This page reaches only {formatList(cluster.responding)}. If the network is split, the other nodes
-          may still serve.
-        </p>
-      )}
       <Findings findings={findings} />
       {zones.length > 0 && (
         <section class="wide">
@@ -77,12 +71,6 @@ export function HealthPage(): VNode {
       </div>
     </>
   );
-}
-
-function reachesOnlyMinority(members: readonly MemberView[]): boolean {
-  const voters = members.filter(({ role }) => role === 'voter');
-  const down = voters.filter(({ condition }) => condition === 'down');
-  return 2 * down.length > voters.length && members.some(({ condition }) => condition === 'responding');
 }
 
 function describeLastBackup({ nodes }: ClusterReport): string {

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { keyText } from '../../client/arguments/keys.ts';
 import type { JobInfo, JobStatus } from '../../client/exports.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
-import { formatDuration } from '../data/format.ts';
+import { formatCount, formatDuration } from '../data/format.ts';
 import { Loaded, useFeedback } from '../parts/feedback.tsx';
 import { useLive, useSession } from '../parts/live.ts';
 import { Pager, Table } from '../parts/table.tsx';
@@ -49,18 +49,9 @@ export function QueueJobs({ queue, params }: OfQueue & Pick<Address, 'params'>):
       <JobForm queue={queue} />
       <section class="details">
         <h2>
-          Queue <Name text={queue} />
+          <a href={linkTo('queues')}>Queues</a> › <Name text={queue} />
         </h2>
-        <nav class="tabs" aria-label="Jobs by status">
-          {TABS.map((tab) => (
-            <a
-              href={linkTo('queues', { queue, status: tab.status })}
-              aria-current={job === undefined && tab.status === status ? 'page' : undefined}
-            >
-              {tab.title}
-            </a>
-          ))}
-        </nav>
+        <StatusTabs queue={queue} current={job === undefined ? status : null} />
         {job === undefined ? (
           <JobList queue={queue} status={status} after={after} />
         ) : (
@@ -68,6 +59,20 @@ export function QueueJobs({ queue, params }: OfQueue & Pick<Address, 'params'>):
         )}
       </section>
     </>
+  );
+}
+
+function StatusTabs({ queue, current }: OfQueue & { readonly current: JobStatus | null }): VNode {
+  const { db } = useSession();
+  const { value: counts } = useLive((signal) => db.queue(queue).counts({ signal }), 'poll', [queue]);
+  return (
+    <nav class="tabs counted" aria-label="Jobs by status">
+      {TABS.map(({ status, title }) => (
+        <a href={linkTo('queues', { queue, status })} aria-current={status === current ? 'page' : undefined}>
+          {title} <span class="quiet">{counts === undefined ? '…' : formatCount(counts[status])}</span>
+        </a>
+      ))}
+    </nav>
   );
 }
 
@@ -113,18 +118,21 @@ function JobList({
             idOf={({ id }) => id}
             empty={`This queue has no ${after === undefined ? '' : 'further '}${status} jobs.`}
             columns={{
-              Job: ({ id, type }) => (
-                <span>
-                  <a href={linkTo('queues', { queue, job: id })}>{id}</a> <Name text={type ?? ''} />
-                </span>
-              ),
+              Job: ({ id }) => <a href={linkTo('queues', { queue, job: id })}>{id}</a>,
+              ...(items.some(({ type }) => type !== undefined) && {
+                Type: ({ type }: JobInfo) => <Name text={type ?? '–'} />,
+              }),
               Value: ({ value }) => <Name text={textOf(value) ?? '(binary)'} limit={100} />,
               ...(status === 'delayed' && {
                 'Starts in': ({ startsInMs = 0 }: JobInfo) => formatDuration(startsInMs),
               }),
-              Failures: ({ attempts }) => attempts,
-              'Last error': ({ error }) => <Name text={error ?? '–'} />,
-              Action: (job) => <Actions queue={queue} job={job} />,
+              ...(items.some(({ attempts, error }) => attempts > 0 || error !== undefined) && {
+                Failures: ({ attempts }: JobInfo) => attempts,
+                'Last error': ({ error }: JobInfo) => <Name text={error ?? '–'} />,
+              }),
+              ...(METHODS[status].length > 0 && {
+                Action: (job: JobInfo) => <Actions queue={queue} job={job} />,
+              }),
             }}
           />
           <Pager
@@ -150,9 +158,12 @@ function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
           <p class="empty">This queue has no job {id}. A job that is done or cancelled is not kept.</p>
         ) : (
           <>
+            <div class="row heading">
+              <h3>Job {job.id}</h3>
+              <Actions queue={queue} job={job} />
+            </div>
             <Facts
               facts={{
-                Job: job.id,
                 Status: job.status,
                 Type: job.type,
                 'Starts in': job.startsInMs === undefined ? undefined : formatDuration(job.startsInMs),
@@ -161,9 +172,6 @@ function JobDetails({ queue, id }: OfQueue & { readonly id: string }): VNode {
             />
             <Value bytes={job.value} />
             {job.error !== undefined && <Failure job={job} />}
-            <p>
-              <Actions queue={queue} job={job} />
-            </p>
           </>
         )
       }
@@ -230,7 +238,7 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
     <span class="row end">
       {METHODS[status].map((method) => (
         <button type="button" class={method === 'retry' ? '' : 'danger'} onClick={() => offer(method)}>
-          {ACTIONS[method].verb}
+          {ACTIONS[method].verb} job
         </button>
       ))}
     </span>

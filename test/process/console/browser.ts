@@ -13,6 +13,9 @@ const QUIET = [
   '--disable-sync',
 ];
 
+/** The headline of three nodes that all serve. A busy machine may cause a warning, which takes "Healthy" away. */
+export const TOLERATES_ONE = /Healthy: tolerates one failure|Serves, and tolerates one more failure/u;
+
 export async function openBrowser(): Promise<Browser> {
   return await chromium.launch({ executablePath: findProgram('chromium') ?? 'chromium', args: QUIET });
 }

@@ -243,7 +243,7 @@ test('on a phone, a user frees a stuck lock, retries a dead job, and sees leases
   await look(page, 'phone-job');
   await page.goBack();
   await reads(page, 'Last error');
-  await click(page, 'Retry');
+  await click(page, 'Retry job');
   await click(page, 'Retry job', 'dialog');
   await reads(page, 'This queue has no dead jobs');
   expect(await mails.counts()).toMatchObject({ waiting: 1, dead: 0 });
@@ -269,8 +269,9 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   await look(page, 'queues');
   await page.getByRole('link', { name: 'reports' }).click();
   await reads(page, 'report 30.');
+  await reads(page, 'Waiting 31Delayed 1', '.tabs');
   await look(page, 'jobs');
-  await click(page, 'Cancel');
+  await click(page, 'Cancel job');
   await look(page, 'cancel-job');
   const started = await reports.take();
   await click(page, 'Cancel job', 'dialog');
@@ -282,7 +283,7 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   await reads(page, /report 31\..*Next page/su);
   await page.getByRole('link', { name: 'Next page' }).click();
   await reads(page, 'last report');
-  await click(page, 'Cancel');
+  await click(page, 'Cancel job');
   await click(page, 'Cancel job', 'dialog');
   await reads(page, 'no further waiting jobs');
   expect(await reports.get(last.id)).toBeUndefined();
@@ -291,7 +292,7 @@ test('a user lists waiting jobs, finds one by its id, and cancels only jobs that
   await click(page, 'Find');
   await reads(page, /delayedStarts in[12] h.*yearly report/su);
   await look(page, 'job');
-  await click(page, 'Cancel');
+  await click(page, 'Cancel job');
   await click(page, 'Cancel job', 'dialog');
   await reads(page, `This queue has no job ${later.id}`);
   expect(await reports.counts()).toEqual({ waiting: 30, delayed: 0, running: 0, dead: 0 });

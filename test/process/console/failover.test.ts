@@ -9,7 +9,7 @@ import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../../support/cluster.ts';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';
-import { openBrowser, reads } from './browser.ts';
+import { openBrowser, reads, TOLERATES_ONE } from './browser.ts';
 
 let browser: Browser;
 /** For all tests that need no special cluster. The last one of them kills its leader. */
@@ -86,7 +86,7 @@ test('a page of another origin cannot read from a node', async () => {
 test('when the node that served the page is killed, the page shows the next leader, and the old node when it returns', async () => {
   const old = await cluster.leader();
   const { page, complaints } = await open(`http://${old.client}/`);
-  await reads(page, 'Healthy: tolerates one failure', '.headline');
+  await reads(page, TOLERATES_ONE, '.headline');
   // On a busy machine, opening a page can delay the leader for long enough to cause an election.
   if ((await cluster.leader()) !== old) {
     const back = await quorate(['transfer', '--to', old.id, '--endpoints', cluster.endpoints]);
@@ -102,7 +102,7 @@ test('when the node that served the page is killed, the page shows the next lead
   await reads(page, new RegExp(`${next.id} leads after .* without a leader`, 'u'), '#events');
 
   await old.start();
-  await reads(page, 'Healthy: tolerates one failure', '.headline');
+  await reads(page, TOLERATES_ONE, '.headline');
 
   // A page that is opened now must also show earlier events.
   const late = await open(`http://${next.client}/`);
@@ -138,7 +138,7 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   await reads(page, 'Log in to Quorate');
   await page.fill('#token', token);
   await page.keyboard.press('Enter');
-  await reads(page, 'Healthy: tolerates one failure', '.headline');
+  await reads(page, TOLERATES_ONE, '.headline');
   expect(await page.isVisible('#token')).toBe(false);
   await nodes[0]?.kill9();
   await reads(page, 'Serves, but tolerates no further failure', '.headline');

@@ -7,12 +7,12 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import type { Browser, Page } from 'playwright-core';
-import { startTestCluster } from 'quorate/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
+import { withFaults } from '../../support/faults/with-faults.ts';
 import { quorate } from '../cli/cli-process.ts';
-import { click, look, openBrowser, reads } from './browser.ts';
+import { click, look, openBrowser, reads, TOLERATES_ONE } from './browser.ts';
 
 let browser: Browser;
 
@@ -68,7 +68,7 @@ test.for(['its own port', 'a tunnel'])(
     expect.soft((await cluster.status(home))?.unauthenticated).toEqual({});
     await page.keyboard.press('Enter');
     await reads(page, /(?:[\d.]+ MiB of [\d.]+ [MG]iB.*){3}/u, '#nodes');
-    await reads(page, 'Healthy', '.headline');
+    await reads(page, TOLERATES_ONE, '.headline');
     await reads(page, 'Logged in as ada', 'header');
     await reads(page, (await cluster.status(home))?.version ?? 'no version', '#nodes');
     const writes = page.locator('.u-legend', { hasText: /writes\s*[1-9]\d/u });
@@ -83,6 +83,7 @@ test.for(['its own port', 'a tunnel'])(
     await click(page, 'Back up');
     await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
     await reads(page, /Last backup \d+ s ago/u);
+    await reads(page, other.id, '#leaders');
     await look(page, 'one-node');
     expect(await page.evaluate('[...warnings]')).toEqual([]);
 
@@ -96,12 +97,14 @@ test.for(['its own port', 'a tunnel'])(
     await reads(page, 'ago', '.facts');
     await db.queue('mails').push('hello');
     await goTo(page, 'queues?queue=mails');
-    await click(page, 'Cancel');
+    await click(page, 'Cancel job');
     await click(page, 'Cancel job', 'dialog');
     await reads(page, 'no waiting jobs');
     await db.lock('nightly');
     await goTo(page, 'leases');
     await reads(page, 'Revoke');
+    await home.kill9();
+    await home.start();
     await goTo(page, 'locks');
     await click(page, 'Release');
     await click(page, 'Release', 'dialog');
@@ -113,18 +116,19 @@ test.for(['its own port', 'a tunnel'])(
     await reads(page, 'Serves, but tolerates no further failure', '.headline');
     await reads(page, new RegExp(`${other.id} *Down`, 'u'), '#nodes');
     await leader.kill9();
-    await reads(page, `This page reaches only ${home.id}`);
+    await reads(page, 'may still serve', '#findings');
+    await page.setViewportSize({ width: 375, height: 1_400 });
     await look(page, 'one-node-alone');
   },
 );
 
 test('a page whose node is cut off shows both sides, and acts on the side of the leader', async () => {
-  await using cluster = await startTestCluster({ nodes: 3 });
+  await using cluster = await startCluster(withFaults());
   const home = await cluster.leader();
   const page = await newPage();
-  await page.goto(home.consoleUrl);
-  await reads(page, 'Healthy', '.headline');
-  await cluster.partition(home);
+  await page.goto(`http://${home.client}/`);
+  await reads(page, TOLERATES_ONE, '.headline');
+  await cluster.isolate(home);
   await reads(page, 'Serves, but tolerates no further failure', '.headline');
   await reads(page, `leads, but ${home.id} has no leader`, '#findings');
   await expect.poll(() => page.locator('#links .broken').count(), { timeout: 30_000 }).toBe(4);
@@ -132,7 +136,7 @@ test('a page whose node is cut off shows both sides, and acts on the side of the
   await click(page, 'Back up');
   await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
   await cluster.heal();
-  await reads(page, /Healthy|and tolerates one/u, '.headline');
+  await reads(page, TOLERATES_ONE, '.headline');
 });
 
 test('a page whose node is paused shows the next leader', async () => {
@@ -140,7 +144,7 @@ test('a page whose node is paused shows the next leader', async () => {
   const home = await cluster.leader();
   const page = await newPage();
   await page.goto(`http://${home.client}/`);
-  await reads(page, 'Healthy', '.headline');
+  await reads(page, TOLERATES_ONE, '.headline');
   await cluster.pause(home);
   await reads(page, `${home.id} does not answer`, '#findings');
   await reads(page, `${(await cluster.leader()).id} has led for`, '.leads');

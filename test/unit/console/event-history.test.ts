@@ -118,7 +118,13 @@ test('if a follower briefly loses its leader, the timeline shows that leader unt
     }),
     event('n2', 53_010, 'n2 leads', { event: 'leader', leader: 'n2', term: 2 }),
   ];
-  expect(toLeaderPeriods(events, null)[0]).toEqual({ leader: 'n1', term: 1, from: 0, to: 53_000, wasTransferred: true });
+  expect(toLeaderPeriods(events, null)[0]).toEqual({
+    leader: 'n1',
+    term: 1,
+    from: 0,
+    to: 53_000,
+    wasTransferred: true,
+  });
 });
 
 test('a leader that was elected before all stored events is still shown on the timeline', () => {
