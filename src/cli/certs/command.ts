@@ -1,4 +1,4 @@
-/** `certs` and `access-token`: certificates and tokens for nodes and clients. */
+/** Defines `certs`, which writes the folders of nodes and clients. */
 import type { Command } from 'commander';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
 import { applyEnvVariables, flagWithoutEnv, parseFolderPath, integerParser } from '../command/flags.ts';
@@ -12,14 +12,25 @@ const DEFAULT_DAYS = 730;
 export function addCertsCommand(parent: Command, io: Io): void {
   const certs = parent
     .command('certs')
-    .summary('make the TLS certificates of a cluster')
+    .summary('make the certificates, settings and services of a cluster')
     .description(
       'Create a CA, and a folder for each node and client with its certificate, its key and the CA certificate. ' +
         'The client root has all rights; it is made if it is missing. If the CA already exists, the certificates of ' +
         'the given nodes and clients are renewed, and keep all their names: copy them over the old ones. The nodes ' +
         'load them without a restart.',
     )
-    .addOption(flagWithoutEnv('--peers <ID=HOST:PORT,…>', 'all members, as for quorate start'))
+    .addOption(
+      flagWithoutEnv(
+        '--peers <ID=HOST:PORT,…>',
+        'all members, as for quorate start; later, new or moved ones',
+      ),
+    )
+    .addOption(
+      flagWithoutEnv(
+        '--cluster <NAME>',
+        'also write settings, units for systemd, install.sh and restore.sh for a cluster of this name',
+      ),
+    )
     .requiredOption('--dir <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client, DIR/root', parseFolderPath)
     .addOption(
       flagWithoutEnv(
@@ -30,7 +41,7 @@ export function addCertsCommand(parent: Command, io: Io): void {
     .addOption(
       flagWithoutEnv(
         '--clients <NAME,…>',
-        'make a folder for each of these clients; with --peers the default is client',
+        'make a folder for each of these clients; for a new cluster the default is client',
       ),
     )
     .addOption(
@@ -42,13 +53,13 @@ export function addCertsCommand(parent: Command, io: Io): void {
       flagWithoutEnv(
         '--renew [NAME,…]',
         'renew all certificates in DIR, or these, with the names that they have',
-      ).conflicts(['peers', 'clients']),
+      ).conflicts(['peers', 'cluster', 'clients']),
     )
     .addOption(
       flagWithoutEnv(
         '--serials <NAME,…>',
         'print the serial numbers of all certificates ever made for these names, for quorate access revoke',
-      ).conflicts(['peers', 'clients', 'names', 'renew']),
+      ).conflicts(['peers', 'cluster', 'clients', 'names', 'renew']),
     )
     .addHelpText('after', HELP);
   addOutputFlag(certs).action(async () => {
@@ -69,11 +80,15 @@ Keep DIR/ca.key away from nodes and clients: anyone who has it can issue certifi
 quorate_certificate_valid_seconds at /metrics shows how long the certificates in use remain valid. A renewal
 does not end the old certificate. To drop a host name from a certificate, remove its folder and make it again.
 
+With --cluster, each node gets a node.json, with the client port one below its peer port. The clients backup and
+drill get the units of their jobs. Later runs need no --cluster, and keep your edits of node.json and the units:
+--peers changes only addresses, and --renew only certificates. Delete the folder of a node that you have removed.
+
 Example:
-  quorate certs --dir certs --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
-  scp certs/n1/* 10.0.0.1:/etc/quorate/      # likewise for n2 and n3
-  quorate start --tls /etc/quorate --id n1 …
-  quorate status --tls certs/client --endpoints 10.0.0.1:7400
+  quorate certs --dir certs --cluster prod --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
+  certs/n1/install.sh root@10.0.0.1 PACKAGE.tgz   # likewise for n2 and n3
+  quorate init --tls certs/root --endpoints 10.0.0.1:7400
+  quorate certs --dir certs --peers n4=10.0.0.4:7401   # one more node
   quorate certs --dir certs --clients ci  # one more client
   quorate certs --dir certs --renew       # all, before they expire
   quorate access revoke $(quorate certs --dir certs --serials ci) --tls certs/root`;

@@ -1,5 +1,5 @@
 /** Reads and writes the files of `quorate certs`. */
-import { chmod, readFile, rename, writeFile } from 'node:fs/promises';
+import { chmod, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { QuorateError } from '../../wire/errors.ts';
 import { decodePemFile } from '../../wire/bytes/text-file.ts';
 
@@ -11,14 +11,25 @@ export async function readTextIfExists(file: string): Promise<string | null> {
   });
 }
 
+export async function listFolders(output: string): Promise<readonly string[]> {
+  const entries = await readdir(output, { withFileTypes: true }).catch((cause: NodeJS.ErrnoException) =>
+    cause.code === 'ENOENT' ? [] : throwWriteError(cause),
+  );
+  return entries.flatMap((entry) => (entry.isDirectory() ? entry.name : [])).toSorted();
+}
+
 /** Replaces a file atomically, by a rename, because a node may be reading it. Only the owner may read the new file. */
-export async function writeAtomically(file: string, text: string): Promise<void> {
+export async function writeAtomically(
+  file: string,
+  text: string,
+  mode: 0o600 | 0o700 = 0o600,
+): Promise<void> {
   const tempPath = `${file}.new`;
   try {
-    await writeFile(tempPath, text, { mode: 0o600 });
+    await writeFile(tempPath, text, { mode });
     // Set the mode explicitly. `writeFile` applies `mode` only when it creates the file, and the temporary file may be
     // left over from an earlier run.
-    await chmod(tempPath, 0o600);
+    await chmod(tempPath, mode);
     await rename(tempPath, file);
   } catch (cause) {
     throwWriteError(cause);

@@ -6,15 +6,20 @@ import type { Output } from '../terminal/output.ts';
 import { loadAuthority, loadOrCreateAuthority, toPem } from './authority.ts';
 import { issueCertificate } from './certificate.ts';
 import { throwWriteError, writeAtomically } from './file-io.ts';
+import { planNodes } from './node-settings.ts';
 import { type CertsFlags, chooseOwners } from './owners.ts';
 import { recordIssuedCertificates } from './serials.ts';
+import { writeServiceFiles } from './service-files.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** Issues a certificate for each node and client. An existing CA is reused, so a second run renews the certificates. */
 export async function makeCertificates(out: Output, flags: CertsFlags): Promise<void> {
   const { dir: output } = flags;
-  const owners = await chooseOwners(flags);
+  // A renewal reads no settings, so a mistake in them cannot delay it.
+  const nodes = flags.renew === undefined ? await planNodes(flags) : [];
+  const isAddingNodes = nodes.length > 0 && flags.peers !== undefined && flags.cluster === undefined;
+  const owners = await chooseOwners(isAddingNodes ? { clients: '', ...flags } : flags);
   const now = Date.now();
   // Only `--peers` creates a CA. Otherwise a misspelt folder would yield certificates that no node trusts.
   const authority = await (flags.peers === undefined ? loadAuthority : loadOrCreateAuthority)(output, now);
@@ -35,6 +40,7 @@ export async function makeCertificates(out: Output, flags: CertsFlags): Promise<
     await writeAtomically(path.join(folder, TLS_FILES.key), toPem(key));
     await writeAtomically(path.join(folder, TLS_FILES.cert), certificate.toString());
   }
+  if (nodes.length > 0) await writeServiceFiles(output, nodes);
   const validUntil = new Date(expiresAt).toISOString().slice(0, 10);
   await out.printMany(
     ['FOLDER', 'FOR', 'VALID UNTIL'],

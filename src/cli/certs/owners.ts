@@ -1,6 +1,5 @@
 /** Decides for which nodes and clients `quorate certs` issues certificates, and with which names. */
 import { X509Certificate } from 'node:crypto';
-import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { peers, hostName, listOf, name } from '../../server/config/setting-kinds.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
@@ -8,7 +7,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { isServerCertificate } from './certificate.ts';
 import type { CertificateSubject } from './certificate.ts';
-import { throwWriteError, readTextIfExists } from './file-io.ts';
+import { listFolders, readTextIfExists } from './file-io.ts';
 
 /** Host names that every node's certificate includes, so that programs on the node's own machine can connect. */
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
@@ -23,6 +22,7 @@ export interface CertsFlags {
   readonly peers?: string;
   /** The folder that holds the CA and a subfolder for each node and client. */
   readonly dir: string;
+  readonly cluster?: string;
   readonly names?: string;
   readonly clients?: string;
   /** The folders to renew, separated by commas; true for all. */
@@ -110,13 +110,6 @@ function nothingToRenewError(folder: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', `${folder} has no certificate to renew`, {
     details: { hint: '--dir names the folder with ca.key; --peers and --clients make new certificates' },
   });
-}
-
-async function listFolders(output: string): Promise<readonly string[]> {
-  const entries = await readdir(output, { withFileTypes: true }).catch((cause: NodeJS.ErrnoException) =>
-    cause.code === 'ENOENT' ? [] : throwWriteError(cause),
-  );
-  return entries.flatMap((entry) => (entry.isDirectory() ? entry.name : [])).toSorted();
 }
 
 async function readPrevious(output: string, folder: string): Promise<X509Certificate | null> {

@@ -295,6 +295,8 @@ A restore preserves every key with its value, revisions and version. These chang
   placement   is not restored, so every member votes. Set it again with quorate placement set
 The old and the new cluster reject each other's nodes and clients.
 
+For nodes from quorate certs --cluster, restore.sh in its folder runs this command and replaces the data of all nodes.
+
 Example:
   quorate snapshot restore monday.snapshot --dir restored --cluster prod \\
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401

@@ -116,9 +116,16 @@ const TABLE = {
     onlyFull: true,
   },
   systemd: {
-    offers: 'the unit of a node',
+    offers: 'the installation on machines with systemd and ssh',
     requires: 'linux',
-    programs: [{ program: 'systemd-analyze', packages: ['systemd'] }],
+    programs: [
+      { program: 'systemd-analyze', packages: ['systemd'] },
+      { program: 'ip', packages: ['iproute2'] },
+      { program: 'ssh', packages: ['openssh-client'] },
+      // Unlike openssh-server, these packages start no server on this machine.
+      { program: 'dropbear', packages: ['dropbear-bin'] },
+      { program: '/usr/lib/sftp-server', packages: ['openssh-sftp-server'] },
+    ],
     onlyFull: true,
   },
   haproxy: { offers: 'a load balancer in front of the nodes', programs: [HAPROXY], onlyFull: true },

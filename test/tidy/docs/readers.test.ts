@@ -1,6 +1,7 @@
 /** Keeps the pages for users apart from those for contributors. */
 import { expect, test } from 'vitest';
 
+import { blocksOf } from '../../process/cli/operations/page.ts';
 import { paths, readText, textFiles } from '../repository.ts';
 
 const USER_PAGES = textFiles().filter(({ path }) =>
@@ -30,9 +31,22 @@ test('no page for users refers to the internals, to our tests, or to how it is g
 test('the pages use only client certificates that the installation makes', () => {
   const [, clients = ''] = /--clients (\S+)/u.exec(readText('docs/operate/install.md')) ?? [];
   const made = new Set(['root', ...clients.split(',')]);
-  const unknown = findInUserPages(/\bcerts\/[a-z]{3,}\b/gu)
+  const unknown = findInUserPages(/\bcerts\/[a-z]{3,}\b(?!\.sh)/gu)
     // The examples of --help follow `quorate certs` with its defaults.
     .filter((use) => !use.startsWith('docs/reference/commands.md'))
     .filter((use) => !made.has(use.slice(use.lastIndexOf('/') + 1)));
   expect(unknown).toEqual([]);
+});
+
+test('the page of the installation has at most twelve commands, without loops or chains', () => {
+  const commands = blocksOf('docs/operate/install.md')
+    .filter(({ language }) => language === 'sh')
+    .flatMap(({ code }) =>
+      code
+        .replaceAll(/<<'END'[^]*?^END$/gmu, '')
+        .trim()
+        .split('\n'),
+    );
+  expect(commands.length).toBeLessThanOrEqual(12);
+  expect(commands.filter((command) => /[;&|`]|\$\(/u.test(command))).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -165,4 +165,73 @@ test('a misspelt folder or name is refused, and no CA is created', async () => {
   await expect(readFile(output)).rejects.toMatchObject({ code: 'ENOENT' });
   await certs(output, ...PEERS);
   expect(await certs(output, '--renew', 'n9')).toContain('n9 has no certificate to renew');
+});
+
+const CLUSTER = ['--cluster', 'prod', '--peers', 'n1=a:7401,n2=[fd00::2]:2380', '--clients', 'app,backup'];
+
+async function newCluster(): Promise<string> {
+  const output = await mkdtemp(path.join(folder, 'cluster-'));
+  await certs(output, ...CLUSTER);
+  return output;
+}
+
+async function settingsIn(place: string): Promise<Record<string, unknown>> {
+  return JSON.parse(await readFile(`${place}/node.json`, 'utf8'));
+}
+
+async function editSettings(place: string, more: object): Promise<void> {
+  await writeFile(`${place}/node.json`, JSON.stringify({ ...(await settingsIn(place)), ...more }));
+}
+
+test('--cluster writes the whole folder of each node and of the backup job, without the key of the CA', async () => {
+  const output = await newCluster();
+  const list = async (name: string): Promise<string> =>
+    (await readdir(`${output}/${name}`)).toSorted().join(' ');
+  expect(await list('n2')).toBe('ca.crt install.sh node.json quorate.service tls.crt tls.key');
+  expect(await list('backup')).toBe('ca.crt environment install.sh quorate-backup.service tls.crt tls.key');
+  expect(await list('app')).toBe('ca.crt tls.crt tls.key');
+  expect(await settingsIn(`${output}/n2`)).toMatchObject({
+    id: 'n2',
+    cluster: 'prod',
+    client: '[fd00::2]:2379',
+  });
+});
+
+test.each([[CLUSTER], [['--renew']], [['--clients', 'ci']]])(
+  '%j keeps edited settings and units',
+  async (args) => {
+    const output = await newCluster();
+    await editSettings(`${output}/n1`, { zone: 'a', client: '0.0.0.0:9000' });
+    await writeFile(`${output}/backup/quorate-backup.service`, 'edited');
+    const before = await readFile(`${output}/n1/node.json`, 'utf8');
+    expect(await certs(output, ...args)).toMatch(/^\//u);
+    expect(await readFile(`${output}/n1/node.json`, 'utf8')).toBe(before);
+    expect(await readFile(`${output}/backup/quorate-backup.service`, 'utf8')).toBe('edited');
+  },
+);
+
+test('all folders get the addresses of new and moved nodes, and lose that of a deleted folder', async () => {
+  const output = await newCluster();
+  await editSettings(`${output}/n1`, { zone: 'a', client: '0.0.0.0:9000' });
+  expect(await certs(output, '--peers', 'n2=b:7401,n3=c:7401')).toBe(`${output}/n2\n${output}/n3\n`);
+  const peers = { n1: 'a:7401', n2: 'b:7401', n3: 'c:7401' };
+  expect(await settingsIn(`${output}/n1`)).toMatchObject({ peers, zone: 'a' });
+  expect(await settingsIn(`${output}/n3`)).toMatchObject({ peers, cluster: 'prod' });
+  expect(await readFile(`${output}/backup/environment`, 'utf8')).toContain('=a:9000,b:7400,c:7400\n');
+  await rm(`${output}/n2`, { recursive: true });
+  await certs(output, '--peers', 'n4=b:7401');
+  expect((await settingsIn(`${output}/n1`))['peers']).toEqual({ n1: 'a:7401', n3: 'c:7401', n4: 'b:7401' });
+});
+
+test('another cluster, a used address and invalid settings are refused before a certificate is issued', async () => {
+  const output = await newCluster();
+  const issued = await readFile(`${output}/issued.txt`, 'utf8');
+  expect(await certs(output, ...PEERS, '--cluster', 'test')).toContain('belongs to the cluster prod');
+  expect(await certs(output, '--peers', 'n3=a:7401')).toContain('n1 and n3 have the same address');
+  await editSettings(`${output}/n1`, { id: 'n2' });
+  expect(await certs(output, ...CLUSTER)).toContain('has the id n2, not n1');
+  await editSettings(`${output}/n1`, { id: 'n1', zoen: 'a' });
+  expect(await certs(output, ...CLUSTER)).toContain('n1/node.json');
+  expect(await readFile(`${output}/issued.txt`, 'utf8')).toBe(issued);
+  expect(await certs(output, '--renew', 'n1')).toBe(`${output}/n1\n`);
 });

@@ -15,6 +15,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { SteadyWriter } from '../../../support/trials/steady-writer.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { connect } from '../../../../src/client/index.ts';
+import { PACKAGE_VERSION } from '../../../../src/server/runtime/host/package-files.ts';
 import { readText } from '../../../tidy/repository.ts';
 import { blocksOf, codeBelow } from './page.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';
@@ -24,11 +25,12 @@ import { Site } from './site.ts';
 const RUNBOOKS = ['install', 'maintain', 'troubleshoot'].map((name) => `docs/operate/${name}.md`);
 /** Every block of these pages is run. */
 const PAGES = [...RUNBOOKS, 'docs/operate/recovery.md', 'docs/operate/access.md'];
-const SERVICE_PAGE = 'cluster/systemd/README.md';
+/** The commands for the backup job need systemd. test/deploy/systemd.test.ts runs them. */
+const BACKUP_JOB = /^.*root@10\.0\.0\.9(?! journalctl).*$/gmu;
 const TEN_LINES = 'Try it in ten lines';
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = ADDRESSES;
-const SCHEDULED_BACKUP = 'quorate-2026-12-22T10-36-46-123Z.snapshot';
+const UNTIL_HEALTHY = 'until quorate status --check; do sleep 1; done';
 /** Not a guarantee, only a timeout: the test starts some sixty processes, one after the other. */
 const TIMEOUT_MS = 600_000;
 const PATIENT = { timeoutMs: 30_000 };
@@ -65,39 +67,22 @@ class Operator {
     let out = '';
     for (const code of blocks) {
       // On a busy machine the doctor is right to report a slow disk or process, with exit code 7.
-      const tolerant = adapt(code).replace(/^quorate doctor/mu, '$& || [ $? = 7 ]');
+      const tolerant = adapt(code)
+        .replaceAll(BACKUP_JOB, '')
+        .replace(/^quorate doctor/mu, '$& || [ $? = 7 ]');
       out += await this.site.type(tolerant.replaceAll(`root@${N3}`, `root@${node}`));
       this.unused.delete(code);
     }
     return out;
   }
 
-  /** Installs the service on a machine that has its certificates, as cluster/systemd describes it. */
-  async installService(id: string, address: string, more: object = {}): Promise<void> {
-    const [example = ''] = codeBelow([SERVICE_PAGE], 'Install', 'json');
-    const { peers, ...others } = JSON.parse(example);
-    const own = { id, client: `${address}:7400`, peers: { ...peers, [id]: `${address}:7401` } };
-    await this.#writeSettings(address, 'home/node.json', { ...others, ...own, ...more });
-    const [commands = ''] = codeBelow([SERVICE_PAGE], 'Install', 'sh');
-    await this.site.type(`ssh root@${address} '${commands.replace('certs/n1', `certs/${id}`)}'`);
-  }
-
-  async addSettings(address: string, more: object): Promise<void> {
-    const file = 'etc/quorate/node.json';
-    const before = JSON.parse(await readFile(path.join(this.site.rootOf(address), file), 'utf8'));
-    await this.#writeSettings(address, file, { ...before, ...more });
+  async addSettings(id: string, more: object): Promise<void> {
+    const file = path.join(this.site.home, 'certs', id, 'node.json');
+    await writeFile(file, JSON.stringify({ ...JSON.parse(await readFile(file, 'utf8')), ...more }));
   }
 
   async kill(address: string): Promise<void> {
     await this.site.type(`ssh root@${address} systemctl kill --signal KILL quorate`);
-  }
-
-  async #writeSettings(address: string, file: string, settings: object): Promise<void> {
-    const root = this.site.rootOf(address);
-    const text = this.site
-      .localize(JSON.stringify(settings))
-      .replaceAll(/"\/(?=etc\/|var\/(?:lib|log)\/)/gu, `"${root}/`);
-    await writeFile(path.join(root, file), text);
   }
 }
 
@@ -147,7 +132,7 @@ test('the text of the steps names only commands that are in a block', () => {
       .filter((section) => RUNBOOKS.includes(page) || section.includes('```sh')),
   );
   const named =
-    steps.join('').match(new RegExp(`(?<=\`)(?:${programs.join('|')})\\s[^\`]+(?=\`)`, 'gu')) ?? [];
+    steps.join('').match(new RegExp(`(?<=[^\`]\`)(?:${programs.join('|')})\\s[^\`]+(?=\`)`, 'gu')) ?? [];
   expect(named).toContain('quorate doctor');
   expect(named.filter((command) => !commands.includes(command.replaceAll(/\s+/gu, ' ')))).toEqual([]);
   expect(blocks.filter(({ language, code }) => language !== 'sh' && /^\$ /mu.test(code))).toEqual([]);
@@ -156,17 +141,22 @@ test('the text of the steps names only commands that are in a block', () => {
 async function install(operator: Operator): Promise<void> {
   for (const address of ADDRESSES) await operator.site.newMachine(address);
   await operator.follow('Install', { step: 0 });
-  for (const [at, address] of ADDRESSES.entries())
-    await operator.installService(`n${at + 1}`, address, { drills: true });
-  expect(await operator.follow('Install', { step: 1 })).toContain('founded cluster');
-  await operator.follow('Install', { step: 2 });
+  await operator.site.type(`touch quorate-${PACKAGE_VERSION}.tgz`);
+  for (const id of ['n1', 'n2', 'n3']) await operator.addSettings(id, { drills: true });
+  await operator.follow('Install', { step: 1 });
+  expect(await operator.follow('Install', { step: 2 })).toContain('founded cluster');
+  await waitFor('a healthy cluster', () => operator.follow('Install', { step: 3 }));
 }
 
 /** The audit file needs a restart of each node. Meanwhile a client writes that knows only the DNS name of the cluster. */
 async function secure(operator: Operator): Promise<void> {
   const { site } = operator;
-  await operator.follow('Secure');
-  for (const address of ADDRESSES) await operator.addSettings(address, auditSettings());
+  await operator.follow('Connect');
+  for (const [at, node] of ADDRESSES.entries()) {
+    const id = `n${at + 1}`;
+    await operator.addSettings(id, auditSettings());
+    await operator.follow('Change a setting', { node, adapt: (code) => code.replace('n3', id) });
+  }
 
   resolveEveryNameTo(ADDRESSES.map((address) => site.localize(address)));
   const tls = path.join(site.home, 'certs/ops');
@@ -192,7 +182,7 @@ async function secure(operator: Operator): Promise<void> {
 /** Restarts n3. */
 async function enlargeHeap(operator: Operator): Promise<void> {
   await operator.follow('Memory is full');
-  await operator.follow('Install', { step: 2 });
+  await operator.site.type(UNTIL_HEALTHY);
   const pid = (await readFile(path.join(operator.site.rootOf(N3), 'pid'), 'utf8')).trim();
   expect(await readFile(`/proc/${pid}/environ`, 'utf8')).toContain('NODE_OPTIONS=--max-old-space-size=8192');
 }
@@ -278,9 +268,9 @@ async function addAndRemoveNode(operator: Operator): Promise<void> {
   const address = '10.0.0.5';
   await operator.site.newMachine(address);
   await operator.follow(heading, { step: 0 });
-  await operator.installService('n4', address);
+  await operator.follow(heading, { step: 1 });
   await waitFor('the vote of n4', async () =>
-    /^n4\s.*voter/mu.test(await operator.follow(heading, { step: 1 })) ? true : undefined,
+    /^n4\s.*voter/mu.test(await operator.site.type('quorate member list')) ? true : undefined,
   );
   await operator.follow(heading, { step: 2 });
   expect(await operator.site.type('quorate member list')).not.toContain('n4');
@@ -301,15 +291,10 @@ async function loseMajority(operator: Operator): Promise<void> {
     await site.newMachine(address);
   }
   await operator.follow('Save the data of a stopped node');
-  await prepareMachine(operator, 'n2', N2);
-  await prepareMachine(operator, 'n3', N3);
-  // The rescued file stands in for the scheduled backup of the example.
-  await site.type(`scp rescued-n1.snapshot root@10.0.0.9:/var/lib/quorate-backup/${SCHEDULED_BACKUP}`);
-  for (const step of [0, 1]) await operator.follow('Restore', { step });
-  await expect(operator.follow('Restore', { step: 3 }), 'a copy over old data').rejects.toThrow(
-    'exit code 1',
-  );
-  for (const step of [2, 3]) await operator.follow('Restore', { step });
+  await site.type(`certs/n2/install.sh root@${N2}; certs/n3/install.sh root@${N3}`);
+  await operator.follow('Restore', {
+    adapt: (code) => code.replace('restore.sh quorate-backup', 'restore.sh rescued-n1.snapshot <<<prod'),
+  });
   expect(await site.type('quorate get app/kept')).toBe('by n1');
 }
 
@@ -318,24 +303,15 @@ async function replaceNode(operator: Operator): Promise<void> {
   const address = '10.0.0.4';
   await operator.kill(N3);
   await site.newMachine(address);
-  await operator.follow('Replace a node', { step: 0 });
-  await prepareMachine(operator, 'n3', address);
-  await operator.follow('Replace a node', { step: 1 });
+  await operator.follow('Replace a node');
   await operator.follow('A node was repaired', { node: address });
   // While n1 is down, a read needs the new node.
   await operator.kill(N1);
   expect(await site.type('quorate get app/kept')).toBe('by n1');
 }
 
-/** Does step 3 of "Replace a node". */
-async function prepareMachine(operator: Operator, id: string, address: string): Promise<void> {
-  await operator.site.type(`ssh root@${address} mkdir -p certs/${id}
-    scp certs/${id}/* root@${address}:certs/${id}/`);
-  await operator.installService(id, address, auditSettings());
-}
-
 function auditSettings(): object {
-  return JSON.parse(codeBelow(PAGES, 'Secure', 'json').join(''));
+  return JSON.parse(codeBelow(PAGES, 'Who did what', 'json').join(''));
 }
 
 /** Returns the options of curl for a client. */

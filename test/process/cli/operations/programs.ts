@@ -9,8 +9,8 @@ export const NOT_RUN: Readonly<Record<string, string>> = {
   smartctl: 'needs a physical disk',
 };
 
-/** Turns the paths of a machine into paths in its folder, which is `$root`. The group `quorate` does not exist here. */
-const LOCALIZE = String.raw`sed -E "s#(^|[ >])/(etc|var)/#\1$root/\2/#g; s# --group=quorate##g"`;
+/** Turns the paths of a machine into paths in its folder, which is `$root`. */
+const LOCALIZE = String.raw`sed -E "s#(^|[ >=\"])/(etc|var)/#\1$root/\2/#g"`;
 
 /**
  * Shell scripts that imitate a program. A machine is the folder `$SITE/ADDRESS`. test/deploy/systemd.test.ts runs the service
@@ -22,6 +22,11 @@ export const IMITATED: Readonly<Record<string, string>> = {
     shift
     cd "$root/home"
     exec env -i PATH="$PATH" root="$root" sh -ec "$(printf '%s' "$*" | ${LOCALIZE})"`,
+
+  // The files that install.sh has sent have paths of the machine too.
+  sh: `
+    [ "$1" != ./install.sh ] || ${LOCALIZE} -i install.sh node.json
+    exec /bin/sh "$@"`,
 
   scp: String.raw`
     for word; do
@@ -49,6 +54,7 @@ export const IMITATED: Readonly<Record<string, string>> = {
       'stop quorate') stop TERM ;;
       'restart quorate') stop TERM; start ;;
       'kill --signal KILL quorate') stop KILL ;;
+      'is-active --quiet quorate') ! flock --nonblock "$root/lock" true ;;
       daemon-reload | 'restart chrony') ;;
       *) echo "systemctl $* is not imitated" >&2; exit 1 ;;
     esac`,

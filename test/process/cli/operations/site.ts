@@ -11,13 +11,7 @@ import { Leftovers } from '../../../support/harness/leftovers.mjs';
 import { ROOT } from '../../../tidy/repository.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';
 
-const MACHINE_FOLDERS = [
-  'home',
-  'etc/systemd/system',
-  'var/lib/quorate',
-  'var/lib/quorate-backup',
-  'var/log/quorate',
-];
+const MACHINE_FOLDERS = ['home', 'etc/systemd/system', 'var/lib/quorate', 'var/log/quorate'];
 /** The loops of the page wait without a limit. Here they ask more often, and fail after two minutes. */
 const SLEEP = 'sleep() { [ $SECONDS -lt 120 ] || exit 1; command sleep 0.3; }';
 /** Replaces the file in one step, because commands that run at the same time may be reading it. */
@@ -108,7 +102,6 @@ export class Site {
     const scripts = {
       ...Object.fromEntries(Object.keys(NOT_RUN).map((name) => [name, ''])),
       ...IMITATED,
-      npm: `[ "$1" != root ] || echo "${modules}"`,
       quorate: `exec "${process.execPath}" "${modules}/quorate/dist/bin/quorate.js" "$@"`,
     };
     for (const [name, script] of Object.entries(scripts))

@@ -1,0 +1,86 @@
+#!/bin/sh
+# Replaces the data of all nodes whose folders are beside this script with a backup, over ssh as root.
+# It may be repeated after any failure: each run makes a new cluster, so no revision or fencing token is issued twice.
+set -eu
+
+HEALTH_CHECKS=120
+
+fail() {
+  echo "$*" >&2
+  exit 1
+}
+
+# setting ID EXPRESSION: evaluates the expression with the node's settings as `s`.
+setting() {
+  node -p "const s = require(process.argv[1]); $2" "$folder/$1/node.json"
+}
+
+# on ID=HOST:PORT SCRIPT: runs the script on the machine of a node, with its data directory as $data.
+on() {
+  address=${1#*=}
+  ssh "root@$(echo "${address%:*}" | tr -d '[]')" "set -eu; id=${1%%=*}; cluster=$cluster"'
+    [ -e /etc/quorate/node.json ] || { echo "$id is not installed: run its install.sh" >&2; exit 1; }
+    data=$(node -p "const s = require(process.argv[1]);
+      s.id === \"$id\" && s.cluster === \"$cluster\" ? fs.realpathSync(s.data) : \"\"" /etc/quorate/node.json)
+    [ -n "$data" ] || { echo "the machine of $id has another node or cluster" >&2; exit 1; }
+    '"$2"
+}
+
+on_all() {
+  for member in $members; do on "$member" "$1" </dev/null; done
+}
+
+case ${1--} in -*) fail "usage: restore.sh FILE|FOLDER [--revision N | --time TIME] [--history ID] [--keep-times]" ;; esac
+folder=$(cd "$(dirname "$0")" && pwd)
+members=
+endpoints=
+for file in "$folder"/*/node.json; do
+  [ -e "$file" ] || fail "$folder has no nodes: run the copy of this script that quorate certs --cluster writes"
+  id=$(basename "$(dirname "$file")")
+  cluster=$(setting "$id" s.cluster)
+  peer=$(setting "$id" 's.peers[s.id]')
+  client=$(setting "$id" 's.advertise ?? s.client')
+  members="${members:+$members }$id=$peer"
+  endpoints="${endpoints:+$endpoints,}${peer%:*}:${client##*:}"
+done
+
+# Not in /tmp, which is often too small for a copy of the data for each node.
+work=$(mktemp -d restoring.XXXXXX)
+outcome='Nothing was restored, and no node was stopped.'
+trap 'rm -rf "$work"; echo "$outcome" >&2' EXIT
+trap 'exit 1' HUP INT TERM
+
+on_all true
+# The command's closing advice is what this script does next.
+quorate snapshot restore "$@" --dir "$work/nodes" --cluster "$cluster" --peers "$(echo "$members" | tr ' ' ,)" \
+  >/dev/null 2>"$work/report" || fail "$(cat "$work/report")"
+sed '/^Copy each directory/,$d' "$work/report" >&2
+printf 'This replaces all data of %s. To go on, type the name of the cluster (%s): ' "$members" "$cluster" >&2
+read -r answer || true
+[ "$answer" = "$cluster" ] || exit 1
+
+for member in $members; do
+  echo "copying the data of ${member%%=*}"
+  tar -cf - -C "$work/nodes/${member%%=*}" . | on "$member" 'rm -rf "$data.restored"; mkdir -m 700 "$data.restored"
+    tar -xmof - -C "$data.restored"; chown -R quorate: "$data.restored"'
+done
+
+# All old nodes stop before a new one starts, so the two clusters never serve at the same time.
+outcome='The restore is incomplete, and nodes may be stopped. Remove the cause, and repeat the command.'
+on_all 'systemctl stop quorate'
+# The data directory may be a mount point, so its contents are moved.
+on_all 'old=$(mktemp -d "$data.old.$(date -u +%Y-%m-%dT%H-%M-%SZ).XXX")
+  echo "the old data of $id goes to $old"
+  find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$old" {} +
+  mv "$data.restored"/* "$data"; rmdir "$data.restored"; sync --file-system "$old" "$data"'
+on_all 'systemctl start quorate'
+
+outcome='The data is restored, but the cluster is not healthy yet. quorate doctor shows why.'
+for _ in $(seq $HEALTH_CHECKS); do
+  if quorate status --check --endpoints "$endpoints" --tls "$folder/root" >/dev/null 2>&1; then
+    outcome='The cluster is restored and healthy. Restart the programs that use it.'
+    exit 0
+  fi
+  sleep 1
+done
+exit 1
