@@ -54,7 +54,7 @@ export function findProgram(name: string): string | undefined {
   return folders.map((folder) => path.join(folder, name)).find((file) => existsSync(file));
 }
 
-/** Returns a program for /usr/local/bin, and its shared libraries at their original paths. Linux only. */
+/** Returns a program for /usr/local/bin, and its shared libraries where it looks for them. Linux only. */
 export async function programFiles(name: string, file: string): Promise<ImageFiles> {
   return [[`/usr/local/bin/${name}`, file], ...(await libraryFiles(file))];
 }
@@ -62,7 +62,12 @@ export async function programFiles(name: string, file: string): Promise<ImageFil
 async function libraryFiles(program: string): Promise<ImageFiles> {
   // `ldd` fails for a program that is linked statically.
   const { stdout } = await promisify(execFile)('ldd', [program]).catch(() => ({ stdout: '' }));
-  return [...stdout.matchAll(/(\/\S+) \(0x/gu)].map(([, library = '']) => [library, library]);
+  // A library that the program finds relative to itself, as in conda's packages, moves with the program.
+  const relative = `${path.dirname(program)}/../`;
+  return [...stdout.matchAll(/(\/\S+) \(0x/gu)].map(([, library = '']) => [
+    library.replace(relative, '/usr/local/'),
+    library,
+  ]);
 }
 
 /** Copies the files below `root`. */
