@@ -29,6 +29,9 @@ jobs:
       DOCKER_HOST: unix:///run/no-engine.sock
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The test of upgrades builds an earlier commit.
+          fetch-depth: 0
       # It downloads Kubernetes, Vault, CoreDNS and Traefik, which Debian lacks.
       - uses: mamba-org/setup-micromamba@v2
         with:

@@ -1,62 +1,107 @@
 /**
  * Records the data of this version for the tests of later ones: `node scripts/release/record-version.mjs`
  *
- * Writes to `test/process/upgrade/VERSION`, where VERSION is the highest feature level of this build: the data directory of
- * a node, a backup, the bytes of every message, and what a client read. Uses the built package. Replaces an earlier
- * recording until the changelog has the date of that version. From then on it changes nothing, so a release without a new
- * level, such as a patch release, keeps the data that was released.
+ * Writes the folder `test/process/upgrade/LEVEL` for the highest feature level of the built package. Refuses a level
+ * that is recorded or released already.
  */
-import { execFile } from 'node:child_process';
-import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 
 import { connect } from 'quorate';
 
+import { run } from '../../test/support/engine/command.mjs';
 import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { waitFor } from '../../test/support/harness/wait-for.mjs';
 import { contentsOf } from '../../test/support/store-contents.mjs';
+import { builtLevel, formatTables } from '../../test/support/versions/format-tables.mjs';
+import { CHECKSUMS_FILE, checksumsOf, RECORDINGS } from '../../test/support/versions/recordings.mjs';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const ROOT = path.resolve(import.meta.dirname, '../..');
 const MAIN = path.join(ROOT, 'dist/bin/quorate.js');
 const DAY_MS = 24 * 3_600_000;
 /** LevelDB's notes for people, and its lock. */
 const UNNEEDED = ['LOG', 'LOG.old', 'LOCK'];
-const run = promisify(execFile);
 
+const level = await builtLevel();
+const target = path.join(RECORDINGS, level);
 const changelog = await readFile(path.join(ROOT, 'CHANGELOG.md'), 'utf8');
+if (existsSync(target) || changelog.includes(`\n## ${level}.0 – 2`)) {
+  process.stderr.write(
+    `${level} is recorded or released, and a recording is never renewed. A changed format needs a new feature level.\n`,
+  );
+  process.exit(1);
+}
+
 const cluster = await Cluster.start({
   nodes: 1,
   name: 'kept',
   args: ['--history-kept-ms', String(30 * DAY_MS)],
 });
 try {
-  const [n1] = cluster.nodes;
-  if (n1 === undefined) throw new Error('there is one node');
-  const { level } = await n1.status();
-  if (level === null) throw new Error('the node has no cluster');
-  if (new RegExp(`^## ${level}\\.0 – \\d`, 'mu').test(changelog))
-    process.stdout.write(`${level}.0 is released; its recorded data stays as it is\n`);
-  else await record(n1, path.join(ROOT, 'test/process/upgrade', level));
+  const staging = path.join(cluster.backend.folder, 'recording');
+  await record(staging);
+  await cp(staging, target, { recursive: true });
+  process.stdout.write(`recorded ${path.relative(ROOT, target)}; commit it\n`);
 } finally {
   await cluster.dispose();
 }
 
-/** @param {import('../../test/support/harness/local-node.mjs').LocalNode} n1 @param {string} target */
-async function record(n1, target) {
+/** @param {string} folder */
+async function record(folder) {
+  const at = (/** @type {string} */ name) => path.join(folder, name);
+  const n1 = cluster.node('n1');
+  await mkdir(folder);
   const db = await connect(cluster.endpoints);
-  await fill(db);
-  const contents = await contentsOf(db);
+  await pack(await archiveWhile(() => fill(db)), at('archive.tar.gz'));
+  await write(at('contents.json'), await contentsOf(db));
   await db.close();
-  await rm(target, { recursive: true, force: true });
-  await mkdir(target, { recursive: true });
-  await write(path.join(target, 'contents.json'), contents);
+  await quorate('export', at('keys.jsonl'), '--endpoints', cluster.endpoints);
   await n1.stop();
-  await quorate('snapshot', 'save', path.join(target, 'backup.snapshot'), '--data', n1.dataDir);
+  await quorate('snapshot', 'save', at('backup.snapshot'), '--data', n1.dataDir);
+  await pack(n1.dataDir, at('data.tar.gz'));
+  await cp(path.join(ROOT, 'test/unit/wire/golden-v1.json'), at('messages.json'));
+  await write(at('tables.json'), await formatTables());
+  await writeFile(at(CHECKSUMS_FILE), await checksumsOf(folder));
+}
+
+/** Returns the folder of an archive whose log has the writes of `work`. @param {() => Promise<void>} work */
+async function archiveWhile(work) {
+  const folder = path.join(cluster.backend.folder, 'archive');
+  await mkdir(folder);
+  const args = ['snapshot', 'save', folder, '--every', '1h', '--log', '--endpoints', cluster.endpoints];
+  const job = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', 'ignore', 'inherit'] });
+  const ended = once(job, 'exit');
+  try {
+    await waitFor('a log file', async () => (await readdir(folder)).find((name) => name.endsWith('.open')));
+    await work();
+  } finally {
+    // The job fetches a last page before it ends.
+    job.kill('SIGTERM');
+    await ended;
+  }
+  return folder;
+}
+
+/** @param {string} folder @param {string} file */
+async function pack(folder, file) {
   const plain = ['--owner=0', '--group=0', '--numeric-owner', ...UNNEEDED.map((name) => `--exclude=${name}`)];
-  await run('tar', ['-czf', path.join(target, 'data.tar.gz'), ...plain, '-C', n1.dataDir, '.']);
-  await cp(path.join(ROOT, 'test/unit/wire/golden-v1.json'), path.join(target, 'messages.json'));
-  process.stdout.write(`recorded ${path.relative(ROOT, target)}\n`);
+  await run('tar', ['-czf', file, ...plain, '-C', folder, '.']);
+}
+
+async function addUser() {
+  for (const [call, request] of Object.entries({
+    'role/add': { name: 'reader' },
+    'role/grant': { name: 'reader', perm: { permType: 'READ', key: btoa('text') } },
+    'user/add': { name: 'ann', password: 'only for tests' },
+    'user/grant': { user: 'ann', role: 'reader' },
+  })) {
+    const url = `http://${cluster.node('n1').client}/v3/auth/${call}`;
+    const response = await fetch(url, { method: 'POST', body: JSON.stringify(request) });
+    if (!response.ok) throw new Error(`${call}: ${await response.text()}`);
+  }
 }
 
 /**
@@ -81,6 +126,7 @@ async function fill(db) {
   await db.fences.set('nightly/', { lock: 'nightly' });
   await db.put('nightly/state', 'done', { fence: lock });
   await lock.release();
+  await addUser();
   await quorate('member', 'add', 'n2', '--endpoints', cluster.endpoints);
   // The node keeps the snapshot that it makes for a backup. What follows is only in its log.
   await quorate(

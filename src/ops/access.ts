@@ -7,7 +7,7 @@ import { defineOp } from './spec.ts';
  */
 export const accessChange = defineOp({
   tag: 17,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'admin',
   request: { ifRevision: 'count', changes: 'value' },
@@ -22,7 +22,7 @@ export const MAX_RENEWED_LOGINS = 64;
  */
 export const loginRenew = defineOp({
   tag: 28,
-  since: 2,
+  since: 3,
   priority: 'renewal',
   permission: 'admin',
   request: { userId: 'int64', expiresAtMs: 'count', ttlMs: 'ttlMs', ids: 'ids' },

@@ -7,7 +7,7 @@ import { defineOp } from './spec.ts';
  */
 export const compact = defineOp({
   tag: 4,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'admin',
   request: { revision: 'revision' },

@@ -3,7 +3,7 @@ import { defineWrite } from './spec.ts';
 /** Deletes a key, or all keys of a range in one revision. */
 export const remove = defineWrite({
   tag: 2,
-  since: 2,
+  since: 3,
   priority: 'normal',
   request: {
     target: 'target',

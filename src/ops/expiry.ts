@@ -16,7 +16,7 @@ export const MAX_TTL_MS: number = 2 ** 40;
  */
 export const keyExpire = defineOp({
   tag: 23,
-  since: 2,
+  since: 3,
   priority: 'expiry',
   permission: 'leader',
   deletesUnnamedKeys: true,

@@ -25,7 +25,7 @@ const MAX_FENCE_KEY_BYTES = 4_096;
  */
 export const fenceSet = defineOp({
   tag: 15,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'admin',
   request: { prefix: 'fencedPrefix', waitQueue: 'key' },
@@ -43,7 +43,7 @@ export const fenceSet = defineOp({
 /** Lets writes under `prefix` pass without a fencing token again. */
 export const fenceRemove = defineOp({
   tag: 16,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'admin',
   request: { prefix: 'key' },

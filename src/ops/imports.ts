@@ -19,7 +19,7 @@ const MAX_IMPORTED_NUMBER = 4e15;
 /** Begins an import. If another one is running, its data is discarded, and its further operations are rejected. */
 export const importBegin = defineOp({
   tag: 19,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'admin',
   deletesUnnamedKeys: true,
@@ -33,7 +33,7 @@ export const importBegin = defineOp({
  */
 export const importBatch = defineOp({
   tag: 20,
-  since: 2,
+  since: 3,
   priority: 'sheddable',
   permission: 'admin',
   request: {
@@ -64,7 +64,7 @@ export const importBatch = defineOp({
  */
 export const importFinish = defineOp({
   tag: 21,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'admin',
   request: {
@@ -83,7 +83,7 @@ export const importFinish = defineOp({
 /** Discards the data of the running import, if there is one. */
 export const importAbort = defineOp({
   tag: 22,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'admin',
   deletesUnnamedKeys: true,

@@ -6,7 +6,7 @@ import { defineWrite } from './spec.ts';
  */
 export const increment = defineWrite({
   tag: 3,
-  since: 2,
+  since: 3,
   priority: 'sheddable',
   commutes: true,
   request: { key: 'key', by: 'int64', ttlMs: 'keyTtlMs' },

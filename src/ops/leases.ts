@@ -10,7 +10,7 @@ import { defineOp } from './spec.ts';
 /** Creates a lease. If `id` is 0n, the state machine derives an id from the request's position in the log. */
 export const leaseGrant = defineOp({
   tag: 11,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'writer',
   request: {
@@ -24,7 +24,7 @@ export const leaseGrant = defineOp({
 
 export const leaseRenew = defineOp({
   tag: 12,
-  since: 2,
+  since: 3,
   priority: 'renewal',
   permission: 'owner',
   request: { ids: 'renewedIds' },
@@ -38,7 +38,7 @@ export const leaseRenew = defineOp({
  */
 export const leaseRevoke = defineOp({
   tag: 13,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'owner',
   deletesUnnamedKeys: true,
@@ -53,7 +53,7 @@ export const leaseRevoke = defineOp({
  */
 export const leaseExpire = defineOp({
   tag: 14,
-  since: 2,
+  since: 3,
   priority: 'expiry',
   permission: 'leader',
   deletesUnnamedKeys: true,
@@ -69,7 +69,7 @@ export const HIGHEST_MAX_LEASES = 1_000_000;
 /** Sets how many leases the cluster may have. A lower limit ends no lease; it only refuses new ones. */
 export const leaseLimitSet = defineOp({
   tag: 24,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'admin',
   request: { maxLeases: 'count' },

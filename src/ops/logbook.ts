@@ -16,7 +16,7 @@ const MAX_DATE_MS = 8.64e15;
  */
 export const logbookWrite = defineOp({
   tag: 18,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'admin',
   request: { kind: 'count', atMs: 'count', minGapMs: 'count', details: 'value' },

@@ -3,7 +3,7 @@ import { defineWrite } from './spec.ts';
 /** Writes a value. Every successful put creates a revision, even if the value is unchanged, as in etcd. */
 export const put = defineWrite({
   tag: 1,
-  since: 2,
+  since: 3,
   priority: 'sheddable',
   request: {
     key: 'key',

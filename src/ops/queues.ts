@@ -21,7 +21,7 @@ const DEDUP_FOLDER = Array.from('dedup/', (letter) => letter.charCodeAt(0));
 /** Adds a job. A transaction may push several jobs to one queue. */
 export const queuePush = defineWrite({
   tag: 25,
-  since: 2,
+  since: 3,
   priority: 'sheddable',
   commutes: true,
   request: {
@@ -56,7 +56,7 @@ export const queuePush = defineWrite({
  */
 export const queueTake = defineOp({
   tag: 26,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'keys',
   request: {
@@ -90,7 +90,7 @@ export const queueTake = defineOp({
 /** Gives a dead job all its attempts again. */
 export const queueRetry = defineOp({
   tag: 27,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'keys',
   request: { key: 'queue', job: 'note' },

@@ -20,7 +20,7 @@ import { defineOp } from './spec.ts';
  */
 export const sessionOpen = defineOp({
   tag: 6,
-  since: 2,
+  since: 3,
   priority: 'keepAlive',
   permission: 'writer',
   request: { ttlMs: 'sessionTtlMs', secret: 'secret' },
@@ -29,7 +29,7 @@ export const sessionOpen = defineOp({
 
 export const sessionRenew = defineOp({
   tag: 7,
-  since: 2,
+  since: 3,
   priority: 'renewal',
   permission: 'owner',
   request: { ids: 'renewedIds' },
@@ -40,7 +40,7 @@ export const sessionRenew = defineOp({
 /** Closes a session and drops its stored responses. `id` is either the session's secret id or its public number. */
 export const sessionClose = defineOp({
   tag: 8,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'owner',
   request: { id: 'int64' },
@@ -54,7 +54,7 @@ export const sessionClose = defineOp({
  */
 export const sessionExpire = defineOp({
   tag: 9,
-  since: 2,
+  since: 3,
   priority: 'expiry',
   permission: 'leader',
   request: { term: 'count', ids: 'ids' },
@@ -64,7 +64,7 @@ export const sessionExpire = defineOp({
 /** Asks whether a request was applied. If it was not, cancels it, so that the response stays true. */
 export const resolve = defineOp({
   tag: 10,
-  since: 2,
+  since: 3,
   priority: 'normal',
   permission: 'owner',
   request: { session: 'int64', sequence: 'count' },

@@ -17,7 +17,7 @@ export interface Txn<Step> {
 
 export const txn = defineOp({
   tag: 5,
-  since: 2,
+  since: 3,
   priority: 'sheddable',
   permission: 'keys',
   request: { when: 'compares', do: 'steps', otherwise: 'steps' },

@@ -3,7 +3,7 @@
  *
  * - Create: the folder, then LevelDB in `log/` (which takes the lock), then the watermark file (the count of durable
  *   writes), and last the identity file. Each step is durable before the next begins.
- * - Open: check the format and node id in the identity file, then open LevelDB (which takes the lock). Then read the
+ * - Open: check the formats of the files and the node id, then open LevelDB (which takes the lock). Then read the
  *   identity file again, because another process may have changed it before the lock was taken.
  * - Renew, after data loss: move all files to `lost/` (data-loss.ts), then create the directory again.
  */
@@ -31,6 +31,7 @@ import {
   errorCodeOf,
   LOG_FOLDER,
 } from './directory/folder-inspection.ts';
+import { assertKnownFormats } from './directory/format-check.ts';
 import {
   decodeIdentity,
   type IdentityRecord,
@@ -134,6 +135,7 @@ async function openOrCreate(
   lost = 'its data was not usable',
 ): Promise<DataDirectory> {
   const names = await handle.list();
+  await assertKnownFormats(handle, names ?? []);
   const kind = classifyDataFolder(handle.path, names);
   const known = kind === 'ours' ? await readIdentity(handle, options.nodeId, options.levels) : null;
   if (kind === 'unfinished quarantine') {

@@ -152,7 +152,8 @@ export const ERROR_MEANINGS = {
   ADDRESS_IN_USE: 'Another process listens on the port.',
   DATA_LOCKED: 'Another process has the data directory open.',
   DATA_DIR_UNUSABLE: 'The data directory cannot be written, or is not one of Quorate.',
-  FORMAT_UNSUPPORTED: 'This version of Quorate cannot read the format of the data.',
+  FORMAT_UNSUPPORTED:
+    'This version of Quorate cannot read the format of the data, or of the messages of another node.',
   CORRUPT: 'Stored data is damaged: a checksum or another check failed. It is not used.',
   REPAIRING:
     'The node may have lost acknowledged data. Until it has rejoined, it neither votes nor answers requests.',

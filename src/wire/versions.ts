@@ -16,14 +16,14 @@ export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 1 };
 
 /**
  * The feature levels that this release supports. A feature level is a version of the peer protocol and data formats
- * (docs/internals/storage.md#feature-levels). It is named after the release that introduced it: 2 is 0.2, and 1000 is 1.0.
+ * (docs/internals/storage.md#feature-levels). It is named after the release that introduced it: 3 is 0.3, and 1000 is 1.0.
  */
-export const FEATURE_LEVELS: VersionRange = { min: 2, max: 2 };
+export const FEATURE_LEVELS: VersionRange = { min: 3, max: 3 };
 
 /** The feature level (the version of the peer protocol and data formats) with which a new cluster starts. */
-export const INITIAL_FEATURE_LEVEL = 2;
+export const INITIAL_FEATURE_LEVEL = 3;
 
-/** Returns the Quorate release that introduced a feature level; for example, `0.2` for level 2. */
+/** Returns the Quorate release that introduced a feature level; for example, `0.3` for level 3. */
 export function releaseOfLevel(level: number): string {
   return `${Math.floor(level / 1000)}.${level % 1000}`;
 }

@@ -17,9 +17,8 @@ export interface InstalledPackage extends AsyncDisposable {
   write(name: string, text: string): Promise<void>;
 }
 
-/** `released` is the path of a package to install instead of this tree. */
-export async function installPackage(released?: string): Promise<InstalledPackage> {
-  return await install(tmpdir(), [(folder) => pack(released ?? '.', folder)]);
+export async function installPackage(): Promise<InstalledPackage> {
+  return await install(tmpdir(), [pack]);
 }
 
 export async function installClient(): Promise<InstalledPackage> {
@@ -28,15 +27,15 @@ export async function installClient(): Promise<InstalledPackage> {
 
 /** Installs `quorate` and `quorate-client` in a new project below `parent`. */
 export async function installBothPackages(parent = tmpdir()): Promise<InstalledPackage> {
-  return await install(parent, [(folder) => pack('.', folder), packClient]);
+  return await install(parent, [pack, packClient]);
 }
 
 /** Writes the file of a package to `folder`, and returns its name. */
 type Pack = (folder: string) => Promise<string>;
 
 /** Without `--ignore-scripts`, npm would build again while other tests use `dist/`. */
-async function pack(source: string, folder: string): Promise<string> {
-  const args = ['pack', source, '--silent', '--ignore-scripts', '--pack-destination', folder];
+async function pack(folder: string): Promise<string> {
+  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder];
   return (await run('npm', args, { cwd: ROOT })).stdout.trim();
 }
 

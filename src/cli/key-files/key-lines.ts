@@ -54,7 +54,10 @@ export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
   return `${toPrintableJson({ key: bytesToJson(key), value: bytesToJson(value), remainingMs })}\n`;
 }
 
-/** Yields the keys of a file. Throws INVALID_ARGUMENT with the number of a line that is invalid or that `check` rejects. */
+/**
+ * Yields the keys of a file. Throws FORMAT_UNSUPPORTED, or INVALID_ARGUMENT with the number of a line that is invalid or
+ * that `check` rejects.
+ */
 export async function* readKeyLines(
   file: string,
   check: (line: KeyLine) => void,
@@ -71,7 +74,7 @@ export async function* readKeyLines(
       const fields = parseObject(bytes, encoding);
       if (fields === null) continue;
       if ('format' in fields) {
-        if (fields['format'] !== FORMAT) throw new Error(`the format is not ${FORMAT}`);
+        assertFormat(fields['format'], name);
         if (state === 'in-export') throw new Error('the export before this line is cut off');
         state = 'in-export';
       } else if (fields['end'] === true) {
@@ -84,6 +87,7 @@ export async function* readKeyLines(
         yield line;
       }
     } catch (cause) {
+      if (QuorateError.is(cause) && cause.code === 'FORMAT_UNSUPPORTED') throw cause;
       if (state === 'empty') rejectOtherKind(head, name, { kind: 'keys', code: 'INVALID_ARGUMENT' });
       const why = cause instanceof Error ? cause.message : String(cause);
       const details = state === 'empty' ? { hint: FORMAT_HINT } : {};
@@ -96,6 +100,15 @@ export async function* readKeyLines(
       'INVALID_ARGUMENT',
       `the export is cut off after line ${number}: its last line is missing`,
     );
+}
+
+function assertFormat(format: unknown, name: string): void {
+  if (format === FORMAT) return;
+  if (typeof format !== 'string' || !/^quorate-keys-\d{1,9}$/u.test(format))
+    throw new Error(`the format is not ${FORMAT}`);
+  const message = `${name} has the format ${format}; this version of Quorate reads ${FORMAT}`;
+  const hint = 'import it with the version of Quorate that exported it';
+  throw new QuorateError('FORMAT_UNSUPPORTED', message, { details: { hint } });
 }
 
 /** Ends with the beginning of a line that is too long. */

@@ -10,6 +10,7 @@ import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.
 import { QuorateError } from '../../wire/errors.ts';
 import { ClusterFollower } from '../cluster/follow-cluster.ts';
 import { keptAlive } from '../cluster/connection.ts';
+import { withHint } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { archiveLog, createLogArchiver } from './archive-log.ts';
 import type { DownloadOptions } from './download.ts';
@@ -43,6 +44,7 @@ export async function savePeriodically(
 ): Promise<void> {
   const folder = new LocalArchiveFolder(folderPath);
   const names = await folder.list().catch(throwUnusableFolder(folderPath));
+  await rejectOtherFormats(folder);
   if (schedule.archivesLog) await folder.createLockFile().catch(throwUnusableFolder(folderPath));
   await using _ = await folder.lock();
   const catalog = await readCatalog(folder, { check: 'summaries', names: filesOfKind(names, 'snapshot') });
@@ -63,6 +65,17 @@ export async function savePeriodically(
     snapshots.run(() => archiver?.requestNewFile()),
     watchCluster(options, newReporter(), () => [...snapshots.failures, archiver?.failure ?? null]),
   ]);
+}
+
+/** If the job added its files to those of another format, neither version could verify the folder. */
+async function rejectOtherFormats(folder: LocalArchiveFolder): Promise<void> {
+  const { damage } = await readCatalog(folder, { check: 'summaries' });
+  const other = damage.find(({ error }) => error.code === 'FORMAT_UNSUPPORTED');
+  if (other === undefined) return;
+  throw withHint(
+    other.error,
+    'give this job an empty folder, or run the version of Quorate that wrote this one',
+  );
 }
 
 function throwUnusableFolder(folder: string): (cause: Error) => never {

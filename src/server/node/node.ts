@@ -253,7 +253,7 @@ export class RunningNode {
       isOriginAllowed: (origin) => this.#recentEvents.consoleOrigins.isAllowed(origin),
     };
     this.#storedAccess.load(await this.#host.readAccessFile(this.#settings.dataDir));
-    if (this.#access.source === 'damaged file') this.#log.warn({ code: 'CORRUPT' }, DAMAGED_RULES);
+    const hasUnreadableRules = this.#access.source === 'damaged file';
     this.#listeners = await this.#host.bind(this.#settings, handlers, this.#protocols.authenticator);
     this.#settings = withBoundPorts(this.#settings, this);
     this.#watchDescriptors(this.#listeners.client);
@@ -262,6 +262,8 @@ export class RunningNode {
         () => void this.#start().catch((error) => this.#fail(error)),
       );
       if (hasSpace) await this.#start();
+      // Rules of another format are not damaged. The start has refused those.
+      if (hasUnreadableRules) this.#log.warn({ code: 'CORRUPT' }, DAMAGED_RULES);
       this.#heap?.start();
     } catch (error) {
       this.#descriptors?.stop();

@@ -30,7 +30,9 @@ export function unsupportedFormatError(what: string, version: number, known: num
     'FORMAT_UNSUPPORTED',
     `${what} has format ${version}; this version of Quorate reads format ${known}`,
     {
-      details: { hint: 'Start the version of Quorate that wrote this directory; nothing in it was changed.' },
+      details: {
+        hint: `Use the ${version < known ? 'older' : 'newer'} version of Quorate that wrote it; nothing was changed.`,
+      },
     },
   );
 }

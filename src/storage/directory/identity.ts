@@ -13,7 +13,7 @@ import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import { count, hexId, memberSchema, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 
 export const IDENTITY_FILE = 'quorate.identity';
-export const DIRECTORY_VERSION = 4;
+export const DIRECTORY_VERSION = 5;
 const INCARNATION_BYTES = 16;
 
 export interface IdentityRecord {
@@ -136,7 +136,7 @@ const replacedSchema = v.object({
   successor: v.exactOptional(genesisSchema),
 });
 
-const identitySchema: v.GenericSchema<IdentityRecord> = v.object({
+export const identitySchema: v.GenericSchema<IdentityRecord> = v.object({
   nodeId: v.string(),
   incarnation: hexId,
   genesis: v.nullable(genesisSchema),

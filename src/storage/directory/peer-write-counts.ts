@@ -9,7 +9,7 @@ import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import { count } from '../contract/schemas.ts';
 
 export const PEER_WRITE_COUNTS_FILE = 'quorate.remembered';
-const PEER_WRITE_COUNTS_VERSION = 1;
+export const PEER_WRITE_COUNTS_VERSION = 1;
 
 /** The number of durable writes that each other node has reported, by member id. */
 export type PeerWriteCounts = Readonly<Record<string, number>>;

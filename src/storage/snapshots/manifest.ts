@@ -10,7 +10,7 @@ import { verifyChecksumHeader } from '../contract/checksum-header.ts';
 import { count, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 import type { SnapshotManifest } from './interfaces.ts';
 
-const SNAPSHOT_VERSION = 1;
+export const SNAPSHOT_VERSION = 2;
 export const SNAPSHOT_FOLDER = 'snapshots';
 const ID = /^(\d{1,16})-[0-9a-f]{8}$/u;
 /**
@@ -18,7 +18,7 @@ const ID = /^(\d{1,16})-[0-9a-f]{8}$/u;
  */
 const FILE = /^snapshots\/(\d{1,16}-[0-9a-f]{8})(?:\.manifest)?(?:\.new)?$/u;
 
-const manifestSchema: v.GenericSchema<SnapshotManifest> = v.object({
+export const manifestSchema: v.GenericSchema<SnapshotManifest> = v.object({
   id: v.string(),
   clusterId: v.string(),
   last: v.object({ index: count, term: count }),
@@ -70,10 +70,13 @@ export function encodeManifest(manifest: SnapshotManifest): Uint8Array {
 }
 
 /** Decodes a manifest; null if it is damaged. Throws FORMAT_UNSUPPORTED for an unknown format version. */
-export function decodeManifest(record: Uint8Array, chunkBytes: number): SnapshotManifest | null {
+export function decodeManifest(
+  record: Uint8Array,
+  chunkBytes: number,
+  name = 'a snapshot',
+): SnapshotManifest | null {
   const state = verifyChecksumHeader(record, SNAPSHOT_VERSION);
-  if (state.kind === 'unsupported')
-    throw unsupportedFormatError('a snapshot', state.version, SNAPSHOT_VERSION);
+  if (state.kind === 'unsupported') throw unsupportedFormatError(name, state.version, SNAPSHOT_VERSION);
   const manifest = state.kind === 'valid' ? parseChecksummedJson(record) : null;
   return isManifest(manifest, chunkBytes) ? manifest : null;
 }

@@ -5,7 +5,7 @@
  *   | condition                                                             | decision           |
  *   |-----------------------------------------------------------------------|--------------------|
  *   | nothing shows that the peer's certificate is a node's                 | MEMBER_UNKNOWN     |
- *   | the nodes support no common feature level (protocol version)          | PROTOCOL_MISMATCH  |
+ *   | the nodes support no common feature level (protocol version)          | FORMAT_UNSUPPORTED |
  *   | the cluster names differ, or both have a cluster id and these differ  | WRONG_CLUSTER      |
  *   | the peer's node id differs from the id in its certificate             | WRONG_NODE         |
  *   | the peer has our own node id                                          | WRONG_NODE         |
@@ -15,7 +15,7 @@
  *   | we have no cluster yet, and the peer is not in our list of peers      | WRONG_NODE         |
  *   | the peer connected to us, although the smaller node id must connect   | PROTOCOL_MISMATCH  |
  *   | the peer, with its current data directory, is not a cluster member    | MEMBER_UNKNOWN     |
- *   | the peer does not support our cluster's feature level                 | PROTOCOL_MISMATCH  |
+ *   | the peer does not support our cluster's feature level                 | FORMAT_UNSUPPORTED |
  *   | neither node has a cluster yet, and their lists of voters differ      | WRONG_CLUSTER      |
  *   | a setting differs that must be equal                                  | CONFIG_INVALID     |
  *   | any other setting differs                                             | accept, and warn   |
@@ -128,7 +128,7 @@ export function checkHello(own: HandshakeContext, other: PeerHello): HandshakeRe
   const { self } = own;
   if (own.isStranger === true) return STRANGER_REJECTION;
   const rejected =
-    checkCommonFeatureLevel(self, other) ??
+    checkCommonFeatureLevel(self, other.nodeId, featureLevelRangeOf(other)) ??
     checkSameCluster(own, other) ??
     checkCertifiedNodeId(own.certified ?? null, other.nodeId) ??
     checkNodeIds(own, other) ??
@@ -151,12 +151,16 @@ function formatLevelRange({ min, max }: VersionRange): string {
   return `${releaseOfLevel(min)} to ${releaseOfLevel(max)}`;
 }
 
-function checkCommonFeatureLevel(self: PeerIdentity, other: PeerHello): HandshakeRejected | null {
-  const [own, theirs] = [featureLevelRangeOf(self), featureLevelRangeOf(other)];
+export function checkCommonFeatureLevel(
+  self: PeerIdentity,
+  peer: string,
+  theirs: VersionRange,
+): HandshakeRejected | null {
+  const own = featureLevelRangeOf(self);
   if (negotiateVersion(own, theirs) !== null) return null;
   return handshakeRejection(
-    'PROTOCOL_MISMATCH',
-    `${self.nodeId} supports the feature levels ${formatLevelRange(own)}, ${other.nodeId} ${formatLevelRange(theirs)}`,
+    'FORMAT_UNSUPPORTED',
+    `${self.nodeId} supports the feature levels ${formatLevelRange(own)}, ${peer} ${formatLevelRange(theirs)}`,
     'run versions of Quorate that have a level in common on all nodes',
   );
 }
@@ -169,7 +173,7 @@ function checkClusterFeatureLevel(
   const needed = describeRequiredRelease(level, featureLevelRangeOf(other));
   if (needed === null) return null;
   return handshakeRejection(
-    'PROTOCOL_MISMATCH',
+    'FORMAT_UNSUPPORTED',
     `cluster "${self.clusterName}" has the feature level ${releaseOfLevel(level)}, which ${other.nodeId} does not support`,
     `run ${needed} on ${other.nodeId}`,
   );

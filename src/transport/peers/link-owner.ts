@@ -1,5 +1,6 @@
 /** The interface between one peer connection and `PeerLinks`, which manages all peer connections. */
 import type { PeerHello, PeerMessage, JoinRequest, Standing } from '../../wire/messages/peer-protocol.ts';
+import type { VersionRange } from '../../wire/versions.ts';
 import type { HandshakeRejected, HandshakeResult } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
 
@@ -54,6 +55,8 @@ export interface LinkOwner<Link> {
   /** Returns the factor, from 1 to 3, by which the timeout for a silent peer is extended under packet loss. */
   timeoutMultiplier(): number;
   checkHello(link: Link, hello: PeerHello): HandshakeResult;
+  /** Judges a peer of whose first message only the feature levels can be read. Returns null if they are no obstacle. */
+  checkLevels(link: Link, levels: VersionRange): HandshakeRejected | null;
   createHello(peer: string): PeerHello;
   /** Called on an incoming connection after this node has accepted the peer's hello, and before it sends its own. */
   onHelloAccepted(link: Link, hello: PeerHello): void;
@@ -65,7 +68,7 @@ export interface LinkOwner<Link> {
   /** Returns the response to a standing. */
   handleStanding(link: Link, standing: Standing): PeerMessage;
   /** Called when this node has refused the peer. */
-  onPeerRejected(link: Link, hello: PeerHello, rejection: HandshakeRejected): void;
+  onPeerRejected(link: Link, hello: PeerHello | null, rejection: HandshakeRejected): void;
   /** Called when the peer has refused this node. */
   onRejectedByPeer(link: Link, rejection: RejectMessage): void;
   onInvalidFrame(link: Link, reason: string): void;

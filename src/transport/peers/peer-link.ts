@@ -9,7 +9,12 @@
  * A node that does not accept a hello replies with `reject` and closes the connection. Messages are delivered to the
  * node only after the handshake.
  */
-import { decodePeerFrame, encodePiece, encodeTransientPeerFrame } from '../../wire/messages/peer-codec.ts';
+import {
+  decodePeerFrame,
+  encodePiece,
+  encodeTransientPeerFrame,
+  peekFeatureLevels,
+} from '../../wire/messages/peer-codec.ts';
 import { copyFrame } from '../../wire/frames/frame.ts';
 import type { PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
@@ -179,7 +184,7 @@ export class PeerLink {
   }
 
   /** Sends the peer a `reject` message with the reason, and closes the connection. */
-  reject(hello: PeerHello, rejection: HandshakeRejected): void {
+  reject(hello: PeerHello | null, rejection: HandshakeRejected): void {
     if (this.#phase.name === 'ended') return;
     const { code, message } = rejection;
     this.#sendFrame([{ type: 'reject', code, message }]);
@@ -209,7 +214,7 @@ export class PeerLink {
 
   #decodeAndHandleFrame(frame: Uint8Array, arrival: 'whole' | 'in pieces'): void {
     const decoded = decodePeerFrame(frame, this.#phase.name === 'greeting' ? HELLO_LIMITS : this.#owner);
-    if (!decoded.ok) return this.#closeAsInvalid(decoded.reason);
+    if (!decoded.ok) return this.#onUndecodableFrame(frame, decoded.reason);
     const messages = decoded.value;
     // Reject empty frames. Otherwise a sender could use them to keep resetting the handshake timeout.
     if (messages.length === 0) return this.#closeAsInvalid('a frame without a message');
@@ -225,6 +230,14 @@ export class PeerLink {
       if (!this.isUp || message.type === 'hello') at += 1;
     }
     this.#deliver(at === 0 ? messages : messages.slice(at));
+  }
+
+  /** The first message of another version may have other fields, which is no fault of the peer. */
+  #onUndecodableFrame(frame: Uint8Array, reason: string): void {
+    const levels = this.#phase.name === 'greeting' ? peekFeatureLevels(frame, HELLO_LIMITS) : null;
+    const rejection = levels === null ? null : this.#owner.checkLevels(this, levels);
+    if (rejection === null) this.#closeAsInvalid(reason);
+    else this.reject(null, rejection);
   }
 
   #onHandshakeMessage(message: PeerMessage): 'continue' | 'ended' {

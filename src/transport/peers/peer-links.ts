@@ -17,6 +17,7 @@ import {
   checkHello,
   type MemberIncarnations,
   checkCertifiedNodeId,
+  checkCommonFeatureLevel,
   createHello,
 } from './handshake.ts';
 import type { LinkCloseReason, LinkOwner, ExpectedPeerIds } from './link-owner.ts';
@@ -329,6 +330,10 @@ export class PeerLinks {
           { self, genesis: this.#genesis, members: this.#members, level: this.#level, ...remote },
           hello,
         ),
+      checkLevels: ({ remote }, levels) =>
+        remote.isStranger === true
+          ? null
+          : checkCommonFeatureLevel(self, remote.dialled ?? remote.certified ?? 'its peer', levels),
       createHello: (peer) => createHello({ self, genesis: this.#genesis }, peer),
       onHelloAccepted: (link, hello) => this.#onHelloAccepted(link, hello),
       onUp: (hello) => {
@@ -358,7 +363,10 @@ export class PeerLinks {
       onPeerRejected: ({ remote }, hello, { code, message }) => {
         this.#rejected += 1;
         // A stranger must not be able to make the status blame the member that its hello names.
-        const peer = remote.isStranger === true ? remote.certified : hello.nodeId;
+        const peer =
+          remote.isStranger === true
+            ? remote.certified
+            : (hello?.nodeId ?? remote.dialled ?? remote.certified);
         this.warn({ kind: 'rejected', peer, code, message });
       },
       onRejectedByPeer: (link, { code, message }) =>

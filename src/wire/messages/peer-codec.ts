@@ -11,7 +11,8 @@ import { isPrincipal } from '../names/principals.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
 import { allocate } from '../bytes/allocate.ts';
-import { packFrame, packTransientFrame, unpackFrame } from '../frames/frame.ts';
+import { packFrame, packTransientFrame, readFrameHeader, tryDecode, unpackFrame } from '../frames/frame.ts';
+import type { VersionRange } from '../versions.ts';
 import type { FrameLimits, DecodeResult } from '../frames/frame.ts';
 import {
   ids,
@@ -340,10 +341,12 @@ const snapshotManifest: Shape<SnapshotManifest> = record<SnapshotManifest>({
 });
 
 const batch = count;
+const HELLO_TAG = 10;
+const JOIN_REQUEST_TAG = 33;
 
 const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   hello: {
-    tag: 10,
+    tag: HELLO_TAG,
     fields: {
       minLevel: count,
       maxLevel: count,
@@ -381,7 +384,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   piece: { tag: PIECE_TAG, fields: { bytes, isLast: bool } },
   arriving: { tag: 31, fields: {} },
   joinRequest: {
-    tag: 33,
+    tag: JOIN_REQUEST_TAG,
     fields: {
       clusterName: name,
       clusterId: nullable(hexId),
@@ -461,4 +464,16 @@ export function encodePiece(piece: Extract<PeerMessage, { type: 'piece' }>): Uin
 /** Decodes all messages of a peer's frame. On failure, returns the reason; the connection must then be closed. */
 export function decodePeerFrame(frame: Uint8Array, limits: FrameLimits): DecodeResult<PeerMessage[]> {
   return unpackFrame(frame, peerMessage, limits);
+}
+
+/**
+ * Returns the feature levels in the first frame of a peer, whatever its other fields are; null if it names none. In
+ * every version, they are the first two fields of a hello and the last two of a join request.
+ */
+export function peekFeatureLevels(frame: Uint8Array, limits: FrameLimits): VersionRange | null {
+  const first = tryDecode(() => readFrameHeader(frame, limits).reader.read());
+  const [tag, ...fields]: readonly unknown[] = first.ok && Array.isArray(first.value) ? first.value : [];
+  if (tag !== HELLO_TAG && tag !== JOIN_REQUEST_TAG) return null;
+  const [min, max] = tag === HELLO_TAG ? fields : fields.slice(-2);
+  return typeof min === 'number' && typeof max === 'number' && min > 0 && min <= max ? { min, max } : null;
 }

@@ -44,17 +44,17 @@ import { BootstrapRunner } from './founding/bootstrap-runner.ts';`,
     file: 'src/server/cluster/peers.ts',
     find: "this.#effects.post({ type: 'peerUp', peer, client: hello.client });",
     replace: `this.#effects.post({ type: 'peerUp', peer, client: hello.client });
-    if (this.members.level >= 3) this.send(peer, { type: 'invented' });`,
+    if (this.members.level >= 4) this.send(peer, { type: 'invented' });`,
   },
   {
     file: 'src/wire/log/envelope.ts',
     find: 'const TIME_OFFSET = 2;',
-    replace: 'const TIME_OFFSET = 2; const INVENTED_FORMAT = 99; export const cluster = { level: 2 };',
+    replace: 'const TIME_OFFSET = 2; const INVENTED_FORMAT = 99; export const cluster = { level: 3 };',
   },
   {
     file: 'src/wire/log/envelope.ts',
     find: 'view.setUint8(0, ENVELOPE_FORMAT);',
-    replace: 'view.setUint8(0, cluster.level < 3 ? ENVELOPE_FORMAT : INVENTED_FORMAT);',
+    replace: 'view.setUint8(0, cluster.level < 4 ? ENVELOPE_FORMAT : INVENTED_FORMAT);',
   },
   {
     file: 'src/wire/log/envelope.ts',
@@ -74,7 +74,7 @@ import { BootstrapRunner } from './founding/bootstrap-runner.ts';`,
   },
   {
     file: 'src/wire/versions.ts',
-    find: 'export const FEATURE_LEVELS: VersionRange = { min: 2, max: 2 };',
-    replace: 'export const FEATURE_LEVELS: VersionRange = { min: 2, max: 3 };',
+    find: 'export const FEATURE_LEVELS: VersionRange = { min: 3, max: 3 };',
+    replace: 'export const FEATURE_LEVELS: VersionRange = { min: 3, max: 4 };',
   },
 ];

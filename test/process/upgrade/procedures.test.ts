@@ -50,7 +50,7 @@ test('long-running calls outlast a transfer, a switchover, restarts and an upgra
   await restartEach(cluster, (node) => node.use(next.main));
   await waitFor(
     'the next level',
-    async () => (await cluster.node('n1').status()).level === '0.3' || undefined,
+    async () => (await cluster.node('n1').status()).level === '0.4' || undefined,
   );
   await calls.expectToRunAfter('an upgrade');
 

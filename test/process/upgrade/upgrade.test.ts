@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
@@ -7,15 +6,10 @@ import { SteadyWriter } from '../../support/trials/steady-writer.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
-import { installPackage } from '../../support/installed-package.ts';
-import { readText } from '../../tidy/repository.ts';
+import { earlierVersions, provideEarlierBuild } from '../../support/versions/earlier-builds.mjs';
 import { NEXT_VERSION } from './next-version.ts';
 
 const TIMEOUT_MS = 300_000;
-/** The minor versions that have a date in the changelog, the newest first. */
-const RELEASED = readText('CHANGELOG.md').match(/(?<=^## )\d+\.\d+\.0(?= – \d)/gmu) ?? [];
-/** The newest of them, and while this tree is released itself also the one before. */
-const PREDECESSORS = RELEASED.slice(0, /^## .*unreleased$/imu.test(readText('CHANGELOG.md')) ? 1 : 2);
 
 /** Has a feature level of its own, so an older node fails if anything new is used too early. */
 let next: Build;
@@ -40,11 +34,11 @@ test('no client call fails during a partial upgrade, a rollback and a full upgra
   for (const node of [n1, n2]) await replace(cluster, node, next.main);
   await killLeader(cluster);
   for (const node of [n1, n2]) await replace(cluster, node);
-  expect(await levels(cluster)).toEqual(['0.2', '0.2', '0.2']);
+  expect(await levels(cluster)).toEqual(['0.3', '0.3', '0.3']);
 
   for (const node of [n1, n2, n3]) await replace(cluster, node, next.main);
   await waitFor('the next feature level', async () =>
-    (await levels(cluster)).every((level) => level === '0.3') ? true : undefined,
+    (await levels(cluster)).every((level) => level === '0.4') ? true : undefined,
   );
   await killLeader(cluster);
   const written = writer.acknowledged.size;
@@ -58,7 +52,7 @@ test('no client call fails during a partial upgrade, a rollback and a full upgra
   n1.launch();
   expect((await n1.exit).code).not.toBe(0);
   expect(n1.tail()).toContain('FORMAT_UNSUPPORTED');
-  expect(n1.tail()).toContain('Start Quorate 0.3 or later');
+  expect(n1.tail()).toContain('Start Quorate 0.4 or later');
   n1.use(next.main);
   await n1.start();
 });
@@ -92,18 +86,14 @@ test('clients of one version work with nodes of the other, in both directions', 
   }
 });
 
-test('the package file of every released version exists', () => {
-  expect(RELEASED.filter((version) => !existsSync(packageOf(version)))).toEqual([]);
-});
-
-test.each(PREDECESSORS)(
-  'a cluster of the released package %s is upgraded to this version, and clients of both see no failed call',
-  { tags: ['long'], timeout: TIMEOUT_MS },
+test.each(earlierVersions())(
+  'a cluster built from the commit of %s is upgraded to this version, and clients of both see no failed call',
+  { tags: ['long', 'earlier-builds'], timeout: TIMEOUT_MS },
   async (version) => {
-    await using released = await installPackage(packageOf(version));
-    const dist = path.join(released.folder, 'node_modules/quorate/dist');
+    const dist = path.join(await provideEarlierBuild(version), 'dist');
+    const main = path.join(dist, 'bin/quorate.js');
     const old: { readonly connect: Connect } = await import(path.join(dist, 'client/index.js'));
-    await using cluster = await startCluster({ nodes: 3, main: path.join(dist, 'bin/quorate.js') });
+    await using cluster = await startCluster({ nodes: 3, main });
     await using oldClient = await old.connect(cluster.endpoints);
     const newClient = await cluster.connect();
     const clients = [oldClient, newClient];
@@ -111,6 +101,9 @@ test.each(PREDECESSORS)(
     const writers = clients.map(
       (db, at) => new SteadyWriter({ put: (key, value) => db.put(`${at}/${key}`, value) }),
     );
+    // The way back: the earlier version opens a directory that this one has written to.
+    await replace(cluster, cluster.node('n1'));
+    await replace(cluster, cluster.node('n1'), main);
     for (const node of cluster.nodes) {
       await replace(cluster, node);
       if (node.id === 'n2') await killLeader(cluster);
@@ -118,14 +111,11 @@ test.each(PREDECESSORS)(
     await Promise.all(writers.map((writer) => writer.stop()));
     for (const [at, { failures, acknowledged }] of writers.entries()) {
       expect(failures).toEqual([]);
+      expect(acknowledged.size).toBeGreaterThan(0);
       expect(await newClient.count({ prefix: `${at}/` })).toBe(acknowledged.size);
     }
   },
 );
-
-function packageOf(version: string): string {
-  return path.join(import.meta.dirname, 'packages', `quorate-${version}.tgz`);
-}
 
 /** Does what an operator does for each node: stop it, start the other version, and wait until all nodes agree. */
 async function replace(cluster: Cluster, node: LocalNode, main?: string): Promise<void> {

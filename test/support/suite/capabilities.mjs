@@ -33,6 +33,7 @@ import { CLIENTS_OF_ETCD, KUBERNETES, provideFromConda } from '../programs/conda
 import { GO } from '../programs/go-programs.mjs';
 import { provideRuntimes } from '../programs/javascript-runtimes.mjs';
 import { etcdToCompareAccess, newestEtcdctl } from '../programs/newest-etcd.mjs';
+import { earlierVersions, provideEarlierBuild } from '../versions/earlier-builds.mjs';
 
 /** @satisfies {Record<string, Capability>} */
 const TABLE = {
@@ -96,6 +97,12 @@ const TABLE = {
   runtimes: {
     offers: 'Bun, Deno, workerd, Next.js, Jest and bundlers, from npm into a cache folder',
     download: provideRuntimes,
+    onlyFull: true,
+  },
+  'earlier-builds': {
+    offers: "earlier versions, built from this clone's history into a cache folder",
+    programs: [{ program: 'git', packages: ['git'] }],
+    download: async () => await Promise.all(earlierVersions().map(provideEarlierBuild)),
     onlyFull: true,
   },
   go: { offers: "etcd's Go client", programs: GO, onlyFull: true },

@@ -42,7 +42,14 @@ export const TIERS = [
     needs: ['linux', 'cc', 'mount', 'cgroups'],
   },
   { name: 'etcd', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['linux', 'etcd', 'newest-etcd'] },
-  { name: 'upgrade', parent: 'process', timeoutMs: 90 * SECOND, group: 2, parallel: true },
+  {
+    name: 'upgrade',
+    parent: 'process',
+    timeoutMs: 90 * SECOND,
+    group: 2,
+    parallel: true,
+    needs: ['earlier-builds'],
+  },
   {
     name: 'console',
     parent: 'process',

@@ -155,7 +155,7 @@ describe('a data directory is refused without any change', () => {
 
   it('if its cluster uses a newer feature level, and the error names the version that is needed', async () => {
     const folder = await madeFolder();
-    const raised = { voters: [asMemberId('n1#1')], outgoing: [], learners: [], roster: [], level: 3 };
+    const raised = { voters: [asMemberId('n1#1')], outgoing: [], learners: [], roster: [], level: 4 };
     const directory = await openFolder(folder);
     await directory.saveMembership({ index: 7, membership: raised });
     await directory.close();
@@ -163,7 +163,7 @@ describe('a data directory is refused without any change', () => {
     const error: unknown = await openFolder(folder).catch((rejected: unknown) => rejected);
     expect(error).toMatchObject({
       code: 'FORMAT_UNSUPPORTED',
-      details: { hint: 'Start Quorate 0.3 or later; nothing was changed.' },
+      details: { hint: 'Start Quorate 0.4 or later; nothing was changed.' },
     });
     expect(await fingerprint(folder)).toEqual(before);
   });

@@ -22,27 +22,27 @@ const ROWS: readonly Row[] = [
   { other: 'is a member, and so are we', own: member, says: ofOurs, decision: 'accept' },
   { other: 'is a member, and we are fresh: it judges us', says: ofOurs, decision: 'accept' },
   { other: 'has missed the genesis that names it', own: member, decision: 'accept' },
-  { other: 'supports lower feature levels too', says: { minLevel: 1, maxLevel: 2 }, decision: 'accept' },
+  { other: 'supports lower feature levels too', says: { minLevel: 2, maxLevel: 3 }, decision: 'accept' },
   {
     other: 'supports the feature level that our cluster was raised to',
-    own: { ...member, level: 3, self: identity('n2', { maxLevel: 3 }) },
-    says: { minLevel: 2, maxLevel: 4 },
+    own: { ...member, level: 4, self: identity('n2', { maxLevel: 4 }) },
+    says: { minLevel: 3, maxLevel: 5 },
     decision: 'accept',
   },
   {
     other: 'is too old for the feature level of our cluster',
-    own: { ...member, level: 3, self: identity('n2', { maxLevel: 3 }) },
-    decision: 'PROTOCOL_MISMATCH',
+    own: { ...member, level: 4, self: identity('n2', { maxLevel: 4 }) },
+    decision: 'FORMAT_UNSUPPORTED',
   },
   {
     other: 'supports higher feature levels only',
-    says: { minLevel: 3, maxLevel: 4 },
-    decision: 'PROTOCOL_MISMATCH',
+    says: { minLevel: 4, maxLevel: 5 },
+    decision: 'FORMAT_UNSUPPORTED',
   },
   {
     other: 'has no level in common and is of another cluster',
-    says: { minLevel: 3, maxLevel: 3, clusterName: 'other' },
-    decision: 'PROTOCOL_MISMATCH',
+    says: { minLevel: 4, maxLevel: 4, clusterName: 'other' },
+    decision: 'FORMAT_UNSUPPORTED',
   },
   { other: 'names another cluster', says: { clusterName: 'other' }, decision: 'WRONG_CLUSTER' },
   {
@@ -146,7 +146,7 @@ test('two nodes without a genesis agree on whether to accept each other, whichev
     {},
     { clusterName: 'other' },
     { voters: ['n1', 'n2'] },
-    { minLevel: 3, maxLevel: 3 },
+    { minLevel: 4, maxLevel: 4 },
     { settings: { heartbeatMs: '1' } },
   ];
   for (const change of strangers) {

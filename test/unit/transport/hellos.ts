@@ -24,8 +24,8 @@ export function genesisOf(number = 1, voters: readonly string[] = VOTERS): Genes
 
 export function identity(nodeId: string, change: Partial<PeerIdentity> = {}): PeerIdentity {
   return {
-    minLevel: 2,
-    maxLevel: 2,
+    minLevel: 3,
+    maxLevel: 3,
     clusterName: 'test',
     nodeId,
     incarnation: incarnationOf(nodeId),
@@ -54,8 +54,8 @@ export function joinRequest(nodeId: string): JoinRequest {
     memberSince: null,
     replaces: null,
     outline: null,
-    minLevel: 2,
-    maxLevel: 2,
+    minLevel: 3,
+    maxLevel: 3,
     ...asker,
   };
 }

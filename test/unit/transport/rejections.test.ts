@@ -1,3 +1,4 @@
+import { pack } from 'msgpackr';
 import { expect, test } from 'vitest';
 
 import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
@@ -42,7 +43,7 @@ const CASES: readonly Case[] = [
     n1: { genesis: genesisOf(1) },
     n2: { self: wiped('n2') },
   },
-  { what: 'other feature levels', code: 'PROTOCOL_MISMATCH', n2: { self: { minLevel: 3, maxLevel: 3 } } },
+  { what: 'other feature levels', code: 'FORMAT_UNSUPPORTED', n2: { self: { minLevel: 4, maxLevel: 4 } } },
   {
     what: 'another value of what must be equal',
     code: 'CONFIG_INVALID',
@@ -187,4 +188,19 @@ test('a peer with the certificate of n2 cannot use another name, in a hello or i
   itself.say(hello('n2', 'n3', { clusterId: clusterId(1) }));
   await until('its hello', () => itself.received.length > 0);
   expect(itself.received).toMatchObject([{ type: 'hello', nodeId: 'n3' }]);
+});
+
+test.each([
+  ['an older hello', [10, 1, 2, 'other fields'], 'FORMAT_UNSUPPORTED'],
+  ['a newer hello', [10, 98, 99, ['other fields']], 'FORMAT_UNSUPPORTED'],
+  ['an older join request', [33, 'other fields', 2, 2], 'FORMAT_UNSUPPORTED'],
+  ['a hello of a supported level', [10, 1, 99, 'other fields'], 'FRAME_INVALID'],
+])('%s with the fields %j gets %s', async (_, message, code) => {
+  await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
+  n2.join({});
+  using n1 = await FakePeer.open(n2);
+  n1.socket.send(pack([message]));
+  await until('the end', () => n1.isClosed);
+  expect(n2.warnings).toMatchObject([{ code }]);
+  expect(n1.received).toMatchObject(code === 'FRAME_INVALID' ? [] : [{ type: 'reject', code }]);
 });

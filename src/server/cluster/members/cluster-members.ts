@@ -387,7 +387,7 @@ export class ClusterMembers {
     const needed = describeRequiredRelease(this.level, { min: request.minLevel, max: request.maxLevel });
     if (needed !== null)
       return reject(
-        'PROTOCOL_MISMATCH',
+        'FORMAT_UNSUPPORTED',
         `cluster "${own}" has feature level ${releaseOfLevel(this.level)}, which ${name} does not support; run ${needed} there`,
       );
     const id = memberId(name, incarnation);

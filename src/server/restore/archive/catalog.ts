@@ -187,5 +187,7 @@ export function damageError(damage: readonly ArchiveDamage[], hint: string): Quo
   if (first === undefined) return null;
   const listed = damage.slice(0, MAX_LISTED).map(({ error }) => error.message);
   if (damage.length > MAX_LISTED) listed.push(`and ${damage.length - MAX_LISTED} more`);
-  return new QuorateError(first.error.code, listed.join('; '), { outcome: 'not-applied', details: { hint } });
+  // A file of another format is not lost, and its own hint says how to read it.
+  const details = first.error.code === 'FORMAT_UNSUPPORTED' ? first.error.details : { hint };
+  return new QuorateError(first.error.code, listed.join('; '), { outcome: 'not-applied', details });
 }

@@ -11,9 +11,11 @@ import type { Revision } from '../../../kv/index.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { verifyChecksumHeader } from '../../../storage/contract/checksum-header.ts';
 import { encodeChecksummedJson, parseChecksummedJson } from '../../../storage/contract/checksummed-json.ts';
+import { unsupportedFormatError } from '../../../storage/contract/errors.ts';
 import { hexId, integer } from '../../../storage/contract/schemas.ts';
 import { type ArchiveFolder, archiveFileName, timeOfFile } from './archive-folder.ts';
 import {
+  ARCHIVE_VERSION,
   type ArchivePosition,
   decodeLogPage,
   isSamePosition,
@@ -21,7 +23,6 @@ import {
   nextPosition,
 } from './log-page.ts';
 
-const VERSION = 1;
 const LENGTH_BYTES = 4;
 /** A summary has this many bytes at most, unless the file has the entries of very many leaders. */
 const USUAL_FOOTER_BYTES = 4_096;
@@ -92,7 +93,7 @@ export function containsPosition(
 }
 
 export function encodeFooter(summary: LogSummary): Uint8Array {
-  const record = encodeChecksummedJson(summary, VERSION);
+  const record = encodeChecksummedJson(summary, ARCHIVE_VERSION);
   const length = Buffer.alloc(LENGTH_BYTES);
   length.writeUInt32BE(record.length);
   return Buffer.concat([record, length]);
@@ -107,7 +108,7 @@ export function closedName(name: string): string {
 export async function readLogFile(folder: ArchiveFolder, name: string): Promise<LogFileContent | null> {
   const bytes = await folder.read(name);
   const isClosed = name === closedName(name);
-  if (bytes !== null) return parseLogFile(bytes, { isClosed });
+  if (bytes !== null) return parseLogFile(bytes, name);
   // The job may have closed the file since the folder was listed.
   return isClosed ? null : await readLogFile(folder, closedName(name));
 }
@@ -118,18 +119,21 @@ export async function readFooter(folder: ArchiveFolder, name: string): Promise<L
   return end === null ? null : decodeFooter(end);
 }
 
-function parseLogFile(file: Uint8Array, { isClosed }: { readonly isClosed: boolean }): LogFileContent {
+function parseLogFile(file: Uint8Array, name: string): LogFileContent {
+  const isClosed = name === closedName(name);
   const pages: LogPage[] = [];
   let summary: LogSummary | null = null;
   let at = 0;
-  let next = decodeLogPage(file);
+  let next = decodeLogPage(file, name);
   while (next.type === 'page' && isSamePosition(next.page.after, summary?.last ?? next.page.after)) {
     pages.push(next.page);
     summary = summaryWithPage(summary, next.page);
     at += next.bytes;
-    next = decodeLogPage(file.subarray(at));
+    next = decodeLogPage(file.subarray(at), name);
   }
   const rest = file.subarray(at);
+  const stored = verifyChecksumHeader(rest.subarray(0, -LENGTH_BYTES), ARCHIVE_VERSION);
+  if (stored.kind === 'unsupported') throw unsupportedFormatError(name, stored.version, ARCHIVE_VERSION);
   const footer = summary === null ? new Uint8Array(0) : encodeFooter(summary);
   const beginsFooter = Buffer.compare(footer.subarray(0, rest.length), rest) === 0;
   const isWhole = summary !== null && beginsFooter && rest.length === footer.length;
@@ -147,6 +151,6 @@ function decodeFooter(end: Uint8Array): LogSummary | null {
   if (bytes > end.length) return null;
   const record = end.subarray(end.length - bytes, end.length - LENGTH_BYTES);
   const summary =
-    verifyChecksumHeader(record, VERSION).kind === 'valid' ? parseChecksummedJson(record) : null;
+    verifyChecksumHeader(record, ARCHIVE_VERSION).kind === 'valid' ? parseChecksummedJson(record) : null;
   return v.is(summarySchema, summary) ? summary : null;
 }

@@ -12,6 +12,7 @@
  *         66   entries (wire/log/entry-codec.ts)
  *
  * The header has a checksum of its own, so that a damaged length is not taken for a page that is still being written.
+ * That checksum must cover the same bytes in every version, or another format would look like damage.
  */
 import { crc32 } from 'node:zlib';
 import type { Revision } from '../../../kv/index.ts';
@@ -23,7 +24,8 @@ import type { SnapshotManifest } from '../../../storage/index.ts';
 import { getUint53, setUint53 } from '../../../wire/bytes/uint53.ts';
 import { decodeEntries, encodedEntriesBytes, encodeEntriesInto } from '../../../wire/log/entry-codec.ts';
 
-const VERSION = 1;
+/** The format of pages, and of the summary of a log file. */
+export const ARCHIVE_VERSION = 2;
 const HEADER_BYTES = 66;
 
 /** Identifies a log entry among all clusters and their histories. */
@@ -62,15 +64,15 @@ export function encodeLogPage({ after, entries, currentRevision, receivedAtMs }:
   setUint53(view, 50, receivedAtMs);
   view.setUint32(58, bytes.length - HEADER_BYTES);
   view.setUint32(62, crc32(bytes.subarray(HEADER_BYTES)));
-  writeChecksumHeader(bytes.subarray(0, HEADER_BYTES), VERSION);
+  writeChecksumHeader(bytes.subarray(0, HEADER_BYTES), ARCHIVE_VERSION);
   return bytes;
 }
 
 /** Decodes the page at the start of `bytes`. Its entries are views of `bytes`. Throws FORMAT_UNSUPPORTED. */
-export function decodeLogPage(bytes: Uint8Array): DecodedPage {
+export function decodeLogPage(bytes: Uint8Array, name = 'a log page'): DecodedPage {
   if (bytes.length < HEADER_BYTES) return { type: 'cut short' };
-  const header = verifyChecksumHeader(bytes.subarray(0, HEADER_BYTES), VERSION);
-  if (header.kind === 'unsupported') throw unsupportedFormatError('a log page', header.version, VERSION);
+  const header = verifyChecksumHeader(bytes.subarray(0, HEADER_BYTES), ARCHIVE_VERSION);
+  if (header.kind === 'unsupported') throw unsupportedFormatError(name, header.version, ARCHIVE_VERSION);
   if (header.kind === 'damaged') return { type: 'damaged' };
   const view = new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES);
   const end = HEADER_BYTES + view.getUint32(58);

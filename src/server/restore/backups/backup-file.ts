@@ -22,7 +22,7 @@ export const HASH_BYTES = 32;
 
 const BLOCK_BYTES = 512;
 
-/** A snapshot's manifest with what only a backup needs. Files of early builds lack these fields. */
+/** A snapshot's manifest with what only a backup needs. */
 export interface BackupManifest extends SnapshotManifest {
   /** When the cluster had this state, in milliseconds since 1970. In doubt it is later, so that no key ends early. */
   readonly stateAtMs?: number | undefined;

@@ -60,7 +60,7 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     }
     const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
     const record = await file.read(Math.min(length, MAX_MANIFEST_BYTES));
-    const manifest = record.length === length ? decodeManifest(record, SNAPSHOT_CHUNK_BYTES) : null;
+    const manifest = record.length === length ? decodeManifest(record, SNAPSHOT_CHUNK_BYTES, path) : null;
     if (manifest === null || !hasValidBackupFields(manifest))
       throw corruptBackupError(path, `is damaged: invalid manifest at byte ${HEADER_BYTES}`);
     assertFeatureLevel(manifest.membership, FEATURE_LEVELS, path);
@@ -116,10 +116,9 @@ export class BackupFile implements AsyncDisposable {
   }
 
   async *#findTrailerDamage(hash: Hash): AsyncGenerator<BackupDamage> {
-    const rest = await this.#file.read(paddingAfter(this.#chunksEndOffset) + HASH_BYTES + 1);
-    // Backups of version 0.2 have no padding before the hash.
-    const padding = rest.length === HASH_BYTES ? 0 : paddingAfter(this.#chunksEndOffset);
+    const padding = paddingAfter(this.#chunksEndOffset);
     const end = padding + HASH_BYTES;
+    const rest = await this.#file.read(end + 1);
     if (rest.length > end) {
       yield { offset: this.#chunksEndOffset + end, what: 'extra data at the end' };
     }

@@ -8,9 +8,15 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
+import { assertKnownFormats } from '../../../storage/directory/format-check.ts';
 import { readLostFolders } from '../../../storage/directory/lost-folders.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
-import { assertFeatureLevel, type IdentityRecord, openDataDirectory } from '../../../storage/index.ts';
+import {
+  assertFeatureLevel,
+  type IdentityRecord,
+  isDataLoss,
+  openDataDirectory,
+} from '../../../storage/index.ts';
 import { systemClock } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
@@ -26,19 +32,34 @@ export type StartCheck =
   | { readonly verdict: 'repaired'; readonly how: readonly string[] }
   | { readonly verdict: 'rejected'; readonly error: QuorateError };
 
-/** Rejects with DATA_LOCKED while a node uses the directory, or DATA_DIR_UNUSABLE if it is not a data directory. */
+/**
+ * Rejects with DATA_LOCKED while a node uses the directory, DATA_DIR_UNUSABLE if it is not a data directory, or
+ * FORMAT_UNSUPPORTED.
+ */
 export async function openOfflineDirectory(folder: string): Promise<OfflineDirectory> {
   if ((await stat(folder).catch(() => null))?.isDirectory() === false) throw notADataDirectoryError(folder);
   const offline = await OfflineDirectory.open(folder);
-  const names = await offline.list().catch(async (error: unknown) => {
+  try {
+    await assertReadable(offline, folder);
+    return offline;
+  } catch (error) {
     await offline[Symbol.asyncDispose]();
     throw error;
-  });
+  }
+}
+
+async function assertReadable(offline: OfflineDirectory, folder: string): Promise<void> {
+  const names = (await offline.list()) ?? [];
   // A damaged directory may lack some files, so any `quorate.*` file or the `log` folder is enough to identify it.
-  if (names?.some((name) => name.startsWith('quorate.') || name === 'log') === true) return offline;
-  await offline[Symbol.asyncDispose]();
-  rejectOtherDataDirectory(folder, existsSync);
-  throw notADataDirectoryError(folder);
+  if (!names.some((name) => name.startsWith('quorate.') || name === 'log')) {
+    rejectOtherDataDirectory(folder, existsSync);
+    throw notADataDirectoryError(folder);
+  }
+  await assertKnownFormats(offline, names);
+  // Checks the feature level. The other files can be examined even if the identity is damaged.
+  await readIdentity(offline).catch((error: unknown) => {
+    if (!isDataLoss(error)) throw error;
+  });
 }
 
 export const NOT_A_DATA_DIRECTORY_HINT = 'Name the folder that a node was started with (--data).';

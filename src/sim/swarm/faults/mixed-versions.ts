@@ -10,8 +10,6 @@ import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
-/** The error codes with which a node exits if its software is too old for the formats that the cluster uses. */
-const TOO_OLD: ReadonlySet<string> = new Set(['FORMAT_UNSUPPORTED', 'PROTOCOL_MISMATCH']);
 /**
  * A leader may notice late that a member was downgraded, especially if the leader's clock is slow. So for this long
  * after a downgrade, the check still counts the member as supporting its former feature level (format version).
@@ -78,7 +76,7 @@ export class MixedVersions {
   /** Returns whether the node exited because its version is too old. If so, upgrades the node for its next start. */
   upgradeIfTooOld(node: SimulatedNode, code: string): boolean {
     const highest = Math.max(this.#level, ...[...this.#raised.values()].map(({ level }) => level));
-    if (!TOO_OLD.has(code) || node.levels.max >= highest) return false;
+    if (code !== 'FORMAT_UNSUPPORTED' || node.levels.max >= highest) return false;
     node.levels = { ...node.levels, max: highest };
     return true;
   }

@@ -26,7 +26,7 @@ function membershipOf(voters: string, learners = ''): Membership {
 const EFFECTS = {
   isCaughtUp: () => true,
   disconnectedMs: () => 60_000,
-  levels: { min: 2, max: 3 },
+  levels: { min: 3, max: 4 },
   failed: (error: unknown): void => expect.unreachable(String(error)),
 };
 
@@ -198,8 +198,8 @@ const QUESTION: JoinRequest = {
   replaces: null,
   outline: null,
   zone: null,
-  minLevel: 2,
-  maxLevel: 2,
+  minLevel: 3,
+  maxLevel: 3,
 };
 
 function responseOf(question: Partial<JoinRequest>): PeerMessage {
@@ -266,8 +266,8 @@ test('a node believes in a successor only at an address of its roster, not at on
     memberSince: 0,
     replaces: null,
     outline: null,
-    minLevel: 2,
-    maxLevel: 3,
+    minLevel: 3,
+    maxLevel: 4,
   } as const;
   n1.members.respondToJoin(request, null, n1.links);
   expect(n1.linked?.peers).toContainEqual({ id: 'n3', address: { host: 'rehearsal', port: 7401 } });

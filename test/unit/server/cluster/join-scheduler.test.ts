@@ -20,14 +20,14 @@ const QUESTION: JoinRequest = {
   replaces: null,
   outline: null,
   zone: null,
-  minLevel: 2,
-  maxLevel: 2,
+  minLevel: 3,
+  maxLevel: 3,
 };
 const SELF = {
   processId: '0'.repeat(32),
   zone: null,
-  minLevel: 2,
-  maxLevel: 2,
+  minLevel: 3,
+  maxLevel: 3,
   clusterName: 'test',
   nodeId: 'n1',
   incarnation: '1'.repeat(32),
@@ -121,12 +121,12 @@ test('with slow heartbeats, a node that is refused as already running retries fo
   expect(n1.failures).toContain('MEMBER_RUNNING');
 });
 
-test('a node whose version is too old for the cluster fails at once with PROTOCOL_MISMATCH', () => {
+test('a node whose version is too old for the cluster fails at once with FORMAT_UNSUPPORTED', () => {
   const message = 'run Quorate 0.3 or later on n1';
-  const response: PeerMessage = { type: 'reject', code: 'PROTOCOL_MISMATCH', message };
+  const response: PeerMessage = { type: 'reject', code: 'FORMAT_UNSUPPORTED', message };
   const n1 = new Asking(response, { buildRequest: () => QUESTION, everyMs: 3_000 });
   n1.clock.advance(1);
-  expect(n1.failures).toEqual(['PROTOCOL_MISMATCH']);
+  expect(n1.failures).toEqual(['FORMAT_UNSUPPORTED']);
 });
 
 const questionOfMember = (): JoinRequest => ({ ...QUESTION, memberSince: 7 });

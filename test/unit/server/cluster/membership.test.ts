@@ -165,7 +165,7 @@ describe('a learner', () => {
  */
 function raised(others: Readonly<Record<string, number>>, given: Given = {}, connectedMs = 10_000) {
   const clock = new ManualClock();
-  const supported = new SupportedLevels({ now: () => clock.now() }, 4);
+  const supported = new SupportedLevels({ now: () => clock.now() }, 5);
   for (const [id, level] of Object.entries(others)) supported.linkUp(idOf(id), level);
   clock.advance(connectedMs);
   return planLevelUpgrade(situation(given), supported);
@@ -173,21 +173,21 @@ function raised(others: Readonly<Record<string, number>>, given: Given = {}, con
 
 describe('the feature level of the cluster', () => {
   test('increases to the highest one that all members support', () => {
-    expect(raised({ n2: 4, n3: 4 })).toMatchObject({
-      level: 4,
+    expect(raised({ n2: 5, n3: 5 })).toMatchObject({
+      level: 5,
       voters: ids('n1 n2 n3'),
       roster: expect.any(Array),
     });
-    expect(raised({ n2: 3, n3: 4 })).toMatchObject({ level: 3 });
+    expect(raised({ n2: 4, n3: 5 })).toMatchObject({ level: 4 });
   });
 
   test.each([
-    ['an old member', raised({ n2: 2, n3: 4 })],
-    ['a member that is not connected', raised({ n2: 4 })],
-    ['a member that has only just connected', raised({ n2: 4, n3: 4 }, {}, 9_999)],
+    ['an old member', raised({ n2: 3, n3: 5 })],
+    ['a member that is not connected', raised({ n2: 5 })],
+    ['a member that has only just connected', raised({ n2: 5, n3: 5 }, {}, 9_999)],
     ['the only member, which has just started', raised({}, { voters: 'n1' }, 9_999)],
-    ['an old learner', raised({ n2: 4, n3: 4, n4: 2 }, { learners: 'n4' })],
-    ['a membership change in progress', raised({ n2: 4, n3: 4 }, { mayReconfigure: false })],
+    ['an old learner', raised({ n2: 5, n3: 5, n4: 3 }, { learners: 'n4' })],
+    ['a membership change in progress', raised({ n2: 5, n3: 5 }, { mayReconfigure: false })],
   ])('is not raised because of %s', (_what, next) => {
     expect(next).toBeNull();
   });

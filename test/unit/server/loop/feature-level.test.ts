@@ -18,7 +18,7 @@ test('a node rejects an operation until the cluster has its feature level', () =
   bench.say(increment(1), 1_000);
   bench.settle(1_000);
   const message =
-    'this increment needs feature level 0.2, and the cluster has 0.1; run Quorate 0.2 or later on all members';
+    'this increment needs feature level 0.3, and the cluster has 0.2; run Quorate 0.3 or later on all members';
   expect(bench.responses()).toMatchObject([{ type: 'failed', id: 1, message, ...REJECTED }]);
   bench.featureLevel = INITIAL_FEATURE_LEVEL;
   bench.say(increment(2), 1_000);

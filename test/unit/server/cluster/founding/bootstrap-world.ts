@@ -157,8 +157,8 @@ export class World {
   #self({ id, disk }: Place): PeerIdentity {
     return {
       zone: null,
-      minLevel: 2,
-      maxLevel: 2,
+      minLevel: 3,
+      maxLevel: 3,
       clusterName: 'same',
       nodeId: id,
       incarnation: disk.incarnation,

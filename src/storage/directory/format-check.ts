@@ -1,0 +1,41 @@
+/** Finds files of another format before anything is changed. LevelDB rewrites its files as soon as it is opened. */
+import { verifyChecksumHeader } from '../contract/checksum-header.ts';
+import { unsupportedFormatError } from '../contract/errors.ts';
+import type { DirectoryHandle } from '../contract/interfaces.ts';
+import { decodeWatermarkFile, WATERMARK_FILE, WATERMARK_VERSION } from '../log/watermark-slots.ts';
+import { SNAPSHOT_VERSION, snapshotIdOfFile } from '../snapshots/manifest.ts';
+import { ACCESS_FILE, ACCESS_FILE_VERSION } from './access-file.ts';
+import { UNFINISHED_LOST_FOLDER } from './folder-inspection.ts';
+import { DIRECTORY_VERSION, IDENTITY_FILE } from './identity.ts';
+import { PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION } from './peer-write-counts.ts';
+
+/**
+ * Rejects with FORMAT_UNSUPPORTED if an intact file among `names` has another format. One such file is enough, so that a
+ * node does not repair the damaged directory of another version.
+ */
+export async function assertKnownFormats(
+  { files, path }: DirectoryHandle,
+  names: readonly string[],
+): Promise<void> {
+  const manifests = names.filter((name) => snapshotIdOfFile(name) !== null && name.endsWith('.manifest'));
+  const versions: readonly (readonly [name: string, version: number])[] = [
+    [IDENTITY_FILE, DIRECTORY_VERSION],
+    [`${UNFINISHED_LOST_FOLDER}/${IDENTITY_FILE}`, DIRECTORY_VERSION],
+    [WATERMARK_FILE, WATERMARK_VERSION],
+    [ACCESS_FILE, ACCESS_FILE_VERSION],
+    [PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION],
+    ...manifests.map((name) => [name, SNAPSHOT_VERSION] as const),
+  ];
+  for (const [name, version] of versions) {
+    if (!names.some((each) => name === each || name.startsWith(`${each}/`))) continue;
+    const file = await files.read(name);
+    const other = file === null ? null : otherVersionOf(name, file, version);
+    if (other !== null) throw unsupportedFormatError(`${path}/${name}`, other, version);
+  }
+}
+
+function otherVersionOf(name: string, file: Uint8Array, version: number): number | null {
+  if (name === WATERMARK_FILE) return decodeWatermarkFile(file).unsupported;
+  const status = verifyChecksumHeader(file, version);
+  return status.kind === 'unsupported' ? status.version : null;
+}

@@ -1,0 +1,149 @@
+import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { describe, expect, test } from 'vitest';
+
+import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
+import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
+import { fingerprint } from '../../property/storage/damaged-files.ts';
+import { startCluster } from '../../support/cluster.ts';
+import { freePorts } from '../../support/harness/free-ports.mjs';
+import { RECORDINGS, recordedVersions, unpack } from '../../support/versions/recordings.mjs';
+import { temporaryFolder } from '../../unit/storage/fixtures.ts';
+import { quorate, Running } from '../cli/cli-process.ts';
+
+const SUPPORTED = recordedVersions().at(-1) ?? '';
+const OLDER = (await readdir(path.join(RECORDINGS, 'unsupported'))).map((name) => `unsupported/${name}`);
+const NEWER_FORMAT = 99;
+const LONG = { tags: ['long'] };
+
+type Command = readonly string[];
+
+async function unpacked(version: string, name: 'data' | 'archive'): Promise<string> {
+  return await unpack(path.join(RECORDINGS, version, `${name}.tar.gz`), await temporaryFolder());
+}
+
+async function fileEndingIn(folder: string, end: string): Promise<string> {
+  const names = await readdir(folder, { recursive: true });
+  return path.join(folder, names.find((name) => name.endsWith(end)) ?? end);
+}
+
+async function edit(file: string, change: (bytes: Buffer) => void): Promise<void> {
+  const bytes = await readFile(file);
+  change(bytes);
+  await writeFile(file, bytes);
+}
+
+/** Every command must end with this error and no other, and leave `folder` as it is. */
+async function expectRefusal(
+  folder: string,
+  commands: readonly Command[],
+  code = 'FORMAT_UNSUPPORTED',
+): Promise<void> {
+  const before = await fingerprint(folder);
+  for (const args of commands) {
+    await using command = new Running(args);
+    await command.logs(new RegExp(code, 'u'));
+    const { code: exitCode, out, err } = await command.ended;
+    expect(exitCode).not.toBe(0);
+    expect(new Set(`${out}${err}`.match(/CORRUPT|REPAIRING|FORMAT_UNSUPPORTED/gu))).toEqual(new Set([code]));
+    expect(await fingerprint(folder)).toEqual(before);
+  }
+}
+
+/** The node has peers, so it would replace a directory that it takes for damaged. */
+async function startOn(data: string): Promise<Command> {
+  const [client = '', peer = '', other = ''] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const addresses = ['--client', client, '--peer', peer, '--peers', `n1=${peer},n2=${other}`];
+  return ['start', '--id', 'n1', '--cluster', 'kept', '--data', data, ...addresses];
+}
+
+async function offlineReadersOf(data: string): Promise<readonly Command[]> {
+  return [
+    ...['log', 'state', 'identity', 'snapshot'].map((what) => ['inspect', what, data]),
+    ['snapshot', 'save', path.join(await temporaryFolder(), 'saved'), '--data', data],
+  ];
+}
+
+async function restorersOf(source: string): Promise<readonly Command[]> {
+  return [
+    ['snapshot', 'verify', source],
+    ['snapshot', 'restore', source, '--peers', 'n1=127.0.0.1:1', '--dir', await temporaryFolder()],
+  ];
+}
+
+function jobIn(archive: string): Command {
+  return ['snapshot', 'save', archive, '--every', '1h', '--log', '--endpoints', '127.0.0.1:1'];
+}
+
+describe.each(OLDER)('the data of %s is refused and stays as it is', (version) => {
+  test('when a node starts on its directory', async () => {
+    const data = await unpacked(version, 'data');
+    await expectRefusal(data, [await startOn(data)]);
+  });
+
+  test('when its backup is verified or restored', async () => {
+    const folder = path.join(RECORDINGS, version);
+    await expectRefusal(folder, await restorersOf(path.join(folder, 'backup.snapshot')));
+  });
+
+  test('when a command reads its directory, and when that has lost its identity', LONG, async () => {
+    const data = await unpacked(version, 'data');
+    await expectRefusal(data, await offlineReadersOf(data));
+    await rm(path.join(data, IDENTITY_FILE));
+    await expectRefusal(data, [await startOn(data)]);
+  });
+});
+
+test('an older archive is refused, and a job does not repair its open file', LONG, async () => {
+  const archive = await unpacked('unsupported/0.2-last', 'archive');
+  const log = await fileEndingIn(archive, '.log');
+  await rename(log, `${log}.open`);
+  await expectRefusal(archive, [...(await restorersOf(archive)), jobIn(archive)]);
+});
+
+test.each([
+  ['.identity', undefined],
+  ['.access', undefined],
+  ['.manifest', undefined],
+  ['.watermark', 4_096],
+])('a directory whose file *%s has a newer format is refused', LONG, async (end, recordBytes) => {
+  const data = await unpacked(SUPPORTED, 'data');
+  await edit(await fileEndingIn(data, end), (bytes) =>
+    writeChecksumHeader(bytes.subarray(0, recordBytes), NEWER_FORMAT),
+  );
+  await expectRefusal(data, [await startOn(data), ['inspect', 'log', data]]);
+});
+
+test('a directory of a newer feature level is refused by every command', LONG, async () => {
+  const data = await unpacked(SUPPORTED, 'data');
+  const file = path.join(data, IDENTITY_FILE);
+  const identity = decodeIdentity(await readFile(file), data);
+  const membership = { voters: [], outgoing: [], learners: [], roster: [], level: 99_000 };
+  await writeFile(file, encodeIdentity({ ...identity, membership: { index: 1, membership } }));
+  await expectRefusal(data, [await startOn(data), ...(await offlineReadersOf(data))]);
+});
+
+test.each([
+  ['manifest', '.snapshot', (file: Buffer) => file.subarray(20, 20 + file.readUInt32BE(16))],
+  ['page', '.log', (file: Buffer) => file.subarray(0, 66)],
+  ['summary', '.log', (file: Buffer) => file.subarray(-4 - file.readUInt32BE(file.length - 4), -4)],
+])(
+  'in an archive, a %s with another version is damaged unless its checksum agrees',
+  LONG,
+  async (_, end, recordOf) => {
+    const archive = await unpacked(SUPPORTED, 'archive');
+    const file = await fileEndingIn(archive, end);
+    await edit(file, (bytes) => recordOf(bytes).writeUInt8(NEWER_FORMAT, 4));
+    await expectRefusal(archive, await restorersOf(archive), 'CORRUPT');
+    await edit(file, (bytes) => writeChecksumHeader(recordOf(bytes), NEWER_FORMAT));
+    await expectRefusal(archive, await restorersOf(archive));
+  },
+);
+
+test('an export of another format is refused before a key is written', LONG, async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const input = '{"format":"quorate-keys-2"}\n{"key":"a","value":"b"}\n{"end":true}\n';
+  const { err } = await quorate(['import', '-', '--endpoints', cluster.endpoints], { input });
+  expect(err).toContain('FORMAT_UNSUPPORTED');
+  expect(await (await cluster.connect()).count({ prefix: '' })).toBe(0);
+});

@@ -1,0 +1,37 @@
+/** The tables that define the formats of the built package. Samples of data would not show that one has a new row. */
+
+/** @param {string} name */
+const built = async (name) => await import(new URL(`../../../dist/${name}.js`, import.meta.url).href);
+
+/** Returns the highest feature level of the built package, such as `0.3`. @returns {Promise<string>} */
+export async function builtLevel() {
+  const { FEATURE_LEVELS, releaseOfLevel } = await built('wire/versions');
+  return releaseOfLevel(FEATURE_LEVELS.max);
+}
+
+export async function formatTables() {
+  /** @type {typeof import('../../../src/ops/index.ts')} */
+  const { SPECS } = await built('ops/index');
+  return {
+    operations: Object.entries(SPECS).map(([name, { tag, request, response }]) =>
+      JSON.stringify([name, tag, request, response]).replaceAll('"', ''),
+    ),
+    errorCodes: Object.keys((await built('wire/errors')).ERROR_CODES).toSorted(),
+    snapshotRows: (await built('wire/snapshots/state-codec')).KIND,
+    manifest: fieldsOf((await built('storage/snapshots/manifest')).manifestSchema),
+    identity: fieldsOf((await built('storage/directory/identity')).identitySchema),
+  };
+}
+
+/**
+ * Lists the path and type of each field of a valibot schema.
+ * @typedef {{ type: string, entries?: Record<string, Schema>, wrapped?: Schema, item?: Schema, options?: Schema[] }} Schema
+ * @param {Schema} schema @returns {string[]}
+ */
+function fieldsOf({ type, entries, wrapped, item, options }, at = '') {
+  if (entries !== undefined)
+    return Object.entries(entries).flatMap(([name, field]) => fieldsOf(field, `${at}.${name}`));
+  if (wrapped !== undefined) return fieldsOf(wrapped, `${at}?`);
+  if (item !== undefined) return fieldsOf(item, `${at}[]`);
+  return options?.flatMap((option) => fieldsOf(option, at)) ?? [`${at} ${type}`];
+}
