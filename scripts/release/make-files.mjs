@@ -1,0 +1,121 @@
+/**
+ * The step of release.mjs that runs in its built clone. Writes both packages, their lists of packages (CycloneDX) and
+ * the image to a folder, and uses each as a user would. Temporary files go beside that folder.
+ */
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+
+import { imageId, provideBaseImage } from '../../test/support/engine/base-image.mjs';
+import { attempt, run } from '../../test/support/engine/command.mjs';
+import { withEngine } from '../../test/support/engine/engine.mjs';
+import { LABEL } from '../../test/support/engine/remains.mjs';
+import { Cluster } from '../../test/support/harness/cluster.mjs';
+import { CLIENT, listOfPackages } from '../../test/support/list-of-packages.mjs';
+import { builtLevel } from '../../test/support/versions/format-tables.mjs';
+import { recordedVersions, unpack } from '../../test/support/versions/recordings.mjs';
+
+/** @typedef {Readonly<Record<string, string>>} Env */
+
+const QUIET_INSTALL = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
+
+const files = process.argv[2] ?? assert.fail('run this with npm run release');
+const scratch = path.dirname(files);
+const { version } = JSON.parse(await readFile('package.json', 'utf8'));
+
+assert(
+  recordedVersions().includes(await builtLevel()),
+  'this feature level has no recording: run scripts/release/record-version.mjs',
+);
+await run('npm', ['pack', '--ignore-scripts', '--pack-destination', files]);
+await run(process.execPath, ['scripts/build/pack-client.mjs', files]);
+await writeFile(fileOf('quorate', 'cdx.json'), await listOfPackages('.'));
+await writeFile(fileOf(CLIENT.name, 'cdx.json'), await listOfPackages('.', CLIENT));
+await tryPackages();
+await withEngine(async (env) => await tryImage(await makeImage(env), env));
+
+/** @param {string} name @param {string} extension */
+function fileOf(name, extension) {
+  return path.join(files, `${name}-${version}.${extension}`);
+}
+
+/** Installs a package in an empty project, and returns its folder. @param {string} name */
+async function install(name) {
+  const cwd = path.join(scratch, `with-${name}`);
+  await mkdir(cwd);
+  await writeFile(path.join(cwd, 'package.json'), '{}');
+  await run('npm', ['install', ...QUIET_INSTALL, fileOf(name, 'tgz')], { cwd });
+  return cwd;
+}
+
+async function tryPackages() {
+  const projects = { quorate: await install('quorate'), [CLIENT.name]: await install(CLIENT.name) };
+  const main = path.join(projects.quorate, 'node_modules/.bin/quorate');
+  assert.equal((await run(main, ['--version'])).trim(), version);
+  const cluster = await Cluster.start({ nodes: 3, main });
+  try {
+    const env = { QUORATE_ENDPOINTS: cluster.endpoints };
+    for (const [name, cwd] of Object.entries(projects)) {
+      const input = `import { connect } from '${name}';
+        const db = await connect();
+        await db.put('writer', '${name}');
+        await db.close();`;
+      await run(process.execPath, ['--input-type=module'], { cwd, env, input });
+      assert.equal((await run(main, ['get', 'writer', '-o', 'raw'], { env })).trim(), name);
+      process.stdout.write(`tried ${name}: its SDK writes to three installed nodes\n`);
+    }
+  } finally {
+    await cluster.dispose();
+  }
+}
+
+/** Builds the image from the file of the package, with the dependencies of the lockfile. @param {Env} env */
+async function makeImage(env) {
+  const cwd = path.join(await unpack(fileOf('quorate', 'tgz'), scratch), 'package');
+  await cp('package-lock.json', path.join(cwd, 'package-lock.json'));
+  await run('npm', ['ci', '--omit=dev', ...QUIET_INSTALL], { cwd });
+  await run('chmod', ['-R', 'a+rX', cwd]);
+  const { name, base } = await chooseBase(env);
+  const [tag, file] = [`${name}:${version}`, fileOf(name, 'image.tar')];
+  const options = ['--network', 'none', '--file', 'cluster/Dockerfile', '--build-arg', `BASE_IMAGE=${base}`];
+  await run('docker', ['build', ...options, '--tag', tag, '.'], { cwd, env });
+  await run('docker', ['save', '--output', file, tag], { env });
+  await run('docker', ['image', 'rm', tag], { env });
+  return { tag, file };
+}
+
+/** An image on another base than that of the Dockerfile gets another name. @param {Env} env */
+async function chooseBase(env) {
+  const [, base = ''] = /^ARG BASE_IMAGE=(.+)$/mu.exec(await readFile('cluster/Dockerfile', 'utf8')) ?? [];
+  await attempt('docker', ['pull', base], { env });
+  if ((await imageId(base, env)) !== null) return { name: 'quorate', base };
+  const local = await provideBaseImage(env);
+  process.stdout.write(
+    `warning: ${base} cannot be pulled. The image is built on ${local}; do not publish it\n`,
+  );
+  return { name: 'quorate-local-base', base: local };
+}
+
+/** @param {{ tag: string, file: string }} image @param {Env} env */
+async function tryImage({ tag, file }, env) {
+  const name = `quorate-release-${randomUUID()}`;
+  /** @param {string[]} args */
+  const docker = async (...args) => (await run('docker', args, { env })).trim();
+  /** @param {string[]} args */
+  const quorate = (...args) =>
+    docker('exec', name, 'node', '/usr/local/bin/quorate', ...args, '--timeout', '30s');
+  await docker('load', '--input', file);
+  try {
+    const options = ['--detach', '--name', name, '--label', `${LABEL}=${name}`, '--network', 'none'];
+    await docker('run', ...options, tag, 'start', '--standalone', '--insecure');
+    await quorate('put', 'greeting', 'hello');
+    await docker('restart', name);
+    assert.equal(await quorate('get', 'greeting', '-o', 'raw'), 'hello');
+    const nodejs = await docker('exec', name, 'node', '--version');
+    process.stdout.write(`tried ${tag} (Node.js ${nodejs}): a node keeps a write across a restart\n`);
+  } finally {
+    await attempt('docker', ['rm', '--force', '--volumes', name], { env });
+    await docker('image', 'rm', tag);
+  }
+}
