@@ -535,6 +535,7 @@ export class DataDirectory {
         const hint = 'Correct the setting data, or move the directory while the node is stopped.';
         throw unusableDirectoryError(next.path, `is not the directory in use, which is ${own.path}`, hint);
       }
+      await assertKnownFormats(next, (await next.list()) ?? []);
       const found = await readIdentity(next, nodeId, this.#parts.options.levels);
       if (found?.incarnation !== this.#identity.incarnation)
         throw deletedError(`${next.path}/${IDENTITY_FILE}`);
