@@ -1,5 +1,6 @@
 /** Login tokens, and calls without a valid one. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { waitFor } from '../support/harness/wait-for.mjs';
 
 import { startCluster } from '../support/cluster.ts';
 import { EtcdConnection } from '../support/etcd/connection.ts';
@@ -105,7 +106,11 @@ test('a token that only a stream uses works on every node after all have crashed
   for (const at of [2, 1, 0]) {
     using other = connect(cluster, at);
     expect(await other.call(RANGE, keys('a'), { token })).toMatchObject({ count: 0 });
-    await expect(other.call(RANGE, keys('a'), { token: unused })).rejects.toThrow(INVALID);
+    const refusal = await waitFor('a node that has caught up', async () => {
+      const result = await other.call(RANGE, keys('a'), { token: unused }).then(() => 'accepted', String);
+      return result.includes('has not caught up') ? undefined : result;
+    });
+    expect(refusal).toContain(INVALID);
   }
 
   using last = connect(cluster, 2);
