@@ -7,7 +7,7 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 
-import { provideFromConda } from '../../test/support/programs/conda-programs.mjs';
+import { provideNode } from '../../test/support/programs/conda-programs.mjs';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 
@@ -19,11 +19,7 @@ const args = end < words.length ? words.slice(end + 1) : ['test', '--', '--stric
 let results = '';
 for (const version of versions) {
   process.stdout.write(`\n== Node.js ${version}\n`);
-  const bin = await provideFromConda({
-    name: `nodejs-${version}`,
-    packages: [`nodejs=${version}`],
-    programs: ['node', 'npm'],
-  });
+  const bin = await provideNode(version);
   const env = { ...process.env, PATH: `${bin}${path.delimiter}${process.env['PATH']}` };
   const { status } = spawnSync('npm', args, { cwd: ROOT, env, stdio: 'inherit' });
   results += `Node.js ${version}: ${status === 0 ? 'passed' : 'FAILED'}\n`;

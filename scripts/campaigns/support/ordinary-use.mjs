@@ -8,8 +8,9 @@ import { fileURLToPath } from 'node:url';
 import { attempt } from '../../../test/support/engine/command.mjs';
 import { COMPILER, howToInstall, provide } from '../../../test/support/engine/system-packages.mjs';
 import { ProcessGroup } from '../../../test/support/harness/process-group.mjs';
+import { provideNode } from '../../../test/support/programs/conda-programs.mjs';
 import { buildGoProgram, GO } from '../../../test/support/programs/go-programs.mjs';
-import { installNode, installPackages } from '../../../test/support/programs/npm-packages.mjs';
+import { installPackages } from '../../../test/support/programs/npm-packages.mjs';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const NODE_VERSION = '24';
@@ -32,7 +33,7 @@ export async function runOrdinaryUse(options) {
     const missing = await provide([COMPILER, ...GO], (line) => process.stdout.write(`${line}\n`));
     if (missing.length > 0) throw new Error(howToInstall(missing));
     const goProgram = await buildGoProgram(path.join(copy, RUN, 'programs/etcd-client.go'));
-    const node = await installNode(NODE_VERSION, path.join(group.folder, 'node'));
+    const node = path.join(await provideNode(NODE_VERSION), 'node');
     const args = [path.join(copy, RUN, 'main.ts'), JSON.stringify({ ...options, commit, goProgram })];
     const child = spawn(node, args, { cwd: copy, stdio: ['ignore', 'inherit', 'inherit'] });
     group.add(child);

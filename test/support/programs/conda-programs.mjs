@@ -67,3 +67,12 @@ export const KUBERNETES = {
     'coredns',
   ],
 };
+
+/** Returns the folder with `node` and `npm` of a major version. @param {string} version */
+export async function provideNode(version) {
+  return await provideFromConda({
+    name: `nodejs-${version}`,
+    packages: [`nodejs=${version}`],
+    programs: ['node', 'npm'],
+  });
+}
