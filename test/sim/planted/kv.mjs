@@ -316,7 +316,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     find: 'if (size > 0) endKeys(state, keys.keys(ALL_KEYS, size));',
     replace: `for (const text of keys.keys(ALL_KEYS, size)) {
     state.startNewRevision();
-    Array.from(state.tables.records.removeKeys(new Set([text]), state.allocateRevision()));
+    Array.from(state.tables.records.removeKeys([text], state.allocateRevision()));
   }`,
     finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },

@@ -1,7 +1,6 @@
 /** An exception fails one request, except while an entry is applied. */
 import { expect, test } from 'vitest';
 
-import type { AnyQuery } from '../../../../src/kv/contract/operation-and-query-types.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { Bench, get, increment, write } from './loop-bench.ts';
@@ -48,7 +47,7 @@ test.for([
   Object.assign(bench.machine, { queryInSteps: ask });
   expect(responsesTo(bench, get(1))).toMatchObject([BUG]);
   Object.assign(bench.machine, {
-    queryInSteps: (query: AnyQuery) => own(query, { maxPageRecords: 9, maxPageBytes: 99 }),
+    queryInSteps: own,
   });
   expect(responsesTo(bench, increment(2))).toMatchObject([{ type: 'writeResponse' }]);
   expect(responsesTo(bench, get(3))).toMatchObject([{ type: 'readResponse' }]);
