@@ -130,7 +130,7 @@ test('a page whose node is cut off shows both sides, and acts on the side of the
   await reads(page, TOLERATES_ONE, '.headline');
   await cluster.isolate(home);
   await reads(page, 'Serves, but tolerates no further failure', '.headline');
-  await reads(page, `leads, but ${home.id} has no leader`, '#findings');
+  await reads(page, `and (${home.id}), which run but are not connected`, '#findings');
   await expect.poll(() => page.locator('#links .broken').count(), { timeout: 30_000 }).toBe(4);
   await look(page, 'partition');
   await click(page, 'Back up');

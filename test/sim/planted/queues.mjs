@@ -117,7 +117,8 @@ export const QUEUES = [
     file: 'src/kv/queues/ended-keys.ts',
     find: 'queue.enqueue(id, queue.job(folder, id));',
     replace: '{ queue.enqueue(id, queue.job(folder, id)); queue.wakeCount -= 1; }',
-    finder: violates('a waiting job wakes an idle worker'),
+    // The busy queue never empties, so the run ends before its check of idle workers.
+    finder: violates('a cluster recovers from its faults'),
   },
   {
     name: 'queue-wake-up-ends-at-dead-worker',
