@@ -71,6 +71,8 @@ export class EngineDriver {
   onLeasesLost: (reason: QuorateError) => void = () => {};
   #clusterId: string | null = null;
   #flushPlanned = false;
+  /** The current event-loop turn. The next flush ends it. */
+  #turn: { endedAt?: number } = {};
   #readsSinceSend = 0;
   /** One rejected promise, shared by all calls that are refused for overload in the same event-loop turn. */
   #rejection: Promise<never> | null = null;
@@ -118,14 +120,20 @@ export class EngineDriver {
 
   /**
    * Starts the timeout of a call that makes several requests. The returned function gives the remaining milliseconds.
-   * The default timeout leaves out the time for which each step has waited behind earlier requests.
+   * The default timeout leaves out the time for which each step has waited behind earlier requests, and the rest of
+   * the turn in which a step began: a loop that makes very many calls takes seconds, in which none can complete.
    */
   countDown(limits: TimeoutAndSignal): () => number {
     let [leftMs, readAt] = [limits.timeoutMs, this.now()];
+    if (!(IS_DEFAULT_TIMEOUT in limits)) return () => leftMs - (this.now() - readAt);
+    let turn = this.#turn;
+    this.#scheduleFlush();
     return () => {
       const now = this.now();
-      leftMs -= now - readAt - (IS_DEFAULT_TIMEOUT in limits ? this.#engine.queueMovedMs(readAt) : 0);
+      leftMs -= now - Math.max(turn.endedAt ?? now, readAt + this.#engine.queueMovedMs(readAt));
       readAt = now;
+      turn = this.#turn;
+      this.#scheduleFlush();
       return leftMs;
     };
   }
@@ -306,6 +314,8 @@ export class EngineDriver {
   #drainEngine(): void {
     this.#rejection = null;
     const output = this.#engine.drain(this.#platform.now());
+    this.#turn.endedAt = this.now();
+    this.#turn = {};
     const { dials, frames, closes, warning, wakeAt } = output;
     this.#send(frames);
     for (const connection of closes) this.#sockets.get(connection)?.close();
