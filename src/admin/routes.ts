@@ -262,6 +262,7 @@ export const ROUTES = {
         '`saved`: a backup is stored. An error code: the folder of a job fails. `usable`: it works again',
       ),
       everyMs,
+      archivesLog: flag('the job also archives the log'),
       timeoutMs,
     },
     response: fields({}),

@@ -290,7 +290,7 @@ export const statusSchema = fields({
   backupEveryMs: v.nullable(v.number()),
   /** The error code with which a backup job says that its folder is not usable; null if none does. */
   backupFailure: v.nullable(v.string()),
-  /** The time since a log archive last asked this node for entries; null if none has. */
+  /** For at least this long, no log archive has asked this node for entries; null if no archive is known. */
   archiveMsAgo: v.nullable(v.number()),
   /**
    * The time of day on the node's machine (`nowMs`), and how far that clock has been adjusted since the node started

@@ -17,7 +17,7 @@ export function checkNextStart({ report }: ClusterFacts): readonly Finding[] {
   });
   const unchecked = report.nodes.flatMap(({ id, startCheckError }): readonly Finding[] => {
     if (startCheckError === undefined) return [];
-    const what = `${id} could not check its next start (${startCheckError}): one of its disks or its name service may hang. If it is only busy, raise --timeout`;
+    const what = `${id} could not check its next start (${startCheckError}). After a timeout, one of its disks or its name service may hang; if it is only busy, raise --timeout`;
     return [{ cause: 'start-unchecked', nodes: [id], what, command: null }];
   });
   return [...blocked, ...unchecked];

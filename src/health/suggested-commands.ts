@@ -32,8 +32,12 @@ export function probeCommand(address: string): string | null {
   return host === undefined ? null : `nc -vz ${shellQuote(host)} ${port}`;
 }
 
-/** Returns a command that tests whether node `from` can reach the peer port of node `to`. */
-export function probePeerCommand({ responding }: ClusterFacts, from: string, to: string): string | null {
+/**
+ * Returns a command that tests whether two nodes can connect. The one with the smaller id dials (`shouldDial`), so a
+ * test in the other direction could pass a firewall that separates them.
+ */
+export function probePeerCommand({ responding }: ClusterFacts, one: string, other: string): string | null {
+  const [from, to] = one < other ? [one, other] : [other, one];
   const member = responding.flatMap(({ status }) => status.members).find(({ id }) => id === to);
   const probe = probeCommand(member?.peer ?? '');
   return probe === null ? null : withMachineComment(from, probe);

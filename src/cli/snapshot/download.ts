@@ -19,6 +19,8 @@ export interface DownloadOptions {
   readonly isLocal?: boolean;
   /** The interval of a backup job. The cluster raises an alert when the job misses a few runs. */
   readonly everyMs?: number;
+  /** The job also archives the log. The cluster warns when that stops. */
+  readonly archivesLog?: boolean;
   /** What a backup job remembers of its cluster. */
   readonly follower?: ClusterFollower;
 }

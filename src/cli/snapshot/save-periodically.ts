@@ -49,7 +49,7 @@ export async function savePeriodically(
   await using _ = await folder.lock();
   const catalog = await readCatalog(folder, { check: 'summaries', names: filesOfKind(names, 'snapshot') });
   const follower = new ClusterFollower(keptAlive(given.connection), lineagesOf(catalog));
-  const options = { ...given, follower };
+  const options = { ...given, follower, archivesLog: schedule.archivesLog };
   const newReporter = (): FailureReporter => new FailureReporter(stderr, out.format);
   const newest = catalog.snapshots.findLast(({ last }) => !follower.isReplaced(last.clusterId));
   const snapshots = new ScheduledSnapshots(

@@ -42,8 +42,8 @@ export async function reportOutcome(
   outcome: 'saved' | 'usable' | ErrorCode,
   options: DownloadOptions,
 ): Promise<boolean> {
-  const { connection, timeoutMs, everyMs } = options;
-  const params = { outcome, everyMs: everyMs === undefined ? undefined : Math.ceil(everyMs) };
+  const { connection, timeoutMs, everyMs, archivesLog } = options;
+  const params = { outcome, archivesLog, everyMs: everyMs === undefined ? undefined : Math.ceil(everyMs) };
   const [sent] = await Promise.allSettled([
     nodeClient(connection).call('reportBackup', params, { node: client, timeoutMs }),
   ]);

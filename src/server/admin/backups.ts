@@ -13,8 +13,9 @@ import type { AdminRequest, Handler } from './handler.ts';
 const MIN_DOWNLOAD_RATE: MinRate = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 
 /** Only the client knows whether a backup has reached its disk, and whether it is still there. */
-export const handleBackupReport: Handler<'reportBackup'> = async ({ outcome, everyMs = null }, { admin }) => {
-  if (outcome === 'saved') await admin.recordBackupTime(everyMs);
+export const handleBackupReport: Handler<'reportBackup'> = async (params, { admin }) => {
+  const { outcome, everyMs = null, archivesLog } = params;
+  if (outcome === 'saved') await admin.recordBackupTime(everyMs, archivesLog);
   else if (outcome === 'usable') admin.backupJobs.recordFailure(null, admin.status().uptimeMs);
   else if (isErrorCode(outcome)) admin.backupJobs.recordFailure(outcome, admin.status().uptimeMs);
   else throw invalidArgumentError('"outcome" must be saved, usable or an error code');

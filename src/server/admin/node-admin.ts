@@ -337,11 +337,11 @@ export class NodeAdmin {
   }
 
   /** Records that a client has received a complete snapshot. `everyMs` is the interval that the client has named. */
-  async recordBackupTime(everyMs: number | null): Promise<void> {
+  async recordBackupTime(everyMs: number | null, archivesLog = false): Promise<void> {
     const { wallClock } = this.status();
     if (wallClock === null) return;
     try {
-      const details = scheduleAfter(this.lastBackup, wallClock.nowMs, everyMs);
+      const details = { ...scheduleAfter(this.lastBackup, wallClock.nowMs, everyMs), archivesLog };
       const record = { kind: 'backup', atMs: wallClock.nowMs, details } as const;
       await writeToLogbook(this.ownClient, record, RECORD_TIMEOUT_MS);
     } catch (error) {

@@ -17,7 +17,7 @@ import type { NodeHost } from '../runtime/host/node-host.ts';
 import { PACKAGE_VERSION } from '../runtime/host/package-files.ts';
 import type { LogbookRecord } from '../../kv/logbook/logbook-table.ts';
 import type { BackupJobs } from '../runtime/events/backup-jobs.ts';
-import { scheduleOf } from '../runtime/events/backup-schedule.ts';
+import { hasLogArchive, scheduleOf } from '../runtime/events/backup-schedule.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { storedIncidents } from '../runtime/events/stored-incidents.ts';
 import { NEVER_SCRUBBED } from '../maintenance/integrity/scrubber.ts';
@@ -86,7 +86,7 @@ const EMPTY_METERS = new NodeMetrics();
 const NO_VALUES: ValueStorageStats = { memoryBytes: 0, coldBytes: 0, memoryReads: 0, coldReads: 0 };
 
 export function describeNode(sources: StatusSources): NodeStatus {
-  const { settings, identity, started, lastBackup } = sources;
+  const { settings, identity, started } = sources;
   const core = sources.lifecycle?.core ?? null;
   const { syncs, wakes } = core?.meters ?? EMPTY_METERS;
   const now = started.machine.clock.now();
@@ -148,10 +148,22 @@ export function describeNode(sources: StatusSources): NodeStatus {
     certificateValidMs: sources.certificateValidMs,
     unauthenticated: sources.unauthenticated,
     uptimeMs: now - started.at,
-    backupMsAgo: wall === null || lastBackup === undefined ? null : Math.max(0, wall.nowMs - lastBackup.atMs),
-    backupEveryMs: scheduleOf(lastBackup).everyMs,
-    ...sources.backupJobs.status(now - started.at),
+    ...backupStatus(sources, now - started.at, wall?.nowMs),
     wallClock: wall,
+  };
+}
+
+function backupStatus(
+  { lastBackup, backupJobs }: StatusSources,
+  uptimeMs: Millis,
+  timeOfDayMs: number | undefined,
+): Pick<NodeStatus, 'backupMsAgo' | 'backupEveryMs' | 'backupFailure' | 'archiveMsAgo'> {
+  const isKnown = timeOfDayMs !== undefined && lastBackup !== undefined;
+  const backupMsAgo = isKnown ? Math.max(0, timeOfDayMs - lastBackup.atMs) : null;
+  return {
+    backupMsAgo,
+    backupEveryMs: scheduleOf(lastBackup).everyMs,
+    ...backupJobs.status(uptimeMs, hasLogArchive(lastBackup) ? backupMsAgo : null),
   };
 }
 

@@ -107,7 +107,8 @@ export function toUnusableFolderError(folder: string, error: unknown): Error {
   const wrapped = wrapIfDiskFailure(folder, error);
   if (QuorateError.is(wrapped)) return wrapped;
   const code = errorCodeOf(error);
-  const hint = 'Name a directory that this user may create and write (--data).';
+  const hint =
+    'This user must be able to create the directory (--data), and to read and write all files in it: check their owner.';
   return unusableDirectoryError(
     folder,
     `cannot be used as a data directory (${code ?? String(error)})`,

@@ -100,6 +100,23 @@ test('a deletion is undone by a restore to the revision before it', async () => 
   );
 });
 
+test('a restarted node still misses an archive that has ended, until a backup is saved by hand', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const [folder, node] = [await newFolder(cluster), cluster.node('n1')];
+  {
+    await using job = new Running(jobArguments(folder, cluster));
+    await job.logs(/the log archive is current/u);
+  }
+  await node.stop();
+  await node.start();
+  await (await cluster.connect()).get('a');
+  expect((await node.status()).archiveMsAgo).toEqual(expect.any(Number));
+  await quorate(['snapshot', 'save', `${folder}.snapshot`, '--endpoints', cluster.endpoints]);
+  expect((await node.status()).archiveMsAgo).toBeNull();
+});
+
 /** Sixteen writers that put, delete and increment a few keys, and note when each revision was acknowledged. */
 class MixedLoad {
   readonly acknowledged: { readonly revision: number; readonly timeMs: number }[] = [];

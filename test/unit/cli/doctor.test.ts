@@ -520,6 +520,9 @@ test('a partition of five nodes is one finding, beside what it means for the quo
     'quorum-at-risk n4 n5',
     'network-split n4 n5',
   ]);
+  // The smaller id dials, so only that direction shows a firewall.
+  const [, split] = examine(clusterOf({ ...all(side(IDS)), n4: minority, n5: minority }, ids));
+  expect(split?.command).toBe('nc -vz n4 7401   # on the machine of n1');
 });
 
 test('no finding about the past fails status --check', () => {

@@ -82,7 +82,11 @@ export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string
   const named = nodeIdOfCertificate(own.toLegacyObject());
   if (named !== id) {
     const message = `${files.cert} is the certificate of ${named ?? 'no node'}, not of ${id}`;
-    throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
+    const hint =
+      named === null
+        ? CERTS_HINT
+        : `If this is ${named}, it has the settings of another node: give it its own. If it is ${id}, give it the TLS files of ${id}.`;
+    throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
   }
   if (!allowsClientAuth(own.toLegacyObject())) {
     const message = `${files.cert} does not allow client auth, which a node needs to connect to its peers`;

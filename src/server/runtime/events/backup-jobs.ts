@@ -21,11 +21,19 @@ export class BackupJobs {
     this.#failure = code === null ? null : { code, atMs };
   }
 
-  status(nowMs: number): { readonly backupFailure: string | null; readonly archiveMsAgo: number | null } {
+  /**
+   * `archiveKnownMs` is the age of the last backup if its job archives the log, and otherwise null. With it, a job that
+   * has ended is missed even after a restart of the node from which it read.
+   */
+  status(
+    nowMs: number,
+    archiveKnownMs: number | null,
+  ): { readonly backupFailure: string | null; readonly archiveMsAgo: number | null } {
     const failure = this.#failure;
+    const unaskedMs = archiveKnownMs === null ? null : Math.min(nowMs, archiveKnownMs);
     return {
       backupFailure: failure !== null && nowMs - failure.atMs < FAILURE_KEPT_MS ? failure.code : null,
-      archiveMsAgo: this.#archived === null ? null : nowMs - this.#archived.atMs,
+      archiveMsAgo: this.#archived === null ? unaskedMs : nowMs - this.#archived.atMs,
     };
   }
 }

@@ -23,6 +23,12 @@ export function scheduleOf(record: LogbookRecord | undefined): BackupSchedule {
   return { everyMs: positiveOrNull(details.everyMs), gapMs: positiveOrNull(details.gapMs) };
 }
 
+/** Whether the backup was made by a job that also archives the log. */
+export function hasLogArchive(record: LogbookRecord | undefined): boolean {
+  const details: { archivesLog?: unknown } = record === undefined ? {} : detailsOf(record);
+  return details.archivesLog === true;
+}
+
 /**
  * Returns the schedule after a backup at `atMs`. `snapshot save --every` names its interval (`declaredMs`). That of any
  * other job, such as one of cron, is known after three evenly spaced backups. A backup in between changes nothing.
