@@ -12,6 +12,9 @@ import { plainExports } from './test/support/plain-exports.ts';
 const SHORT = process.env['QUORATE_TESTS'] === 'short';
 const LACKS = process.env['QUORATE_LACKS']?.split(',') ?? [];
 const OUTCOMES_FILE = process.env['QUORATE_OUTCOMES'];
+/** Without this cache, each project would transform the sources again. It is deleted with the outcomes. */
+const MODULE_CACHE =
+  OUTCOMES_FILE === undefined ? {} : { fsModuleCache: true, fsModuleCachePath: `${OUTCOMES_FILE}.modules` };
 
 /**
  * These tiers start over a thousand processes and download nothing. If the machine sets NODE_EXTRA_CA_CERTS, each process
@@ -20,7 +23,7 @@ const OUTCOMES_FILE = process.env['QUORATE_OUTCOMES'];
 const WITHOUT_EXTRA_CAS = ['cli', 'node', 'etcd', 'console', 'faults'];
 
 /** Matches a file that needs a process of its own: it replaces modules or globals, or measures memory. */
-const ISOLATED = /\bvi\.(?:mock|resetModules|spyOn|stub|useFakeTimers)|expose-gc|memoryUsage/u;
+const ISOLATED = /\bvi\.(?:mock|resetModules|stubGlobal|useFakeTimers)|expose-gc|memoryUsage/u;
 /** Matches a file that has only long tests. `npm test` does not load it, which saves a process. */
 const ONLY_LONG = /@module-tag long\b/u;
 
@@ -39,6 +42,7 @@ function isWanted({ name, campaign }: Tier): boolean {
 function projectsOf(tier: Tier) {
   const { name, needs = [] } = tier;
   const nested = TIERS.filter(({ parent }) => parent === name).map((each) => `${folderOf(each)}/**`);
+  const joined = SHORT ? tier.shortGroup : undefined;
   const test = {
     name,
     // As in tsconfig.json. The clients of test/support/harness then throw the same error classes that tests import.
@@ -51,18 +55,20 @@ function projectsOf(tier: Tier) {
     ],
     testTimeout: tier.timeoutMs,
     hookTimeout: tier.timeoutMs,
-    fileParallelism: tier.parallel,
+    fileParallelism: tier.parallel || joined !== undefined,
     // Of the tests that say so: each keeps a core busy.
     maxConcurrency: 2,
-    sequence: { groupOrder: tier.group },
+    experimental: MODULE_CACHE,
+    sequence: { groupOrder: joined ?? tier.group },
     env: WITHOUT_EXTRA_CAS.includes(name) ? { NODE_EXTRA_CA_CERTS: '' } : {},
     ...(tier.setup === undefined ? {} : { globalSetup: tier.setup }),
   };
   if (tier.shared === undefined) return [{ test }];
   const isolated = filesOf(tier, ISOLATED);
   const seeded = { ...test, setupFiles: './test/support/seed-fast-check.ts' };
+  const shared = { isolate: false, restoreMocks: true, unstubEnvs: true };
   return [
-    { plugins: [plainExports], test: { ...seeded, isolate: false, exclude: [...test.exclude, ...isolated] } },
+    { plugins: [plainExports], test: { ...seeded, ...shared, exclude: [...test.exclude, ...isolated] } },
     { test: { ...seeded, name: `${name}-isolated`, include: isolated } },
   ];
 }
@@ -76,6 +82,7 @@ export default defineConfig({
   test: {
     pool: 'forks',
     maxWorkers: 2,
+    experimental: MODULE_CACHE,
     passWithNoTests: true,
     ...(OUTCOMES_FILE === undefined
       ? {}

@@ -29,7 +29,9 @@ test('the leader and a follower of five are cut off: they acknowledge nothing, a
   expect(code).toBe(0);
 });
 
-test('without Docker, the demo says what to install, and tells the same story in its process', async () => {
+test('without Docker, the demo says what to install, and tells the same story in its process', {
+  tags: ['long'],
+}, async () => {
   const { code, out } = await runDemo(ROOT, WITHOUT_DOCKER);
   expect(out).toContain('install and start Docker');
   expect(out).toContain(FALLBACK);
@@ -37,7 +39,7 @@ test('without Docker, the demo says what to install, and tells the same story in
   expect(code).toBe(0);
 });
 
-test('the demo fails if a planted bug lets the minority acknowledge writes', async () => {
+test('the demo fails if a planted bug lets the minority acknowledge writes', { tags: ['long'] }, async () => {
   const { code, out } = await runDemo(await packageWithBug(), WITHOUT_DOCKER);
   expect(out).toMatch(MINORITY_SERVED);
   expect(code).toBe(1);

@@ -26,7 +26,7 @@ async function leaderIn(cluster: Cluster<Containers>, zone: string): Promise<voi
 
 testOverTrials(
   'two sites and a witness lose no write, lock or event when the leading site is cut off',
-  {},
+  { tags: ['long'] },
   async (bound) => {
     await using cluster = await startCluster({ nodes: 5, zones: ['a', 'a', 'b', 'b', 'c'] });
     await place(cluster, '--voters', 'a=2,b=2,c=1', '--leader', 'a,b');

@@ -188,7 +188,9 @@ describe('the shell, from a pipe', () => {
     expect(code).toBe(0);
   });
 
-  test('explains a mistake, runs the next command, and returns the exit code of the first failure', async () => {
+  test('explains a mistake, runs the next command, and returns the exit code of the first failure', {
+    tags: ['long'],
+  }, async () => {
     const script = [
       'gte a',
       'get nowhere',

@@ -154,7 +154,9 @@ test('without a cluster, a command ends with 5 and names the endpoints that it t
 });
 
 describe('without a majority', () => {
-  test('a read ends with 5, a local read works, and status --check ends with 7', async () => {
+  test('a read ends with 5, a local read works, and status --check ends with 7', {
+    tags: ['long'],
+  }, async () => {
     const [first, second, third] = cluster.nodes;
     if (first === undefined || second === undefined || third === undefined) throw new Error('three nodes');
     await ok('put', 'before', 'one');

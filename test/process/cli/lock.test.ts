@@ -38,7 +38,9 @@ test('a command runs while its lock is held, knows its token, and determines the
   });
 });
 
-test('a signal reaches the command, and the next waiting client gets the lock at once', async () => {
+test('a signal reaches the command, and the next waiting client gets the lock at once', {
+  tags: ['long'],
+}, async () => {
   await withCluster(async (db, at) => {
     await using first = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
     await first.prints(/"name":"jobs"/u);
@@ -97,7 +99,9 @@ test('QUORATE_TIMEOUT does not end the wait for a lock', { tags: ['long'] }, asy
   });
 });
 
-test('the output shows which process has the lock and which ones wait for it', async () => {
+test('the output shows which process has the lock and which ones wait for it', {
+  tags: ['long'],
+}, async () => {
   await withCluster(async (db, at) => {
     const show = async (format: string) => await quorate(['locks', '--name', 'jobs', '-o', format, ...at]);
     expect(await show('table')).toEqual({ code: 0, signal: null, out: '', err: '' });

@@ -114,7 +114,7 @@ test('every command has a case here, or is listed as one that changes no cluster
 });
 
 for (const [command, each] of Object.entries(CHANGING)) {
-  const tags = command === 'member remove' || command === 'transfer' ? [] : ['long'];
+  const tags = command === 'member remove' ? [] : ['long'];
   test(`${command} finds out the outcome after a lost response, or says that it is unknown`, {
     tags,
     timeout: 180_000,

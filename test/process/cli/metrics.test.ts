@@ -59,7 +59,9 @@ test('a node reports its work to Prometheus', async () => {
   expect((await scrape(node?.client ?? '')).get('quorate_log_archived_index')).toBe(2);
 });
 
-test('each node reports the jobs of a queue, and their age grows while nothing is written', async () => {
+test('each node reports the jobs of a queue, and their age grows while nothing is written', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster();
   const mails = (await cluster.connect()).queue('mails', { maxAttempts: 1 });
   const pushedAt = performance.now();

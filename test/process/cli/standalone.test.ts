@@ -72,7 +72,9 @@ async function createEmptyDirectory(): Promise<void> {
   await node.stop();
 }
 
-test('a standalone node keeps its data, and says that an empty directory makes a new cluster', async () => {
+test('a standalone node keeps its data, and says that an empty directory makes a new cluster', {
+  tags: ['long'],
+}, async () => {
   expect(await countOnce()).toEqual({ count: 1, log: expect.stringMatching(NEW_CLUSTER) });
   expect(await countOnce()).toEqual({ count: 2, log: expect.not.stringMatching(NEW_CLUSTER) });
   const { genesis } = await readIdentity();

@@ -14,7 +14,7 @@ async function check(endpoints: string) {
   return await quorate(['status', '--check', '-o', 'raw', '--endpoints', endpoints]);
 }
 
-test('status --check knows all members, with any endpoints', async () => {
+test('status --check knows all members, with any endpoints', { tags: ['long'] }, async () => {
   await using cluster = await startCluster();
   const [nobody = ''] = await freeAddresses(1);
   const [first, , last] = cluster.nodes;

@@ -99,7 +99,7 @@ async function crowd(client: string, kind: 'silent' | 'HTTP' | 'WebSocket', coun
 }
 
 test('connections of every kind leave descriptors for files, and metrics and the log show the limit', {
-  tags: ['linux'],
+  tags: ['long', 'linux'],
 }, async () => {
   const there = await place();
   await using node = new Running(there.args, {}, MAIN, ['prlimit', '--nofile=256']);
@@ -279,7 +279,7 @@ test('in a program that uses the SDK, a name without a response delays no other 
   await running.prints(/^127\./u);
 });
 
-test('a running node needs none of its program files', async () => {
+test('a running node needs none of its program files', { tags: ['long'] }, async () => {
   const there = await place();
   const installed = path.join(there.folder, 'package');
   for (const name of ['package.json', 'dist/bin', 'dist/console'])

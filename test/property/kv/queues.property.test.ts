@@ -149,7 +149,7 @@ test('each job has one status, and while it waits beside an idle worker, a worke
   );
 });
 
-test('a queue whose keys are changed by hand behaves like the reference model', () => {
+test('a queue whose keys are changed by hand behaves like the reference model', { tags: ['long'] }, () => {
   fc.assert(
     fc.property(anyHistory(fc.oneof(anyPush, anyDamage)), (draws) => compareWithModel(draws, () => {})),
     { numRuns: runs(1_200) },

@@ -6,6 +6,7 @@
  * @property {number} timeoutMs of one test. It is generous, because it must hold on a busy machine
  * @property {number} group groups run one after another, in ascending order
  * @property {boolean} parallel whether its files may run beside each other and beside those of its group
+ * @property {number} [shortGroup] in `npm test`, which judges no times, its files run in parallel with this group
  * @property {readonly import('./capabilities.mjs').CapabilityName[]} [needs] the capabilities that its tests may be tagged with
  * @property {true} [shared] its files share processes, so that modules are loaded and compiled once
  * @property {string} [setup] a module that runs once, before the first file
@@ -76,6 +77,7 @@ export const TIERS = [
   },
   {
     name: 'faults',
+    shortGroup: 2,
     timeoutMs: 90 * SECOND,
     group: 3,
     parallel: false,

@@ -115,7 +115,9 @@ describe('a cluster has one stable leader and serves clients within four electio
     }
   });
 
-  test('when the leader keeps only the link to the node that is connected with all others (quorum loss)', async () => {
+  test('when the leader keeps only the link to the node that is connected with all others (quorum loss)', {
+    tags: ['long'],
+  }, async () => {
     expect(await settle(1, FIVE, star(FIVE, 'C'), '')).toBe('C');
     expect(await settle(2, FIVE, star(FIVE, 'C'), 'BD')).toBe('C');
   });
