@@ -128,7 +128,7 @@ test('if a node hangs, sent requests are unknown and unsent ones are not, and bo
   await expectCode('TOO_MANY_UNACKNOWLEDGED', db.resolve(`${session}/100000`));
 });
 
-test('a node that ends because of a damaged or failing disk reports that', { tags: ['long'] }, async () => {
+test('a node that ends because of a damaged or failing disk reports that', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await db.put('a', 'b');
