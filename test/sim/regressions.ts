@@ -295,4 +295,19 @@ export const REGRESSIONS: readonly Regression[] = [
       found: 'a node that lost power four times in two seconds was reported as two processes',
     }),
   ),
+  ...(
+    [
+      [2_912_116, 'an archive was called damaged when it had kept the files of a forked history'],
+      [2_912_130, 'the simulator restored from a named snapshot beyond the last mark of the log'],
+    ] as const
+  ).map(
+    ([seed, found]): Regression => ({
+      seed,
+      minutes: 1,
+      load: 'light',
+      protocols: 'all',
+      expiry: 'often',
+      found,
+    }),
+  ),
 ];

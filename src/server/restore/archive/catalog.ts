@@ -7,6 +7,7 @@
  *   ranges      └─────────────────┘           └───────┘
  */
 import type { Revision } from '../../../kv/index.ts';
+import type { TermRun } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Lineage } from '../../../wire/names/lineage.ts';
 import { type ArchiveFolder, filesOfKind } from './archive-folder.ts';
@@ -25,6 +26,7 @@ export interface SnapshotInfo {
   readonly last: ArchivePosition;
   readonly revision: Revision;
   readonly predecessors: readonly string[];
+  readonly terms: readonly TermRun[];
 }
 
 export interface LogFileInfo extends LogSummary {
@@ -81,8 +83,8 @@ export async function readCatalog(folder: ArchiveFolder, options: CatalogOptions
     try {
       await using backup = await folder.openSnapshot(name);
       if (check === 'every byte') await backup.check(() => interrupt?.throwIfAborted());
-      const { revision, predecessors = [] } = backup.manifest;
-      snapshots.push({ name, last: endOfSnapshot(backup.manifest), revision, predecessors });
+      const { revision, predecessors = [], terms } = backup.manifest;
+      snapshots.push({ name, last: endOfSnapshot(backup.manifest), revision, predecessors, terms });
     } catch (error) {
       await noteFailure(name, error);
     }
@@ -118,19 +120,31 @@ export function corruptFile(name: string, what: string): ArchiveDamage {
   return { name, error: new QuorateError('CORRUPT', `${name} ${what}`) };
 }
 
+/** Whether the snapshot's history may contain the entry at `position`. */
+export function mayInclude({ last, terms }: SnapshotInfo, position: ArchivePosition): boolean {
+  if (position.clusterId !== last.clusterId || position.index > last.index) return false;
+  const run = terms.findLast(({ from }) => from <= position.index);
+  return run === undefined || isSamePosition(position, { ...position, term: run.term, termId: run.id });
+}
+
 /**
  * The job begins each log file at the end of a snapshot or of another log file. If there is neither, a file is lost.
- * The exception is the oldest file of a cluster, whose predecessor was deleted with an old snapshot.
+ * The exception is the oldest file of a history, whose predecessor was deleted with an old snapshot.
  */
-function findMissingFiles({ snapshots, logs, damage }: Catalog): readonly ArchiveDamage[] {
+function findMissingFiles(catalog: Catalog): readonly ArchiveDamage[] {
+  const { snapshots, logs, damage } = catalog;
+  const ranges = findRanges(catalog);
   const ends = new Set(snapshots.map(({ last }) => keyOf(last)));
   const missing: ArchiveDamage[] = [];
   let previous = '';
   for (const { name, after, last } of logs) {
     const isNeededBy = (each: SnapshotInfo): boolean =>
       each.name < name && each.last.clusterId === after.clusterId && each.last.index < after.index;
+    const leadsHere = (range: ArchiveRange): boolean =>
+      range.snapshots.some(isNeededBy) &&
+      snapshots.every((each) => !mayInclude(each, after) || mayInclude(each, range.last));
     const isReported = damage.some((each) => each.name >= previous && each.name < name);
-    if (!ends.has(keyOf(after)) && !isReported && snapshots.some(isNeededBy))
+    if (!ends.has(keyOf(after)) && !isReported && ranges.some(leadsHere))
       missing.push(corruptFile(name, `follows a file that is missing, which ends at index ${after.index}`));
     ends.add(keyOf(last));
     previous = name;

@@ -1,8 +1,7 @@
 /** Deletes the old files of an archive. */
 import { type ArchiveFolder, timeOfFile } from './archive-folder.ts';
-import { type Catalog, findRanges, readCatalog } from './catalog.ts';
+import { type Catalog, findRanges, mayInclude, readCatalog, type SnapshotInfo } from './catalog.ts';
 import { closedName } from './log-file.ts';
-import { type ArchivePosition, isSamePosition } from './log-page.ts';
 
 /** Matches the temporary file that remains when the process is killed during a save. */
 const UNFINISHED = /^quorate-.+\.snapshot\.[0-9a-f]{8}\.new$/;
@@ -25,9 +24,10 @@ export async function deleteOldFiles(
   { newest, keep, unfinishedBeforeMs }: ArchiveRetention,
 ): Promise<void> {
   const catalog = await readCatalog(folder, { check: 'summaries' });
-  const clusterId = catalog.snapshots.find(({ name }) => name === newest)?.last.clusterId;
-  if (clusterId === undefined) return;
-  const { snapshots, logs } = await withoutForkedHistories(folder, catalog, newest);
+  const saved = catalog.snapshots.find(({ name }) => name === newest);
+  if (saved === undefined) return;
+  const { clusterId } = saved.last;
+  const { snapshots, logs } = withoutForkedHistories(catalog, saved);
   const own = snapshots.filter(({ last }) => last.clusterId === clusterId);
   const surplus = own.filter(({ name }) => name <= newest).slice(0, -keep);
   const firstNeeded = Math.min(
@@ -44,23 +44,10 @@ export async function deleteOldFiles(
 }
 
 /** After a cluster has got an older copy of its data, the archive may have the only copy of the writes since. */
-async function withoutForkedHistories(
-  folder: ArchiveFolder,
-  catalog: Catalog,
-  newest: string,
-): Promise<Pick<Catalog, 'snapshots' | 'logs'>> {
-  await using backup = await folder.openSnapshot(newest);
-  const { last, terms } = backup.manifest;
-  const isContradicted = (end: ArchivePosition): boolean => {
-    const run = terms.findLast(({ from }) => from <= end.index);
-    return (
-      end.index > last.index ||
-      (run !== undefined && !isSamePosition(end, { ...end, term: run.term, termId: run.id }))
-    );
-  };
+function withoutForkedHistories(catalog: Catalog, newest: SnapshotInfo): Pick<Catalog, 'snapshots' | 'logs'> {
   const forked = new Set(
     findRanges(catalog)
-      .filter((range) => !range.snapshots.some(({ name }) => name === newest) && isContradicted(range.last))
+      .filter((range) => !range.snapshots.includes(newest) && !mayInclude(newest, range.last))
       .flatMap(({ snapshots, logs }) => [...snapshots, ...logs].map(({ name }) => name)),
   );
   return {

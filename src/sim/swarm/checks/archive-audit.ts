@@ -100,8 +100,10 @@ export class ArchiveAudit {
   ): Promise<void> {
     const folder = new MemoryArchiveFolder(this.#job.folder);
     const ranges = await this.#rangesOf(folder);
-    for (const { first, snapshots } of ranges) {
-      for (const { name, revision } of snapshots.slice(1, 3))
+    for (const { first, snapshots, logs } of ranges) {
+      // Without the later snapshots, the log is known to reach only its last mark.
+      const reached = logs.flatMap(({ marks }) => marks).at(-1)?.revision ?? first.revision;
+      for (const { name, revision } of snapshots.slice(1, 3).filter((each) => each.revision <= reached))
         this.#compare(
           revision,
           await this.#restore(folder, revision, first.name),

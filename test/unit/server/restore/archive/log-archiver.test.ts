@@ -103,6 +103,24 @@ test('the files of a history that the cluster has lost are not deleted', async (
   expect((await cluster.verify()).ranges).toEqual(['1-2', '3-3']);
 });
 
+test('beside the kept files of a lost history, only a file that is really missing is damage', async () => {
+  const cluster = await ArchivedCluster.start();
+  await cluster.archiveInFile('a');
+  cluster.log = new LogOfCluster(undefined, 2);
+  for (const key of ['v', 'w', 'x', 'y', 'z']) {
+    await cluster.run(2);
+    await cluster.archiveInFile(key);
+    if (key === 'x') cluster.saveSnapshot();
+  }
+  const newest = [...cluster.folder.snapshots.keys()].at(-1) ?? '';
+  await deleteOldFiles(cluster.folder, { newest, keep: 1, unfinishedBeforeMs: 0 });
+  expect(await cluster.verify()).toEqual({ ranges: ['1-2', '4-6'], damage: [] });
+  await cluster.folder.remove(cluster.logFiles.slice(-2, -1));
+  expect((await cluster.verify()).damage).toEqual([
+    expect.stringContaining('follows a file that is missing'),
+  ]);
+});
+
 test('a job that cannot keep up saves ever fewer snapshots', async () => {
   const cluster = await ArchivedCluster.start();
   cluster.log.base = Number.POSITIVE_INFINITY;
