@@ -13,6 +13,8 @@ export const RESOURCES = {
   keys: { title: 'keys', slack: 0, cycles: false },
 } as const;
 const NOISE_SHARE = 0.1;
+/** Until then a program may still be opening its connections, which took 20 s on a busy machine. */
+const WARM_UP_MS = 60_000;
 
 export type Resource = keyof typeof RESOURCES;
 
@@ -55,7 +57,8 @@ export function judge(
     return { ...figures, verdict: 'within the bound' };
   // The median of the middle third is that of a full history only if it was full well before half-time.
   const isSettled = historyFullAtMs !== null && historyFullAtMs <= 0.4 * durationMs;
-  const isDecided = isSettled || resource === 'descriptors' || last.some(({ bound }) => bound !== undefined);
+  const areConnectionsOpen = resource === 'descriptors' && durationMs / 3 >= WARM_UP_MS;
+  const isDecided = isSettled || areConnectionsOpen || last.some(({ bound }) => bound !== undefined);
   return { ...figures, verdict: isDecided ? 'grows' : 'undecided' };
 }
 
