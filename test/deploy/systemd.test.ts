@@ -174,7 +174,10 @@ test('a timer runs a drill, whose service fails while the cluster cannot have on
 
   await site.on(N3, 'systemctl start quorate');
   await waitFor('a drill is possible', () => site.type('quorate drill leader-pause --dry-run'));
-  await site.on(JOBS, 'systemctl start quorate-drill || { journalctl --unit quorate-drill >&2; false; }');
+  await site.on(
+    JOBS,
+    'systemctl start quorate-drill || { journalctl --unit quorate-drill --reverse -o cat >&2; false; }',
+  );
   expect(await site.on(JOBS, 'journalctl --unit quorate-drill')).toMatch(/lost writes +0 of /u);
   expect(await site.type('quorate report')).toContain('leader-pause');
 });
