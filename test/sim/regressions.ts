@@ -12,6 +12,7 @@ export interface Regression {
   readonly extras?: 'often' | 'never';
   readonly reads?: 'every';
   readonly protocols?: 'all';
+  readonly expiry?: 'often';
   /** The kinds as `quorate sim` names them. */
   readonly kinds?: readonly string[];
   /**
