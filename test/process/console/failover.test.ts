@@ -34,7 +34,9 @@ async function open(url: string): Promise<{ readonly page: Page; readonly compla
   page.on('console', (line) => {
     if (
       line.type() === 'error' &&
-      !/ERR_CONNECTION|ERR_EMPTY_RESPONSE|status of 503|WebSocket connection/u.test(line.text())
+      !/ERR_CONNECTION|ERR_SOCKET_NOT_CONNECTED|ERR_EMPTY_RESPONSE|status of 503|WebSocket connection/u.test(
+        line.text(),
+      )
     )
       complaints.push(line.text());
   });
