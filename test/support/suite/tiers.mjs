@@ -16,7 +16,7 @@
 const SECOND = 1_000;
 
 /**
- * The tiers from `faults` on run one file at a time, because their long tests have bounds on real time.
+ * In the full command, the tiers from `faults` on run one file at a time, because they have bounds on real time.
  * @type {readonly Tier[]}
  */
 export const TIERS = [
