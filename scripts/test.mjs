@@ -112,8 +112,7 @@ async function compile(whole) {
   if (!whole) return [built];
   return [
     built,
-    await step('types', ['run', 'typecheck']),
-    await step('lint', ['run', 'lint']),
+    await step('types and lint', ['run', 'lint']),
     await step('format', ['exec', '--no', '--', 'biome', 'format', '.']),
   ];
 }
