@@ -22,6 +22,9 @@ const MODULE_CACHE =
  */
 const WITHOUT_EXTRA_CAS = ['cli', 'node', 'etcd', 'console', 'faults'];
 
+/** With V8's defaults, garbage collection takes an eighth of the time, and its threads compete with the other worker. */
+const LESS_GC = ['--max-semi-space-size=64', '--single-threaded-gc'];
+
 /** Matches a file that needs a process of its own: it replaces modules or globals, or measures memory. */
 const ISOLATED = /\bvi\.(?:mock|resetModules|stubGlobal|useFakeTimers)|expose-gc|memoryUsage/u;
 /** Matches a file that has only long tests. `npm test` does not load it, which saves a process. */
@@ -66,7 +69,7 @@ function projectsOf(tier: Tier) {
   if (tier.shared === undefined) return [{ test }];
   const isolated = filesOf(tier, ISOLATED);
   const seeded = { ...test, setupFiles: './test/support/seed-fast-check.ts' };
-  const shared = { isolate: false, restoreMocks: true, unstubEnvs: true };
+  const shared = { isolate: false, restoreMocks: true, unstubEnvs: true, execArgv: LESS_GC };
   return [
     { plugins: [plainExports], test: { ...seeded, ...shared, exclude: [...test.exclude, ...isolated] } },
     { test: { ...seeded, name: `${name}-isolated`, include: isolated } },

@@ -1,4 +1,7 @@
-/** @module-tag docker */
+/**
+ * @module-tag docker
+ * @module-tag long
+ */
 import { ROWS } from '../faults/matrix/rows.ts';
 import { testScenario } from '../support/scenarios/scenario-test.ts';
 import { startInContainers } from './support/cluster.ts';
@@ -18,6 +21,6 @@ for (const scenario of scenarios.filter(
   ({ row, maxSeconds }) => SAMPLE.has(row) && maxSeconds === undefined,
 )) {
   testScenario(scenario, startInContainers, {
-    tags: ['long', ...(scenario.needs.includes('powerCut') ? ['cc'] : [])],
+    tags: [...(scenario.needs.includes('powerCut') ? ['cc'] : [])],
   });
 }

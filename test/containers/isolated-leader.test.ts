@@ -1,4 +1,7 @@
-/** @module-tag docker */
+/**
+ * @module-tag docker
+ * @module-tag long
+ */
 import { expect } from 'vitest';
 
 import type { Cluster } from '../support/harness/cluster.mjs';
@@ -14,7 +17,7 @@ const SLACK_MS = 300;
 
 testOverTrials(
   'a leader that is cut off is replaced, refuses reads and writes within 2300 ms, and catches up after the repair',
-  { tags: ['long'] },
+  {},
   async (bound) => {
     await using cluster = await startCluster({ nodes: 3 });
     await expectOneStore(cluster);

@@ -1,4 +1,7 @@
-/** @module-tag docker */
+/**
+ * @module-tag docker
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 
 import { endpointsOf } from '../support/harness/cluster.mjs';
@@ -9,7 +12,6 @@ import { milliseconds, report } from '../support/report.ts';
 import { startCluster } from './support/cluster.ts';
 
 test('four nodes are split in halves: `quorate recover` on one half loses no write, and the other half rejoins', {
-  tags: ['long'],
   timeout: 240_000,
 }, async () => {
   await using cluster = await startCluster({ nodes: 4 });

@@ -2,6 +2,7 @@
  * Placements in containers, with 16 writers, a lock holder and a watch. test/faults/zones.test.ts has the same on
  * processes, with a delay between the zones.
  * @module-tag docker
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 
@@ -26,7 +27,7 @@ async function leaderIn(cluster: Cluster<Containers>, zone: string): Promise<voi
 
 testOverTrials(
   'two sites and a witness lose no write, lock or event when the leading site is cut off',
-  { tags: ['long'] },
+  {},
   async (bound) => {
     await using cluster = await startCluster({ nodes: 5, zones: ['a', 'a', 'b', 'b', 'c'] });
     await place(cluster, '--voters', 'a=2,b=2,c=1', '--leader', 'a,b');
@@ -47,7 +48,7 @@ testOverTrials(
   },
 );
 
-test('switchovers to a standby site and back lose no call, lock or event', { tags: ['long'] }, async () => {
+test('switchovers to a standby site and back lose no call, lock or event', async () => {
   await using cluster = await startCluster({ nodes: 6, zones: ['a', 'a', 'a', 'b', 'b', 'b'] });
   await place(cluster, '--voters', 'a=3');
   const db = await cluster.connect();

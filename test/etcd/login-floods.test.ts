@@ -1,4 +1,7 @@
-/** Clients without credentials flood a real node with passwords and tokens. */
+/**
+ * Clients without credentials flood a real node with passwords and tokens.
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../support/harness/wait-for.mjs';
@@ -7,7 +10,7 @@ import { SecuredNode } from './support/secured-node.ts';
 const RULES = 'user client all\nuser ops all\n';
 const LOGIN = 'Auth/Authenticate';
 
-test('a user logs in again while guesses from its address fill the queue', { tags: ['long'] }, async () => {
+test('a user logs in again while guesses from its address fill the queue', async () => {
   await using node = await SecuredNode.start(RULES);
   const ann = { 1: 'ann', 2: 'secret' };
   expect(await node.call('ops', 'Auth/UserAdd', ann)).toBe('OK');
@@ -30,9 +33,7 @@ test('a user logs in again while guesses from its address fill the queue', { tag
   }
 });
 
-test('a connection without a valid token is slowed down, and can still log in', {
-  tags: ['long'],
-}, async () => {
+test('a connection without a valid token is slowed down, and can still log in', async () => {
   await using node = await SecuredNode.start(RULES);
   await node.revokeToken('former');
   const begunAt = performance.now();

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect } from 'vitest';
 
 import { quorate } from '../process/cli/cli-process.ts';
@@ -47,7 +48,7 @@ class Bystander {
 
 for (const fault of ['leader-pause', 'leader-isolate']) {
   const title = `${fault} measures the interruption that another client sees, and no write is lost or fails`;
-  testOverTrials(title, { tags: ['long'] }, async (bound) => {
+  testOverTrials(title, {}, async (bound) => {
     await using cluster = await startCluster({ env: { QUORATE_DRILLS: 'true' } });
     const db = await cluster.connect();
     await db.put('bystander/0', '');

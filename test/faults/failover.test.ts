@@ -4,9 +4,10 @@ import { killLeaderTrial, stopLeaderTrial } from '../support/trials/failover-tri
 import { startCluster } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { testOverTrials } from '../support/trials/trials.ts';
+import { runs } from '../support/runs.ts';
 
 /** In each trial. `node scripts/campaigns/failover.mjs` prints the distribution over twenty. */
-const FAILOVERS = 3;
+const FAILOVERS = runs(3);
 const MAX_KILL_MS = 1_000;
 const MAX_STOP_MS = 200;
 

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect } from 'vitest';
 
 import { QuorateError } from '../../src/client/index.ts';
@@ -12,7 +13,7 @@ const SLACK_MS = 300;
 
 testOverTrials(
   'two of five nodes without the leader refuse writes and serve labelled local reads',
-  { tags: ['long'] },
+  {},
   async (bound) => {
     await using cluster = await startCluster({ nodes: 5 });
     const db = await cluster.connect();
@@ -26,22 +27,18 @@ testOverTrials(
   },
 );
 
-testOverTrials(
-  'a leader with only one follower of four stops committing',
-  { tags: ['long'] },
-  async (bound) => {
-    await using cluster = await startCluster({ nodes: 5 });
-    const db = await cluster.connect();
-    await db.put('before', 'one');
-    await caughtUp(cluster);
-    const leader = await cluster.leader();
-    const [last, ...rest] = await cluster.followers();
-    if (last === undefined) throw new Error('five nodes have four followers');
-    await killAll(rest);
-    await expectNoDecision(bound, cluster, [leader, last]);
-    await expectRecovery(cluster, db);
-  },
-);
+testOverTrials('a leader with only one follower of four stops committing', {}, async (bound) => {
+  await using cluster = await startCluster({ nodes: 5 });
+  const db = await cluster.connect();
+  await db.put('before', 'one');
+  await caughtUp(cluster);
+  const leader = await cluster.leader();
+  const [last, ...rest] = await cluster.followers();
+  if (last === undefined) throw new Error('five nodes have four followers');
+  await killAll(rest);
+  await expectNoDecision(bound, cluster, [leader, last]);
+  await expectRecovery(cluster, db);
+});
 
 async function killAll(nodes: readonly LocalNode[]): Promise<void> {
   expect(nodes).toHaveLength(3);

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
@@ -12,7 +13,6 @@ const MAX_LATE_MS = 1_000;
 const LOOK_EVERY_MS = 20;
 
 test('a lease that is not renewed ends on time while one leader after the other is killed', {
-  tags: ['long'],
   timeout: 120_000,
 }, async () => {
   await using cluster = await startCluster({ nodes: 3 });

@@ -4,12 +4,7 @@ import type { Bug } from './planted/bug.mjs';
 import { bugNamed, BUGS } from './planted/bugs.mjs';
 
 /** `npm test` hunts these. Nearly every seed finds them. */
-const QUICK = [
-  'kv-conflict-takes-revision',
-  'raft-ack-before-fsync',
-  'raft-apply-before-durable',
-  'kv-lease-keys-end-apart',
-].map(bugNamed);
+const QUICK = ['kv-conflict-takes-revision', 'raft-ack-before-fsync'].map(bugNamed);
 
 const hunter = new Hunter(inject('soundEntry'));
 const results: Result[] = [];

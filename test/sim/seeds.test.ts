@@ -43,8 +43,9 @@ const EXPIRY = [
   ...jobs(6_201, 2, { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['restored-backup'] }),
 ];
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
+const BRIEF = jobs(7, 1, { minutes: 0.5 });
 /** The seeds of `npm test`. */
-const SHORT = [...FULL.slice(0, 1), ...EDGES.slice(3, 5)];
+const SHORT = [...BRIEF, ...EDGES.slice(3, 5)];
 const FRESH =
   FRESH_SEED === null
     ? []
@@ -61,7 +62,7 @@ function jobs(firstSeed: number, count: number, options: Options): readonly Job[
 
 /** The processes that run no seed at the moment. Vitest runs two tests at a time. */
 const idle = [new SeedProcess(inject('soundEntry')), new SeedProcess(inject('soundEntry'))];
-/** The outcomes of `HEAVY`, `FULL`, `LIGHT`, `EVERY_LEVEL` and `EDGES`. */
+/** The outcomes of `HEAVY`, `FULL`, `BRIEF`, `LIGHT`, `EVERY_LEVEL` and `EDGES`. */
 const passed: Held[] = [];
 
 afterAll(async () => {
@@ -91,7 +92,7 @@ function commandOf({ size, kinds, ...options }: Job): string {
   return `quorate sim${flags.map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`)).join('')}`;
 }
 
-for (const job of [...HEAVY, ...FULL, ...LIGHT, ...EVERY_LEVEL, ...EDGES]) {
+for (const job of [...HEAVY, ...FULL, ...BRIEF, ...LIGHT, ...EVERY_LEVEL, ...EDGES]) {
   test.concurrent(`${commandOf(job)} passes`, SHORT.includes(job) ? {} : LONG, async () => {
     passed.push(...(await pass(job)));
   });

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { lstat, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
@@ -19,9 +20,7 @@ import { planRestored } from './restored-cluster.ts';
 const FLIPS = 200;
 const LOAD = { inFlight: 64, milestones: [] };
 
-test('a backup that is taken under load is restored as a new cluster with every earlier acknowledged write', {
-  tags: ['long'],
-}, async () => {
+test('a backup that is taken under load is restored as a new cluster with every earlier acknowledged write', async () => {
   await using old = await startCluster();
   const db = await old.connect();
   const records = await loadRecords(db, MIME_RECORDS, LOAD);
@@ -51,7 +50,7 @@ test('a backup that is taken under load is restored as a new cluster with every 
   expect((await other.put('new', 'write')).revision).toBeGreaterThan(newest);
 });
 
-test('a snapshot is saved at the target of a link, and replaces only files', { tags: ['long'] }, async () => {
+test('a snapshot is saved at the target of a link, and replaces only files', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const { folder } = cluster.backend;
   const at = (name: string): string => path.join(folder, name);
@@ -76,9 +75,7 @@ test('a snapshot is saved at the target of a link, and replaces only files', { t
   expect((await lstat(at('pipe'))).isFIFO()).toBe(true);
 });
 
-test('a backup schedule continues after an outage, keeps other files, and its newest backup can be restored', {
-  tags: ['long'],
-}, async () => {
+test('a backup schedule continues after an outage, keeps other files, and its newest backup can be restored', async () => {
   await using old = await startCluster({ nodes: 1 });
   const folder = path.join(old.backend.folder, 'backups');
   await mkdir(folder);
@@ -113,7 +110,7 @@ test('a backup schedule continues after an outage, keeps other files, and its ne
   expect((await (await fresh.connect()).get('after'))?.text()).toBe('the outage');
 });
 
-test('a node knows the age of the last backup, also after a restart', { tags: ['long'] }, async () => {
+test('a node knows the age of the last backup, also after a restart', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const [node] = cluster.nodes;
   if (node === undefined) expect.unreachable('there is one');
@@ -131,7 +128,7 @@ test('a node knows the age of the last backup, also after a restart', { tags: ['
   expect((await node.status()).backupMsAgo).toBeGreaterThanOrEqual(Number(backupMsAgo));
 });
 
-test('doctor warns when a backup job has missed three runs', { tags: ['long'] }, async () => {
+test('doctor warns when a backup job has missed three runs', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const { client } = await cluster.leader();
   const response = await fetch(`http://${client}/v1/snapshot?everyMs=200`, {
@@ -147,9 +144,7 @@ test('doctor warns when a backup job has missed three runs', { tags: ['long'] },
   );
 });
 
-test('each flipped bit of a backup is refused with the number of the chunk, and no files are left behind', {
-  tags: ['long'],
-}, async () => {
+test('each flipped bit of a backup is refused with the number of the chunk, and no files are left behind', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   await loadRecords(await cluster.connect(), MIME_RECORDS, LOAD);
   const { folder } = cluster.backend;

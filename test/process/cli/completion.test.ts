@@ -1,4 +1,7 @@
-/** Presses Tab in the real shells, and lets the shell run the completed line. */
+/**
+ * Presses Tab in the real shells, and lets the shell run the completed line.
+ * @module-tag long
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -23,7 +26,7 @@ test.each([
   ['fish --no-config -i', 'set fish_autosuggestion_enabled 0; quorate completion fish | source'],
 ])(
   '%s completes commands, options, values, contexts and files',
-  { tags: ['long', 'linux', 'shells'] },
+  { tags: ['linux', 'shells'] },
   async (shell, setup) => {
     const home = await mkdtemp(path.join(tmpdir(), 'quorate-shell-'));
     onTestFinished(() => rm(home, { recursive: true, force: true }));

@@ -1,4 +1,7 @@
-/** Tests `quorate init` on real processes. test/process/node/second-cluster.test.ts has the nodes that lose their data. */
+/**
+ * Tests `quorate init` on real processes. test/process/node/second-cluster.test.ts has the nodes that lose their data.
+ * @module-tag long
+ */
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -11,7 +14,6 @@ import { type Ended, quorate, Running } from './cli-process.ts';
 
 const BOTH_CASES =
   /For a new cluster, run quorate init once\. If (this node has|they have) lost (its|their) data, do not run it/;
-const LONG = { tags: ['long'] };
 
 async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Promise<Ended> {
   return await quorate([...line, '--endpoints', nodes.map(({ client }) => client).join()]);
@@ -36,9 +38,7 @@ async function clusterIds({ nodes }: Cluster): Promise<readonly (string | null)[
   return [...new Set(await Promise.all(nodes.map(async (node) => (await node.status()).clusterId)))];
 }
 
-test('empty nodes wait and print both cases, two inits at once found one cluster, and a third changes nothing', {
-  tags: ['long'],
-}, async () => {
+test('empty nodes wait and print both cases, two inits at once found one cluster, and a third changes nothing', async () => {
   await using cluster = await planCluster();
   const { nodes } = cluster;
   for (const node of nodes) node.launch();
@@ -77,43 +77,39 @@ test('empty nodes wait and print both cases, two inits at once found one cluster
   });
 });
 
-test(
-  'init names a node that is missing or has another list of peers, and founds nothing later',
-  LONG,
-  async () => {
-    await using cluster = await planCluster();
-    const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
-    for (const node of [n1, n2]) node.launch();
-    await waiting([n1, n2]);
-    expect(await at([n2], 'init', '--timeout', '1s')).toMatchObject({
-      code: 5,
-      err: expect.stringMatching(
-        /^error\[NOT_FOUNDED\]: no cluster was founded: n2 is not connected to n3\nhint: start/,
-      ),
-    });
+test('init names a node that is missing or has another list of peers, and founds nothing later', async () => {
+  await using cluster = await planCluster();
+  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  for (const node of [n1, n2]) node.launch();
+  await waiting([n1, n2]);
+  expect(await at([n2], 'init', '--timeout', '1s')).toMatchObject({
+    code: 5,
+    err: expect.stringMatching(
+      /^error\[NOT_FOUNDED\]: no cluster was founded: n2 is not connected to n3\nhint: start/,
+    ),
+  });
 
-    n3.launch(startArgs(n3, 'test', `n2=${n2.peer},n3=${n3.peer}`));
-    await waiting([n3]);
-    expect((await at([n2], 'init', '--timeout', '2s')).err).toContain(
-      'n3 has the voters n2, n3; n2 has n1, n2, n3',
-    );
-    expect((await at([n1, n3], 'init')).err).toContain(
-      'the lists of peers differ: n1 has n1, n2, n3; n3 has n2, n3',
-    );
-    for (const { out } of await Promise.all([at([n1, n3], 'doctor'), at([n2], 'doctor')]))
-      expect(out).toMatch(/^critical\tpeers-differ\t.*n3 (?:has |has the voters |\()n2, n3/u);
+  n3.launch(startArgs(n3, 'test', `n2=${n2.peer},n3=${n3.peer}`));
+  await waiting([n3]);
+  expect((await at([n2], 'init', '--timeout', '2s')).err).toContain(
+    'n3 has the voters n2, n3; n2 has n1, n2, n3',
+  );
+  expect((await at([n1, n3], 'init')).err).toContain(
+    'the lists of peers differ: n1 has n1, n2, n3; n3 has n2, n3',
+  );
+  for (const { out } of await Promise.all([at([n1, n3], 'doctor'), at([n2], 'doctor')]))
+    expect(out).toMatch(/^critical\tpeers-differ\t.*n3 (?:has |has the voters |\()n2, n3/u);
 
-    await n3.kill9();
-    n3.launch();
-    await waitFor('n3 is connected', async () =>
-      (await n1.status()).waitingFor.includes('Not connected') ? undefined : true,
-    );
-    expect(await (await initAtOnce(n3, 0)).json()).not.toHaveProperty('clusterId');
-    expect(await clusterIds(cluster)).toEqual([null]);
-  },
-);
+  await n3.kill9();
+  n3.launch();
+  await waitFor('n3 is connected', async () =>
+    (await n1.status()).waitingFor.includes('Not connected') ? undefined : true,
+  );
+  expect(await (await initAtOnce(n3, 0)).json()).not.toHaveProperty('clusterId');
+  expect(await clusterIds(cluster)).toEqual([null]);
+});
 
-test('init waits for a single node that starts after it', LONG, async () => {
+test('init waits for a single node that starts after it', async () => {
   await using cluster = await planCluster({ nodes: 1 });
   await using init = new Running(['init', '--endpoints', cluster.endpoints]);
   cluster.node('n1').launch();
@@ -125,57 +121,53 @@ test('init waits for a single node that starts after it', LONG, async () => {
   expect(await cluster.node('n1').status()).toMatchObject({ role: 'leader', awaitsInit: false });
 });
 
-test(
-  'with TLS, init needs a certificate, takes the first rules, and is in the audit trail',
-  LONG,
-  async () => {
-    await using cluster = await planCluster({ tls: true });
-    const { nodes } = cluster;
-    const { folder } = cluster.backend;
-    const [rules = '', trail = '', certs = ''] = ['rules', 'trail', 'certs'].map((name) =>
-      path.join(folder, name),
-    );
-    await quorate(['certs', '--dir', certs, '--clients', 'app,none']);
-    await Promise.all(['tls.crt', 'tls.key'].map((name) => rm(path.join(certs, 'none', name))));
-    // The request goes to a node that is not the founder, so the rules have to travel.
-    const asked = cluster.node('n3');
-    for (const node of nodes) node.launch([...node.args, ...(node === asked ? ['--audit-file', trail] : [])]);
-    await waiting(nodes);
-    const as = (name: string): readonly string[] => ['--tls', path.join(certs, name)];
-    const init = async (name: string): Promise<Ended> =>
-      await at([asked], 'init', '--access', rules, ...as(name));
+test('with TLS, init needs a certificate, takes the first rules, and is in the audit trail', async () => {
+  await using cluster = await planCluster({ tls: true });
+  const { nodes } = cluster;
+  const { folder } = cluster.backend;
+  const [rules = '', trail = '', certs = ''] = ['rules', 'trail', 'certs'].map((name) =>
+    path.join(folder, name),
+  );
+  await quorate(['certs', '--dir', certs, '--clients', 'app,none']);
+  await Promise.all(['tls.crt', 'tls.key'].map((name) => rm(path.join(certs, 'none', name))));
+  // The request goes to a node that is not the founder, so the rules have to travel.
+  const asked = cluster.node('n3');
+  for (const node of nodes) node.launch([...node.args, ...(node === asked ? ['--audit-file', trail] : [])]);
+  await waiting(nodes);
+  const as = (name: string): readonly string[] => ['--tls', path.join(certs, name)];
+  const init = async (name: string): Promise<Ended> =>
+    await at([asked], 'init', '--access', rules, ...as(name));
 
-    expect((await init('root')).err).toMatch(/INVALID_ARGUMENT.*ENOENT/);
-    await writeFile(rules, 'user app  reed app/*\n');
-    expect((await init('root')).err).toContain(`${rules}:1`);
-    await writeFile(rules, 'user app  readwrite app/*\n');
-    expect((await at([asked], 'init', '--timeout', '1s', ...as('none'))).err).toContain('client certificate');
-    expect(await clusterIds(cluster)).toEqual([null]);
+  expect((await init('root')).err).toMatch(/INVALID_ARGUMENT.*ENOENT/);
+  await writeFile(rules, 'user app  reed app/*\n');
+  expect((await init('root')).err).toContain(`${rules}:1`);
+  await writeFile(rules, 'user app  readwrite app/*\n');
+  expect((await at([asked], 'init', '--timeout', '1s', ...as('none'))).err).toContain('client certificate');
+  expect(await clusterIds(cluster)).toEqual([null]);
 
-    expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('founded cluster') });
-    expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('exists already') });
-    await writeFile(rules, 'user app  all\n');
-    expect((await init('root')).err).toMatch(/INIT_REJECTED.*not founded with these rules/);
+  expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('founded cluster') });
+  expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('exists already') });
+  await writeFile(rules, 'user app  all\n');
+  expect((await init('root')).err).toMatch(/INIT_REJECTED.*not founded with these rules/);
 
-    await asked.stop();
-    await asked.start();
-    for (const node of nodes) {
-      expect(await at([node], 'put', 'app/1', 'x', ...as('app'))).toMatchObject({ code: 0 });
-      expect((await at([node], 'get', 'other', ...as('app'))).err).toContain('PERMISSION_DENIED');
-    }
-    const records = (await readFile(trail, 'utf8'))
-      .trimEnd()
-      .split('\n')
-      .map((line) => JSON.parse(line));
-    expect(records.filter(({ operation }) => operation === 'init')).toMatchObject([
-      { principal: 'user:root', outcome: 'applied' },
-      { principal: 'user:root', outcome: 'not-applied' },
-      { principal: 'user:root', outcome: 'not-applied', code: 'INIT_REJECTED' },
-    ]);
-  },
-);
+  await asked.stop();
+  await asked.start();
+  for (const node of nodes) {
+    expect(await at([node], 'put', 'app/1', 'x', ...as('app'))).toMatchObject({ code: 0 });
+    expect((await at([node], 'get', 'other', ...as('app'))).err).toContain('PERMISSION_DENIED');
+  }
+  const records = (await readFile(trail, 'utf8'))
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  expect(records.filter(({ operation }) => operation === 'init')).toMatchObject([
+    { principal: 'user:root', outcome: 'applied' },
+    { principal: 'user:root', outcome: 'not-applied' },
+    { principal: 'user:root', outcome: 'not-applied', code: 'INIT_REJECTED' },
+  ]);
+});
 
-test('without TLS, init refuses first rules that nobody could change', LONG, async () => {
+test('without TLS, init refuses first rules that nobody could change', async () => {
   await using cluster = await planCluster({ nodes: 1 });
   const rules = path.join(cluster.backend.folder, 'rules');
   await writeFile(rules, 'user app  readwrite app/*\n');
@@ -191,7 +183,7 @@ test.for([
   { id: 'n3', when: 'before', loses: true },
 ] as const)(
   'repeating init finishes it when $id has crashed $when it synced the cluster id (loses its directory: $loses)',
-  { tags: ['long', 'cc'] },
+  { tags: ['cc'] },
   async ({ id, when, loses }) => {
     await using cluster = await planCluster(withFaults({ nodes: 3 }));
     const victim = cluster.node(id);

@@ -114,9 +114,8 @@ test('every command has a case here, or is listed as one that changes no cluster
 });
 
 for (const [command, each] of Object.entries(CHANGING)) {
-  const tags = command === 'member remove' ? [] : ['long'];
   test(`${command} finds out the outcome after a lost response, or says that it is unknown`, {
-    tags,
+    tags: ['long'],
     timeout: 180_000,
   }, async () => {
     const results = await Promise.all([runCase('first', command, each), runCase('every', command, each)]);

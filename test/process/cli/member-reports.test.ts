@@ -1,4 +1,7 @@
-/** What nodes and commands report about members is committed, so that an operator can act on it at once. */
+/**
+ * What nodes and commands report about members is committed, so that an operator can act on it at once.
+ * @module-tag long
+ */
 import { rm } from 'node:fs/promises';
 
 import { expect, test } from 'vitest';
@@ -43,9 +46,7 @@ async function etcdIdOf(node: LocalNode, name: string | undefined): Promise<stri
   return typeof response === 'number' ? undefined : response.members.find((each) => each.name === name)?.ID;
 }
 
-test('a change of members is answered when it is committed, and every node lists it from then on', {
-  tags: ['long'],
-}, async () => {
+test('a change of members is answered when it is committed, and every node lists it from then on', async () => {
   await using cluster = await startCluster({ nodes: 4 });
   const leader = await cluster.leader();
   const [gone, ...others] = await cluster.followers();
@@ -92,9 +93,7 @@ test('a change of members is answered when it is committed, and every node lists
   expect(command.out.match(/^\w+/gmu)?.join()).toBe(rest);
 });
 
-test('member list warns if no leader confirms the list, and a removed node gives no list', {
-  tags: ['long'],
-}, async () => {
+test('member list warns if no leader confirms the list, and a removed node gives no list', async () => {
   await using cluster = await startCluster();
   const [gone, left] = await cluster.followers();
   if (gone === undefined || left === undefined) throw new Error('there are two followers');
@@ -108,9 +107,7 @@ test('member list warns if no leader confirms the list, and a removed node gives
   expect(alone.out).toContain(`${left.id}\tvoter`);
 });
 
-test('every node is emptied in turn, as soon as the ready line, /readyz or status --check says so of the one before', {
-  tags: ['long'],
-}, async () => {
+test('every node is emptied in turn, as soon as the ready line, /readyz or status --check says so of the one before', async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect();
   await db.put('kept', 'through all losses');

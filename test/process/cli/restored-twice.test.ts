@@ -1,4 +1,7 @@
-/** What a restored cluster does with the revisions, tokens and leases of the clusters before it. */
+/**
+ * What a restored cluster does with the revisions, tokens and leases of the clusters before it.
+ * @module-tag long
+ */
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
@@ -34,9 +37,7 @@ async function etcd(cluster: Cluster, method: string, request: object, wanted = 
   return JSON.parse(text.split('\n').find((line) => line.includes(wanted)) ?? text);
 }
 
-test('a second restore of one file issues higher tokens and other lease ids, and ends the watches of the first', {
-  tags: ['long'],
-}, async () => {
+test('a second restore of one file issues higher tokens and other lease ids, and ends the watches of the first', async () => {
   await using old = await startCluster({ nodes: 1 });
   const file = await saved(old);
   await using first = await restored(file, old, 'first');
@@ -59,9 +60,7 @@ test('a second restore of one file issues higher tokens and other lease ids, and
   }
 });
 
-test('no holder from before a restore can use its token or its lease, also after a restart', {
-  tags: ['long'],
-}, async () => {
+test('no holder from before a restore can use its token or its lease, also after a restart', async () => {
   await using old = await startCluster({ nodes: 1 });
   const db = await old.connect();
   const hold = { ttlMs: 60_000 };

@@ -1,4 +1,7 @@
-/** The nodes advertise an address at which nothing listens, so a command reaches only the follower that it is given. */
+/**
+ * The nodes advertise an address at which nothing listens, so a command reaches only the follower that it is given.
+ * @module-tag long
+ */
 import { copyFile, mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -66,9 +69,7 @@ test('without TLS, a follower passes on a transfer in the name of its caller, an
     ]);
 });
 
-test('with TLS, a follower passes on a transfer for a certificate, a token and a password', {
-  tags: ['long'],
-}, async () => {
+test('with TLS, a follower passes on a transfer for a certificate, a token and a password', async () => {
   await using cluster = await startCluster({ args, tls: true });
   const [keys, onlyCa] = [String(cluster.backend.clientKeys), path.join(cluster.backend.folder, 'ca')];
   await mkdir(onlyCa);
@@ -82,9 +83,7 @@ test('with TLS, a follower passes on a transfer for a certificate, a token and a
   await expectTransfer(cluster, `--tls ${onlyCa} --user ann:a-password`, 'user:ann');
 });
 
-test('changes of members and of the placement, and a drill, reach the leader through a follower', {
-  tags: ['long'],
-}, async () => {
+test('changes of members and of the placement, and a drill, reach the leader through a follower', async () => {
   await using cluster = await startCluster({ args });
   const [follower, leader] = [await followerOf(cluster), await cluster.leader()];
   await run(follower, `member remove ${await run(follower, 'member add --peer 127.0.0.1:10')}`);
@@ -95,9 +94,7 @@ test('changes of members and of the placement, and a drill, reach the leader thr
   await waitFor('the fault', () => leader.log.find((line) => line.includes('a drill begins')));
 });
 
-test('with only a follower in reach, drill refuses to begin, and member remove can remove that follower', {
-  tags: ['long'],
-}, async () => {
+test('with only a follower in reach, drill refuses to begin, and member remove can remove that follower', async () => {
   await using cluster = await startCluster({ args });
   const follower = await followerOf(cluster);
   const drill = await quorate(['drill', 'leader-pause', '--endpoints', follower.client]);

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect } from 'vitest';
 
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
@@ -7,7 +8,7 @@ import { testOverTrials } from '../../support/trials/trials.ts';
 
 testOverTrials(
   'transfer moves the leadership back and forth under load, and no call fails',
-  { tags: ['long'] },
+  {},
   async (bound) => {
     await using cluster = await startCluster({ args: NO_SPONTANEOUS_ELECTION });
     const { endpoints } = cluster;
@@ -37,7 +38,7 @@ testOverTrials(
 
 testOverTrials(
   'transfer prints the reason if it cannot move the leadership, and changes nothing',
-  { tags: ['long'] },
+  {},
   async (bound) => {
     await using cluster = await startCluster();
     const leader = await cluster.leader();

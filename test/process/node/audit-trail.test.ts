@@ -1,4 +1,7 @@
-/** Tests the audit trail of a real node with TLS and access rules. */
+/**
+ * Tests the audit trail of a real node with TLS and access rules.
+ * @module-tag long
+ */
 import { readFile, stat } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { cp, rm } from 'node:fs/promises';
 
 import { expect, test } from 'vitest';
@@ -14,9 +15,7 @@ import {
   type LocalNode,
 } from '../../support/cluster.ts';
 
-test('a wiped node does not vote before it has caught up, whatever its role was', {
-  tags: ['long'],
-}, async () => {
+test('a wiped node does not vote before it has caught up, whatever its role was', async () => {
   await using cluster = await startCluster();
   const db = await written(cluster);
   const [wiped, other] = await cluster.followers();
@@ -34,9 +33,7 @@ test('a wiped node does not vote before it has caught up, whatever its role was'
   expect((await db.get('after'))?.text()).toBe('wipe');
 });
 
-test('two wiped nodes do not form a second cluster beside the remaining node', {
-  tags: ['long'],
-}, async () => {
+test('two wiped nodes do not form a second cluster beside the remaining node', async () => {
   await using cluster = await startCluster();
   await written(cluster);
   const [left, ...wiped] = await cluster.followers();
@@ -51,7 +48,7 @@ test('two wiped nodes do not form a second cluster beside the remaining node', {
   expect((await left.status()).clusterId).toBe(clusterId);
 });
 
-test("a node does not start from a copy of another node's directory", { tags: ['long'] }, async () => {
+test("a node does not start from a copy of another node's directory", async () => {
   await using cluster = await startCluster();
   await written(cluster);
   const [original, copy] = await cluster.followers();
@@ -64,9 +61,7 @@ test("a node does not start from a copy of another node's directory", { tags: ['
   expect((await copy.exit).code).not.toBe(0);
 });
 
-test('a copy that runs beside its original is detected and reported, and no acknowledged write is lost', {
-  tags: ['long'],
-}, async () => {
+test('a copy that runs beside its original is detected and reported, and no acknowledged write is lost', async () => {
   await using cluster = await startCluster({ name: 'copied' });
   await using elsewhere = await planCluster();
   const db = await written(cluster);
@@ -93,7 +88,7 @@ test('a copy that runs beside its original is detected and reported, and no ackn
   expect(new Set(states).size, states.join('\n')).toBe(1);
 });
 
-test('two clusters with the same name do not mix', { tags: ['long'] }, async () => {
+test('two clusters with the same name do not mix', async () => {
   await using mine = await startCluster({ name: 'same' });
   await using other = await startCluster({ name: 'same' });
   const db = await written(mine);

@@ -1,4 +1,7 @@
-/** Older copies of data directories start a second history under the same cluster id. Then the two histories meet. */
+/**
+ * Older copies of data directories start a second history under the same cluster id. Then the two histories meet.
+ * @module-tag long
+ */
 import { cp, rename, rm } from 'node:fs/promises';
 
 import { connect } from 'quorate';
@@ -26,17 +29,13 @@ const FORKS: readonly Fork[] = [
   { name: 'keys of two of five nodes', nodes: 5, lostKeys: 50, away: 'stop', reusesTerm: false },
 ];
 
-test('a node that meets a leader without its committed entries stops, and all nodes raise the alarm', {
-  tags: ['long'],
-}, async () => {
+test('a node that meets a leader without its committed entries stops, and all nodes raise the alarm', async () => {
   await using cluster = await startCluster();
   const { behind, ahead } = await fork(cluster, { lostKeys: 1, away: 'stop', reusesTerm: false });
   await expectStopped(cluster, ahead, behind);
 });
 
-test('a node that has stopped because of a fork has kept its data, and rejoins when it is emptied', {
-  tags: ['long'],
-}, async () => {
+test('a node that has stopped because of a fork has kept its data, and rejoins when it is emptied', async () => {
   await using cluster = await startCluster();
   const { behind, ahead } = await fork(cluster, { lostKeys: 50, away: 'stop', reusesTerm: false });
   const [node] = ahead;
@@ -64,19 +63,14 @@ test('a node that has stopped because of a fork has kept its data, and rejoins w
   expect(statuses.flatMap(({ forks }) => forks)).toEqual([]);
 });
 
-test.each(FORKS)(
-  'after an older copy has lost $name, the nodes that have them stop',
-  { tags: ['long'] },
-  async (plan) => {
-    await using cluster = await startCluster(withFaults({ nodes: plan.nodes }));
-    const { behind, ahead } = await fork(cluster, plan);
-    await expectStopped(cluster, ahead, behind);
-  },
-);
+test.each(FORKS)('after an older copy has lost $name, the nodes that have them stop', async (plan) => {
+  await using cluster = await startCluster(withFaults({ nodes: plan.nodes }));
+  const { behind, ahead } = await fork(cluster, plan);
+  await expectStopped(cluster, ahead, behind);
+});
 
 test.each(['a1', 'z1'])(
   'an old copy of the founder from when it was alone stops for good when the members, named %s and the like, reach it',
-  { tags: ['long'] },
   async (name) => {
     await using cluster = await startCluster({ nodes: 1 });
     const founder = await copiedFounder(cluster);
@@ -100,9 +94,7 @@ test.each(['a1', 'z1'])(
   },
 );
 
-test('an old copy of the founder stops beside a single other member, and the newer directory serves again', {
-  tags: ['long'],
-}, async () => {
+test('an old copy of the founder stops beside a single other member, and the newer directory serves again', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const founder = await copiedFounder(cluster);
   const second = await cluster.backend.newcomer('n2');
@@ -124,9 +116,7 @@ test('an old copy of the founder stops beside a single other member, and the new
   expect((await db.get('later/4'))?.text()).toBe('later');
 });
 
-test('no client or command chooses between a cluster and the old copy of a removed founder, which no node dials', {
-  tags: ['long'],
-}, async () => {
+test('no client or command chooses between a cluster and the old copy of a removed founder, which no node dials', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const founder = await copiedFounder(cluster);
   const heir = await cluster.backend.newcomer('n2');

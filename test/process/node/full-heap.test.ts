@@ -1,4 +1,7 @@
-/** Whatever a cluster accepts, every node can catch up with, even if the keys fill its heap. */
+/**
+ * Whatever a cluster accepts, every node can catch up with, even if the keys fill its heap.
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../support/harness/wait-for.mjs';
@@ -36,7 +39,6 @@ async function fill(db: Database, from: number, until: number): Promise<number> 
 }
 
 test('a follower whose keys nearly fill its heap catches up from a snapshot of a full cluster, and restarts', {
-  tags: ['long'],
   timeout: 180_000,
 }, async () => {
   await using cluster = await startCluster(OPTIONS);

@@ -1,4 +1,7 @@
-/** A node has memory for only one state, so nothing that it has done before may keep a replaced state alive. */
+/**
+ * A node has memory for only one state, so nothing that it has done before may keep a replaced state alive.
+ * @module-tag long
+ */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
@@ -17,9 +20,7 @@ function spoil(node: RunningNode): WeakRef<object> {
   return new WeakRef(machine.changes);
 }
 
-test('a node that has followed, led, compacted its log and served every API releases its old state for a fetched one', {
-  tags: ['long'],
-}, async () => {
+test('a node that has followed, led, compacted its log and served every API releases its old state for a fetched one', async () => {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
   await using nodes = await Nodes.start();

@@ -1,4 +1,7 @@
-/** What the holder of a certificate that allows `server auth` can do on the peer port, if its name is not a member's. */
+/**
+ * What the holder of a certificate that allows `server auth` can do on the peer port, if its name is not a member's.
+ * @module-tag long
+ */
 import { once } from 'node:events';
 import path from 'node:path';
 
@@ -36,9 +39,7 @@ function forgedFork(nodeId: string, clusterName: string, clusterId: string | nul
   };
 }
 
-test('a report of another history stops a node only if it comes from a member', {
-  tags: ['long'],
-}, async () => {
+test('a report of another history stops a node only if it comes from a member', async () => {
   await using cluster = await planCluster();
   const { nodes, backend } = cluster;
   const hosts = nodes.flatMap(({ client, peer }) => [client, peer]).map((each) => each.replace(/:.*/u, ''));

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { cp, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -24,7 +25,6 @@ const DAMAGES: readonly { readonly name: string; readonly inflict: (log: string)
 
 test.each(DAMAGES)(
   'a node recovers by itself with every acknowledged record when $name',
-  { tags: ['long'] },
   async ({ name, inflict }) => {
     await using cluster = await startCluster();
     const db = await cluster.connect();
@@ -49,9 +49,7 @@ test.each(DAMAGES)(
   },
 );
 
-test('of two nodes, one that lost its log waits, and the other explains how to continue with its own data', {
-  tags: ['long'],
-}, async () => {
+test('of two nodes, one that lost its log waits, and the other explains how to continue with its own data', async () => {
   await using cluster = await startCluster({ nodes: 2 });
   const db = await cluster.connect();
   await db.put('before', 'damage');
@@ -66,9 +64,7 @@ test('of two nodes, one that lost its log waits, and the other explains how to c
   });
 });
 
-test('while another node is down, a node that lost data waits to be admitted, also after restarts, and serves nothing', {
-  tags: ['long'],
-}, async () => {
+test('while another node is down, a node that lost data waits to be admitted, also after restarts, and serves nothing', async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect();
   await db.put('before', 'damage');
@@ -114,7 +110,6 @@ const COPIES: readonly {
 
 test.each(COPIES)(
   'an older copy $name is detected, and no acknowledged write is lost',
-  { tags: ['long'] },
   async ({ since, says }) => {
     await using cluster = await startCluster();
     const db = await cluster.connect();

@@ -1,4 +1,7 @@
-/** Nodes that have lost their data never found a second cluster, whatever their `--peers` lists. */
+/**
+ * Nodes that have lost their data never found a second cluster, whatever their `--peers` lists.
+ * @module-tag long
+ */
 import { rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
@@ -7,8 +10,6 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
 import { type Ended, quorate } from '../cli/cli-process.ts';
 import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
-
-const LONG = { tags: ['long'] };
 
 /** A cluster that was founded by some of its nodes. Their `--peers` still lists only the founders. */
 class Grown {
@@ -74,7 +75,6 @@ async function opened(nodes: readonly LocalNode[]): Promise<void> {
 
 test.for(['n1', 'n3'])(
   'the only founder %s loses its data, and rejoins although it lists only itself',
-  LONG,
   async (id) => {
     await using cluster = await planCluster();
     const grown = new Grown(cluster, [id]);
@@ -114,45 +114,35 @@ async function staysDown(cluster: Cluster, founders: readonly string[]): Promise
   return grown;
 }
 
-test('the only founder of two nodes loses its data: it serves nothing, and refuses init', {
-  tags: ['long'],
-}, async () => {
+test('the only founder of two nodes loses its data: it serves nothing, and refuses init', async () => {
   await using cluster = await planCluster({ nodes: 2 });
   await staysDown(cluster, ['n2']);
 });
 
-test(
-  'three founders of five nodes lose their data: they serve nothing, refuse init, and the doctor raises an alarm',
-  LONG,
-  async () => {
-    await using cluster = await planCluster({ nodes: 5 });
-    const { founders } = await staysDown(cluster, ['n1', 'n2', 'n3']);
-    for (const { code, out } of await Promise.all([at(cluster.nodes, 'doctor'), at(founders, 'doctor')])) {
-      expect({ code, out }).toEqual({ code: 7, out: expect.stringContaining('no-quorum') });
-      expect(out).not.toContain('For a new cluster');
-    }
-  },
-);
+test('three founders of five nodes lose their data: they serve nothing, refuse init, and the doctor raises an alarm', async () => {
+  await using cluster = await planCluster({ nodes: 5 });
+  const { founders } = await staysDown(cluster, ['n1', 'n2', 'n3']);
+  for (const { code, out } of await Promise.all([at(cluster.nodes, 'doctor'), at(founders, 'doctor')])) {
+    expect({ code, out }).toEqual({ code: 7, out: expect.stringContaining('no-quorum') });
+    expect(out).not.toContain('For a new cluster');
+  }
+});
 
-test(
-  'while the other members are down, an empty founder waits, and init with all addresses is refused',
-  LONG,
-  async () => {
-    await using cluster = await planCluster();
-    const grown = new Grown(cluster, ['n2']);
-    await grown.start();
-    await Promise.all(grown.added.map((node) => node.kill9()));
-    await grown.emptyFounders();
-    grown.launchFounders();
-    await opened(grown.founders);
-    expect(await at(cluster.nodes, 'init', '--timeout', '1s')).toMatchObject({
-      code: 5,
-      err: expect.stringContaining('n2 has only the peers n2, and further endpoints do not answer'),
-    });
-    expect(await grown.reads()).toEqual(['error']);
+test('while the other members are down, an empty founder waits, and init with all addresses is refused', async () => {
+  await using cluster = await planCluster();
+  const grown = new Grown(cluster, ['n2']);
+  await grown.start();
+  await Promise.all(grown.added.map((node) => node.kill9()));
+  await grown.emptyFounders();
+  grown.launchFounders();
+  await opened(grown.founders);
+  expect(await at(cluster.nodes, 'init', '--timeout', '1s')).toMatchObject({
+    code: 5,
+    err: expect.stringContaining('n2 has only the peers n2, and further endpoints do not answer'),
+  });
+  expect(await grown.reads()).toEqual(['error']);
 
-    await cluster.startAll();
-    await cluster.node('n2').ready();
-    expect((await (await cluster.connect({ only: grown.founders })).get('before'))?.text()).toBe('kept');
-  },
-);
+  await cluster.startAll();
+  await cluster.node('n2').ready();
+  expect((await (await cluster.connect({ only: grown.founders })).get('before'))?.text()).toBe('kept');
+});

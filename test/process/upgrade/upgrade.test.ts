@@ -1,3 +1,4 @@
+/** @module-tag long */
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
@@ -23,7 +24,6 @@ afterAll(async () => {
 });
 
 test('no client call fails during a partial upgrade, a rollback and a full upgrade, even if the leader is killed', {
-  tags: ['long'],
   timeout: TIMEOUT_MS,
 }, async () => {
   await using cluster = await startCluster({ nodes: 3 });
@@ -61,7 +61,6 @@ test('no client call fails during a partial upgrade, a rollback and a full upgra
 type Connect = typeof connect;
 
 test('clients of one version work with nodes of the other, in both directions', {
-  tags: ['long'],
   timeout: TIMEOUT_MS,
 }, async () => {
   const { connect: connectNext }: { readonly connect: Connect } = await import(next.client);
@@ -88,7 +87,7 @@ test('clients of one version work with nodes of the other, in both directions', 
 
 test.each(earlierVersions())(
   'a cluster built from the commit of %s is upgraded to this version, and clients of both see no failed call',
-  { tags: ['long', 'earlier-builds'], timeout: TIMEOUT_MS },
+  { tags: ['earlier-builds'], timeout: TIMEOUT_MS },
   async (version) => {
     const dist = path.join(await provideEarlierBuild(version), 'dist');
     const main = path.join(dist, 'bin/quorate.js');

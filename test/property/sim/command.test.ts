@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect, test } from 'vitest';
 import { runCli } from '../../../src/cli/program.ts';
 import { fakeIo } from '../../unit/cli/fake-io.ts';
@@ -12,7 +13,6 @@ async function sim(line: string) {
 
 test('a seed without violations exits with 0; the JSON has a line per seed and a total', {
   ...LONG,
-  tags: ['long'],
 }, async () => {
   const { code, out } = await sim('--seed 4 --minutes 0.1 --twice -o json');
   const lines = out
@@ -28,7 +28,6 @@ test('a seed without violations exits with 0; the JSON has a line per seed and a
 
 test('without faults, --trace prints the history on stderr, and the table has no faults', {
   ...LONG,
-  tags: ['long'],
 }, async () => {
   const { out, err } = await sim('--seed 4 --minutes 0.1 --nodes 3 --only none --trace');
   expect(err).toContain('all faults have ended');

@@ -1,4 +1,7 @@
-/** When a node that has lost its data is ready again, any other node may be stopped and emptied at that moment. */
+/**
+ * When a node that has lost its data is ready again, any other node may be stopped and emptied at that moment.
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import { isCoreReady } from '../../../src/server/node/describe-node.ts';
 import { notReadyReason } from '../../../src/server/status/readiness.ts';
@@ -43,9 +46,7 @@ async function roll(seed: number, size: number, prefers: string): Promise<void> 
   expect(cluster.leadership).not.toBeNull();
 }
 
-test('three nodes are emptied in turn, the leader too, each at the moment when the one before is ready', {
-  tags: ['long'],
-}, async () => {
+test('three nodes are emptied in turn, the leader too, each at the moment when the one before is ready', async () => {
   await roll(1, 3, 'leader');
 });
 
@@ -54,10 +55,6 @@ test.each([
   { seed: 3, size: 4, prefers: 'leader' },
   { seed: 4, size: 5, prefers: 'leader' },
   { seed: 5, size: 5, prefers: 'follower' },
-])(
-  '$size nodes are emptied in turn with seed $seed; next is a $prefers',
-  { tags: ['long'] },
-  async ({ seed, size, prefers }) => {
-    await roll(seed, size, prefers);
-  },
-);
+])('$size nodes are emptied in turn with seed $seed; next is a $prefers', async ({ seed, size, prefers }) => {
+  await roll(seed, size, prefers);
+});

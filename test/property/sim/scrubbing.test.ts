@@ -4,6 +4,7 @@ import type { Damage } from '../../../src/sim/disk/damage.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 import type { ScrubSchedule } from '../../../src/server/runtime/host/node-host.ts';
+import { runs } from '../../support/runs.ts';
 
 /** Checks a small disk completely within a moment, and repeatedly. */
 const SCRUB_PACE: ScrubSchedule = {
@@ -37,7 +38,7 @@ const DAMAGES: readonly { readonly what: string; readonly damage: Damage; readon
   { what: 'snapshot', damage: { kind: 'bit flip', of: 'snapshot' }, said: /^snapshot \d+-[0-9a-f]{8}$/ },
 ];
 
-describe.each([1, 2])('seed %i', (seed) => {
+describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
   test.each(DAMAGES)(
     'a flipped bit in the $what is detected and repaired while the node continues',
     async ({ damage, said }) => {

@@ -103,7 +103,9 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
     },
   );
 
-  test('two of five nodes with wrong states are repaired while the others continue to serve', async () => {
+  test('two of five nodes with wrong states are repaired while the others continue to serve', {
+    tags: ['long'],
+  }, async () => {
     const cluster = await workingCluster(seed, 5);
     const [first, second, ...others] = cluster.nodes;
     if (first === undefined || second === undefined) throw new Error('there are five');

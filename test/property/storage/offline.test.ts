@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect, test } from 'vitest';
 
 import {
@@ -31,9 +32,7 @@ async function inspected(folder: string): Promise<{ readonly verdict: string; re
 }
 
 for (const [name, damages] of Object.entries(DAMAGES)) {
-  test(`${name}: inspecting a damaged directory gives the same verdict as opening it, and changes no byte`, {
-    tags: ['long'],
-  }, async () => {
+  test(`${name}: inspecting a damaged directory gives the same verdict as opening it, and changes no byte`, async () => {
     const differences: string[] = [];
     for await (const { copy, file } of damagedCopies(await closedFolder(), damages)) {
       const before = await fingerprint(copy);

@@ -22,7 +22,7 @@ const SECOND = 1_000;
 export const TIERS = [
   { name: 'unit', timeoutMs: 30 * SECOND, group: 0, parallel: true, shared: true, needs: ['linux'] },
   { name: 'property', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
-  { name: 'tidy', timeoutMs: 60 * SECOND, group: 0, parallel: true },
+  { name: 'tidy', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
   { name: 'browser', parent: 'package', timeoutMs: 30 * SECOND, group: 0, parallel: true },
   { name: 'sim', timeoutMs: 900 * SECOND, group: 1, parallel: false, setup: './test/sim/global-setup.ts' },
   { name: 'package', timeoutMs: 90 * SECOND, group: 2, parallel: true },
@@ -84,7 +84,14 @@ export const TIERS = [
     needs: ['go', 'python', 'linux', 'cc', 'mount', 'power-cuts'],
   },
   { name: 'audit', parent: 'faults', timeoutMs: 600 * SECOND, group: 3, parallel: false, needs: ['linux'] },
-  { name: 'containers', timeoutMs: 90 * SECOND, group: 4, parallel: false, needs: ['docker', 'cc'] },
+  {
+    name: 'containers',
+    shortGroup: 2,
+    timeoutMs: 90 * SECOND,
+    group: 4,
+    parallel: false,
+    needs: ['docker', 'cc'],
+  },
   {
     name: 'deploy',
     timeoutMs: 120 * SECOND,

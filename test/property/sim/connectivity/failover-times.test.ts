@@ -8,6 +8,7 @@ import type { SimulatedNode } from '../../../../src/sim/node/simulated-node.ts';
 import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
 import { allLinks, link } from '../../../support/connectivity.ts';
 import { LinkedCluster } from './linked-cluster.ts';
+import { runs } from '../../../support/runs.ts';
 
 const E_MS = 600;
 const PREMISES = {
@@ -41,7 +42,7 @@ async function writeMs(cluster: LinkedCluster): Promise<number> {
   return Math.round(cluster.nowMs - sinceMs);
 }
 
-describe.each([1, 2, 3])('seed %i', (seed) => {
+describe.each([1, 2, 3].slice(0, runs(3)))('seed %i', (seed) => {
   test('after the leader is killed, a write is acknowledged within a second, in the next term', async () => {
     const { cluster, leader, term } = await working(seed);
     leader.crash('kill');

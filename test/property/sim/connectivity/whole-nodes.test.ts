@@ -122,7 +122,9 @@ describe('a cluster has one stable leader and serves clients within four electio
     expect(await settle(2, FIVE, star(FIVE, 'C'), 'BD')).toBe('C');
   });
 
-  test('when only one node is connected with a majority, its log is old, and the leader is down (constrained election)', async () => {
+  test('when only one node is connected with a majority, its log is old, and the leader is down (constrained election)', {
+    tags: ['long'],
+  }, async () => {
     const links = new Set([...star(FIVE, 'C')].filter((each) => !each.includes('A')));
     expect(await settle(1, FIVE, links, 'C')).toBe('C');
     expect(await settle(2, FIVE, links, 'BC')).toBe('C');

@@ -152,7 +152,9 @@ async function directoryWithSnapshots(): Promise<Snapshotted> {
 }
 
 describe('every single flipped bit of a snapshot', () => {
-  it('in its manifest makes the snapshot invalid, and the other one is used', async () => {
+  it('in its manifest makes the snapshot invalid, and the other one is used', {
+    tags: ['long'],
+  }, async () => {
     const { image, ids } = await directoryWithSnapshots();
     const { log } = await memoryOf(image);
     for (const id of ids) {

@@ -13,11 +13,12 @@
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { type IncomingMessage, request, type ServerResponse } from 'node:http';
-import { request as requestSecurely } from 'node:https';
+import { Agent, request as requestSecurely } from 'node:https';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { createSecureContext } from 'node:tls';
 
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 
 import { ROUTES as TABLE } from '../../../../src/admin/routes.ts';
 import { CONSOLE_PATHS } from '../../../../src/server/protocols/http/console-files.ts';
@@ -206,13 +207,15 @@ async function given(
   asked: readonly (readonly [string, string])[] = ASKED,
 ): Promise<readonly string[]> {
   const found: string[] = [];
+  const secureContext = createSecureContext(certified === true ? client : { ca });
+  const agent = new Agent({ keepAlive: true, secureContext });
+  onTestFinished(() => agent.destroy());
   for (const [where, method] of asked) {
     const { address } = (isSecure ? secure : plain).client;
     const options = { ...address, method, path: where, headers, agent: false } as const;
-    const keys = certified === true ? client : { ca };
-    const sent = isSecure ? requestSecurely({ ...options, ...keys }) : request(options);
+    const sent = isSecure ? requestSecurely({ ...options, agent }) : request(options);
     const [response] = await once(sent.end(), 'response');
-    response.resume();
+    await once(response.resume(), 'close');
     if (![401, 403, 405].includes(response.statusCode)) found.push(`${method} ${where}`);
   }
   return found;
