@@ -21,6 +21,6 @@ for (const scenario of scenarios.filter(
   ({ row, maxSeconds }) => SAMPLE.has(row) && maxSeconds === undefined,
 )) {
   testScenario(scenario, startInContainers, {
-    tags: [...(scenario.needs.includes('powerCut') ? ['cc'] : [])],
+    tags: scenario.needs.includes('powerCut') ? ['cc'] : [],
   });
 }

@@ -2,7 +2,7 @@ import { waitFor } from './harness/wait-for.mjs';
 import type { Cluster, LocalNode, Status } from './cluster.ts';
 
 /**
- * Waits until every node has applied the same entries, and returns the nodes' statuses. The principal compares the
+ * Waits until every node has applied the same entries, and returns the nodes' statuses. The caller compares the
  * digests. This function does not wait for equal digests, because two nodes that differ at the same index never become
  * equal again.
  */
@@ -14,7 +14,8 @@ export async function caughtUp(
     const statuses = await Promise.all(nodes.map((node) => node.status()));
     const commit = Math.max(...statuses.map((status) => status.commitIndex));
     const level = statuses.every((status) => status.appliedIndex === commit && status.leader !== null);
-    return level ? statuses : undefined;
+    // A node has no digest while it applies an entry in steps.
+    return level && statuses.every(({ digest }) => digest !== '') ? statuses : undefined;
   });
 }
 

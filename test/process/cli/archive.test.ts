@@ -268,7 +268,13 @@ test('the job reports a gap after compaction and after a restore, and a target i
   await db.put('app/b', 'after the gap');
   // A node keeps its log from the older of two snapshots on.
   const file = path.join(cluster.backend.folder, 'by hand');
-  for (const _ of [1, 2, 3]) await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints]);
+  const node = await cluster.leader();
+  const { lastIndex } = await node.status();
+  await waitFor('the compaction of the log', async () => {
+    await db.delete('nothing');
+    await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints]);
+    return (await node.status()).logBaseIndex >= lastIndex || undefined;
+  });
   expect(await runJob(cluster)).toMatch(/error\[COMPACTED\].*\nhint: the log archive has a gap/u);
 
   const { restore, ...planned } = await planRestored(folder, cluster);

@@ -70,7 +70,7 @@ test('a follower whose keys nearly fill its heap catches up from a snapshot of a
   for (const installs of [true, false]) {
     await away.start();
     const statuses = await caughtUp(cluster);
-    expect(new Set(statuses.map(stateOf)).size).toBe(1);
+    expect(new Set(statuses.map(stateOf)).size, statuses.map(stateOf).join('\n')).toBe(1);
     expect((await away.status()).keyCount).toBeGreaterThanOrEqual(keys);
     if (installs) expect(away.log.some((line) => line.includes('a snapshot was installed'))).toBe(true);
     await away.kill9();

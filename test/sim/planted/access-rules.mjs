@@ -28,6 +28,13 @@ export const ACCESS_RULES = [
     file: 'src/ops/touched-keys.ts',
     find: "return 'conditions' in write && write.conditions.length > 0;",
     replace: 'return false;',
+    also: [
+      {
+        file: 'src/kv/operations/execute-operations.ts',
+        find: 'row === undefined || denial ?',
+        replace: 'row === undefined ?',
+      },
+    ],
     finder: { test: 'test/property/server/authorization.property.test.ts' },
   },
   {

@@ -1,8 +1,11 @@
-/** @module-tag long */
+/**
+ * Starting the calls blocks this process for seconds, while its leases run out. So no other test may run beside these.
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 
-import { connect, type Db } from '../../../src/client/index.ts';
-import { startTestCluster } from '../../../src/testing/index.ts';
+import { connect, type Db } from '../../src/client/index.ts';
+import { startTestCluster } from '../../src/testing/index.ts';
 
 const CALLS = 100_000;
 
