@@ -94,24 +94,29 @@ async function runAll({ full, named }) {
   const programs = wanted.flatMap((name) =>
     name === 'docker' ? [...ENGINE_PROGRAMS, ...FAULT_TOOLS] : (CAPABILITIES[name].programs ?? []),
   );
-  // apt mostly waits for the network and the disk, so the compiler runs meanwhile.
-  const [, [built, ...checks]] = await Promise.all([provide(programs, print), compile(named.length === 0)]);
-  if (built.state === 'failed') return { outcomes: [built, ...checks], lacks: {} };
+  // apt and Docker mostly wait for the network and the disk, so the compiler and the linter run meanwhile.
+  const building = build(named.length === 0);
+  const checks = building.then(async () => (named.length === 0 ? await checkSources() : []));
+  const [, built] = await Promise.all([provide(programs, print), building]);
+  if (built.state === 'failed') return { outcomes: [built, ...(await checks)], lacks: {} };
   const { outcomes, lacks } = await withMachine(wanted, async (missing, env) => {
+    await checks;
+    printMachine(wanted, missing);
     const selection = { QUORATE_TESTS: full ? 'full' : 'short', QUORATE_LACKS: Object.keys(missing).join() };
     return await runTests(tiers, { ...env, ...selection });
   });
-  return { outcomes: [built, ...checks, ...outcomes], lacks };
+  return { outcomes: [built, ...(await checks), ...outcomes], lacks };
 }
 
-/** @param {boolean} whole all tiers run @returns {Promise<readonly [Outcome, ...Outcome[]]>} the first is the build */
-async function compile(whole) {
+/** @param {boolean} whole all tiers run */
+async function build(whole) {
   // Otherwise files that were removed from src/ would stay in dist/ and in the package.
   if (whole) await rm(path.join(ROOT, 'dist'), { recursive: true, force: true });
-  const built = await step('build', ['run', 'build']);
-  if (!whole) return [built];
+  return await step('build', ['run', 'build']);
+}
+
+async function checkSources() {
   return [
-    built,
     await step('types and lint', ['run', 'lint']),
     await step('format', ['exec', '--no', '--', 'biome', 'format', '.']),
   ];
@@ -125,12 +130,20 @@ async function step(title, args) {
   return outcome;
 }
 
+/** @param {readonly CapabilityName[]} wanted @param {Lacks} lacks */
+function printMachine(wanted, lacks) {
+  heading(`this machine: ${process.platform} ${process.arch}, Node ${process.versions.node}`);
+  for (const name of wanted) {
+    print(`${lacks[name] === undefined ? 'yes' : 'NO '}  ${name.padEnd(10)}  ${CAPABILITIES[name].offers}`);
+    if (lacks[name] !== undefined) print(`${' '.repeat(17)}${lacks[name]}`);
+  }
+}
+
 /**
- * Checks and prints what the machine offers, and calls `use` while the Docker Engine runs, if there is one.
+ * Checks what the machine offers, and calls `use` while the Docker Engine runs, if there is one.
  * @param {readonly CapabilityName[]} wanted @param {(lacks: Lacks, env: Env) => Promise<readonly Outcome[]>} use
  */
 async function withMachine(wanted, use) {
-  heading(`this machine: ${process.platform} ${process.arch}, Node ${process.versions.node}`);
   /** @type {Partial<Record<CapabilityName, string>>} */
   const lacks = {};
   for (const name of wanted) {
@@ -142,21 +155,17 @@ async function withMachine(wanted, use) {
   let used = false;
   /** @param {Env} env */
   const proceed = async (env) => {
-    for (const name of wanted) {
-      print(`${lacks[name] === undefined ? 'yes' : 'NO '}  ${name.padEnd(10)}  ${CAPABILITIES[name].offers}`);
-      if (lacks[name] !== undefined) print(`${' '.repeat(17)}${lacks[name]}`);
-    }
     used = true;
     outcomes.push(...(await use(lacks, env)));
   };
   try {
-    if (wanted.includes('docker')) await withEngine(proceed, print);
+    if (wanted.includes('docker')) await withEngine(proceed);
   } catch (error) {
     if (error instanceof EngineMissing) lacks.docker = error.message;
     else {
       print(String(error));
       outcomes.push(outcomeOf('the Docker Engine, its images and their cleanup', 1));
-      if (!used) lacks.docker = 'The engine failed; see the section "this machine".';
+      if (!used) lacks.docker = 'The engine failed; its error is printed above.';
     }
   }
   if (!used) await proceed({});

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
@@ -61,7 +62,7 @@ test('a connection takes further calls while a response of 12 MB waits for its c
   session.destroy();
 });
 
-test('a node that stops tells its clients to go on at another one', { tags: ['long'] }, async () => {
+test('a node that stops tells its clients to go on at another one', async () => {
   await using cluster = await startCluster();
   const node = await cluster.leader();
   const session = connect(`http://${node.client}`);

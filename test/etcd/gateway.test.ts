@@ -68,7 +68,9 @@ test('a stream answers each message before the next one is sent', async () => {
   expect(await lines.next()).toMatchObject({ done: true });
 });
 
-test('clients find out the version, the health and the addresses of all members', async () => {
+test('clients find out the version, the health and the addresses of all members', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster();
   const node = await cluster.leader();
   const version = await fetch(`http://${node.client}/version`);

@@ -1,4 +1,7 @@
-/** What a connection can make a node hold through the etcd API, with and without credentials. */
+/**
+ * What a connection can make a node hold through the etcd API, with and without credentials.
+ * @module-tag long
+ */
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { type ClientHttp2Session, connect, constants, type Settings } from 'node:http2';
@@ -86,9 +89,7 @@ describe('on a node with TLS', () => {
     await closed(session);
   });
 
-  test('calls that stall end at their deadline, but a silent stream stays open', {
-    tags: ['long'],
-  }, async () => {
+  test('calls that stall end at their deadline, but a silent stream stays open', async () => {
     const anonymous = node.open(null, 'Auth/Authenticate', node.connect());
     const unread = node.open(null, 'grpc.health.v1.Health/Check', node.connect({ initialWindowSize: 0 }));
     const silent = node.open('ops', 'Watch/Watch');

@@ -12,7 +12,9 @@ async function grant(connection: EtcdConnection, ...ids: readonly bigint[]): Pro
   for (const ID of ids) await connection.call(rpc.GRANT, { ID, TTL: 60 });
 }
 
-test('a lock passes to the next one in the wait queue, but not to a client that has gone', async () => {
+test('a lock passes to the next one in the wait queue, but not to a client that has gone', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect();
   const places = async (count: number): Promise<void> => {
@@ -52,7 +54,7 @@ test('a leader that proclaims without naming its lease still ends with that leas
   await expect(connection.call(rpc.LEADER, { name })).rejects.toThrow('election: no leader');
 });
 
-test('observers see every leader of an election and what it proclaims', async () => {
+test('observers see every leader of an election and what it proclaims', { tags: ['long'] }, async () => {
   await using cluster = await startCluster();
   using connection = new EtcdConnection(cluster.nodes[0]?.client ?? '');
   await grant(connection, 16n, 17n);

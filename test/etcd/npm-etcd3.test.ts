@@ -1,3 +1,4 @@
+/** @module-tag long */
 import type { Lease } from 'etcd3';
 import { expect, test } from 'vitest';
 
@@ -5,7 +6,7 @@ import { waitFor } from '../support/harness/wait-for.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdClient } from './support/client.ts';
 
-test('etcd3 gets every change once while leaders are killed', { tags: ['long'] }, async () => {
+test('etcd3 gets every change once while leaders are killed', async () => {
   await using cluster = await startCluster();
   using client = new EtcdClient(cluster.nodes);
   const watcher = await client.watch().prefix('count/').create();

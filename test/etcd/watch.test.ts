@@ -67,7 +67,9 @@ test('progress that a client asks for covers all watches of its stream', { tags:
   }
 });
 
-test('all events of a large revision are in one response, unless the client accepts fragments', async () => {
+test('all events of a large revision are in one response, unless the client accepts fragments', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ nodes: 1 });
   using connection = new EtcdConnection(cluster.nodes[0]?.client ?? '');
   const value = new Uint8Array(500_000);
@@ -156,7 +158,9 @@ test('a watch begins in the past, but not before the compacted revision', async 
   ]);
 });
 
-test('past events come in batches, and a watch is told of progress only from its start on', async () => {
+test('past events come in batches, and a watch is told of progress only from its start on', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ nodes: 1, args: ['--watch-progress-ms', '100'] });
   using client = new EtcdClient(cluster.nodes);
   const base = await client.revision();

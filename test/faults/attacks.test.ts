@@ -1,5 +1,6 @@
 /**
  * Runs each attack of test/support/attacks/kinds/ at its small size. The nodes have a small heap, so that each takes only seconds.
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 
@@ -15,13 +16,11 @@ import { testOverTrials } from '../support/trials/trials.ts';
 
 /** Not a guarantee, only a timeout. On a busy machine it takes a minute to fill the memory of three nodes. */
 const TIMEOUT_MS = 240_000;
-/** The attack of `npm test`. */
-const SHORT = await attackNamed('unread-http-responses');
 
 for (const name of await attackNames()) {
   const attack = await attackNamed(name);
   if (attack.small === undefined) continue;
-  const options = { tags: attack.title === SHORT.title ? ['linux'] : ['linux', 'long'], timeout: TIMEOUT_MS };
+  const options = { tags: ['linux'], timeout: TIMEOUT_MS };
   testOverTrials(`neither a node nor an honest client fails by ${attack.title}`, options, async (bound) => {
     const outcome = await runAttack(name, 'small');
     expect(faultsOf(outcome)).toEqual([]);
@@ -30,7 +29,7 @@ for (const name of await attackNames()) {
 }
 
 test('no attack ends a node with TLS when it is made without credentials', {
-  tags: ['linux', 'long'],
+  tags: ['linux'],
   timeout: TIMEOUT_MS,
 }, async () => {
   const outcome = await runAnonymously(await attackNames(), 'small');

@@ -81,7 +81,9 @@ describe('demo --no-shell', () => {
     await gone(ready);
   });
 
-  test('reports a killed node without restarting it, and the others continue', async () => {
+  test('reports a killed node without restarting it, and the others continue', {
+    tags: ['long'],
+  }, async () => {
     const port = await freeBase();
     await using demo = new Running(['demo', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
@@ -135,7 +137,9 @@ describe('demo --no-shell', () => {
     await gone(ready);
   });
 
-  test('reports an occupied port before anything starts, with a --port that works', async () => {
+  test('reports an occupied port before anything starts, with a --port that works', {
+    tags: ['long'],
+  }, async () => {
     const port = await freeBase();
     const server = createServer();
     await new Promise<void>((resolve) => {

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -63,7 +64,7 @@ test('Ctrl-C ends a put that waits for its value, and nothing is written', async
   }
 });
 
-test('Ctrl-C lets a simulation complete the current seed, and prints that', { tags: ['long'] }, async () => {
+test('Ctrl-C lets a simulation complete the current seed, and prints that', async () => {
   await using command = new Running(['sim', '--seeds', '9', '--minutes', '0.1', '--trace']);
   await command.logs(/n1 starts/u);
   command.signal('SIGINT');

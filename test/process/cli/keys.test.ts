@@ -65,7 +65,9 @@ describe('keys from the command line', () => {
     await fails(2, 'lease', 'limit', '1000001');
   });
 
-  test('a value from standard input is stored unchanged, including a final line break', async () => {
+  test('a value from standard input is stored unchanged, including a final line break', {
+    tags: ['long'],
+  }, async () => {
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
     const put = await quorate(['put', 'bytes'], { env, input: bytes });
     expect(put.code).toBe(0);
@@ -97,7 +99,7 @@ describe('keys from the command line', () => {
     expect(await ok('get', 'once')).toBe('2');
   });
 
-  test('scan lists a prefix in both directions, with and without values', async () => {
+  test('scan lists a prefix in both directions, with and without values', { tags: ['long'] }, async () => {
     for (const name of ['b', 'a', 'c']) await ok('put', `fruit/${name}`, name.toUpperCase());
     expect(await ok('scan', 'fruit/')).toBe('fruit/a\tA\nfruit/b\tB\nfruit/c\tC\n');
     expect(await ok('scan', 'fruit/', '--reverse', '--limit', '2', '--keys-only')).toBe('fruit/c\nfruit/b\n');
@@ -107,7 +109,9 @@ describe('keys from the command line', () => {
     expect(await ok('scan', 'nothing/')).toBe('');
   });
 
-  test('increment adds and subtracts, and refuses values that are not counters', async () => {
+  test('increment adds and subtracts, and refuses values that are not counters', {
+    tags: ['long'],
+  }, async () => {
     expect(await ok('increment', 'hits')).toBe('1\n');
     expect(await ok('increment', 'hits', '41')).toBe('42\n');
     expect(await ok('increment', 'hits', '-2')).toBe('40\n');
@@ -116,7 +120,9 @@ describe('keys from the command line', () => {
     expect(await fails(1, 'increment', 'word')).toMatch(/^error\[NOT_A_COUNTER\]/);
   });
 
-  test('delete accepts a key or a prefix, and prints the number of deleted keys', async () => {
+  test('delete accepts a key or a prefix, and prints the number of deleted keys', {
+    tags: ['long'],
+  }, async () => {
     for (const name of ['one', 'two', 'three']) await ok('put', `temporary/${name}`, name);
     expect(await ok('delete', 'temporary/one')).toBe('1\n');
     expect(await ok('delete', 'temporary/one')).toBe('0\n');

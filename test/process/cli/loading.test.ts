@@ -1,4 +1,7 @@
-/** Loading code is most of the processor time of a short command. These tests count files instead of time. */
+/**
+ * Loading code is most of the processor time of a short command. These tests count files instead of time.
+ * @module-tag long
+ */
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

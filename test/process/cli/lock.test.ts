@@ -61,7 +61,9 @@ test('a signal reaches the command, and the next waiting client gets the lock at
   });
 });
 
-test('a command is ended when all keys are deleted, because another client may then get its lock', async () => {
+test('a command is ended when all keys are deleted, because another client may then get its lock', {
+  tags: ['long'],
+}, async () => {
   await withCluster(async (db, at) => {
     await using holder = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
     await holder.prints(/"name":"jobs"/u);
@@ -144,7 +146,7 @@ test('without a cluster the command waits for the given time, and prints the rea
   expect(err).toMatch(/^waiting for lock jobs: no node answers \(tried [\d.:]+ ECONNREFUSED\)\n$/u);
 });
 
-test('all clients see the leader of an election while its command runs', async () => {
+test('all clients see the leader of an election while its command runs', { tags: ['long'] }, async () => {
   await withCluster(async (db, at) => {
     const args = ['elect', 'primary', '--value', '10.0.0.1', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)];
     await using command = new Running(args);

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -72,9 +73,7 @@ async function createEmptyDirectory(): Promise<void> {
   await node.stop();
 }
 
-test('a standalone node keeps its data, and says that an empty directory makes a new cluster', {
-  tags: ['long'],
-}, async () => {
+test('a standalone node keeps its data, and says that an empty directory makes a new cluster', async () => {
   expect(await countOnce()).toEqual({ count: 1, log: expect.stringMatching(NEW_CLUSTER) });
   expect(await countOnce()).toEqual({ count: 2, log: expect.not.stringMatching(NEW_CLUSTER) });
   const { genesis } = await readIdentity();
@@ -86,7 +85,6 @@ test('a standalone node keeps its data, and says that an empty directory makes a
 
 test.each(['before', 'after'])(
   'a founding that ended just %s the cluster id was stored is finished at the next start',
-  { tags: ['long'] },
   async (when) => {
     await createEmptyDirectory();
     const { incarnation } = await readIdentity();
@@ -126,9 +124,7 @@ test('a standalone node opens no peer port, and takes no member through any prot
   expect((await etcd.cluster.memberList({})).members).toHaveLength(1);
 });
 
-test('without the flag the node takes members, and from then on the flag is refused', {
-  tags: ['long'],
-}, async () => {
+test('without the flag the node takes members, and from then on the flag is refused', async () => {
   {
     // A zone makes the node write its peer address to the log.
     await using alone = await startNode({ ...EMBEDDED, id: 'n1', data, zone: 'a' });
@@ -155,9 +151,7 @@ test('without the flag the node takes members, and from then on the flag is refu
   expect(await failedStart()).toMatchObject(refusal('belongs to a cluster with n2'));
 });
 
-test('a directory that waits to rejoin, or whose identity is damaged or gone, makes no new cluster', {
-  tags: ['long'],
-}, async () => {
+test('a directory that waits to rejoin, or whose identity is damaged or gone, makes no new cluster', async () => {
   await createEmptyDirectory();
   await changeIdentity({ replaces: { reason: 'damaged', incarnation: null, clusterId: null, roster: [] } });
   expect(await failedStart()).toMatchObject(refusal('waits to rejoin its cluster'));
@@ -174,9 +168,7 @@ test('a directory that waits to rejoin, or whose identity is damaged or gone, ma
   expect(await failedStart()).toMatchObject({ out: '', err: expect.not.stringMatching(NEW_CLUSTER) });
 });
 
-test('a backup that is restored for one node runs standalone, and one for two nodes does not', {
-  tags: ['long'],
-}, async () => {
+test('a backup that is restored for one node runs standalone, and one for two nodes does not', async () => {
   await countOnce();
   const backup = path.join(folder, 'backup');
   expect(await quorate(['snapshot', 'save', backup, '--data', data])).toMatchObject({ code: 0 });

@@ -104,7 +104,7 @@ test('without a terminal, as with nohup, a hangup does not stop a node', async (
 });
 
 describe('invalid input ends with a code, an error message and a hint, and changes no data', () => {
-  test('a port in use', async () => {
+  test('a port in use', { tags: ['long'] }, async () => {
     await using there = await place();
     for (const address of [there.client, there.peer]) {
       const server = createServer();
@@ -121,7 +121,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     }
   });
 
-  test('a second process on the same data directory', async () => {
+  test('a second process on the same data directory', { tags: ['long'] }, async () => {
     await using there = await place();
     await using node = new Running(there.args);
     await initWhile(there, node.prints(/"event":"ready"/));
@@ -141,7 +141,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     expect(await readdir(there.data)).toEqual(['letter.txt']);
   });
 
-  test('a data directory that is a file or below one', async () => {
+  test('a data directory that is a file or below one', { tags: ['long'] }, async () => {
     await using there = await place();
     await writeFile(there.data, 'mine');
     for (const data of [there.data, path.join(there.data, 'below')]) {
@@ -163,7 +163,9 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     expect(code).toBe(1);
   });
 
-  test('a node with data uses its log: other peers or addresses in its settings do not prevent it from joining', async () => {
+  test('a node with data uses its log: other peers or addresses in its settings do not prevent it from joining', {
+    tags: ['long'],
+  }, async () => {
     await using there = await place();
     await using founder = new Running(there.args);
     await initWhile(there, founder.prints(/"event":"ready"/));
@@ -174,7 +176,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     await again.prints(/"event":"ready"/);
   });
 
-  test('the data of another cluster', async () => {
+  test('the data of another cluster', { tags: ['long'] }, async () => {
     await using there = await place();
     await using founder = new Running(there.args);
     await initWhile(there, founder.prints(/"event":"ready"/));

@@ -1,4 +1,7 @@
-/** What clients and commands do if they meet a second cluster, or their own cluster with an older state. */
+/**
+ * What clients and commands do if they meet a second cluster, or their own cluster with an older state.
+ * @module-tag long
+ */
 import { once } from 'node:events';
 import { cp, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -20,9 +23,7 @@ async function conflictOf(url: string): Promise<unknown> {
   }
 }
 
-test('no client or command chooses between a restored cluster and an old node that still runs', {
-  tags: ['long'],
-}, async () => {
+test('no client or command chooses between a restored cluster and an old node that still runs', async () => {
   await using old = await startCluster();
   const file = path.join(old.backend.folder, 'saved');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', old.endpoints])).toMatchObject({ code: 0 });
@@ -94,9 +95,7 @@ async function doctorAt({ client }: { readonly client: string }): Promise<string
   return (await quorate(['doctor', '--endpoints', client])).out;
 }
 
-test('the doctor names an old node that still runs, although it gets only addresses of the restored cluster', {
-  tags: ['long'],
-}, async () => {
+test('the doctor names an old node that still runs, although it gets only addresses of the restored cluster', async () => {
   await using cluster = await startCluster();
   const { folder, peers, name } = cluster.backend;
   const [file, output] = [path.join(folder, 'saved'), path.join(folder, 'restored')];

@@ -1,4 +1,7 @@
-/** Complete nodes that run out of disk space while clients write, and that must recover without an operator. */
+/**
+ * Complete nodes that run out of disk space while clients write, and that must recover without an operator.
+ * @module-tag long
+ */
 import { describe, expect, test } from 'vitest';
 import { mayGrowStore } from '../../../src/server/maintenance/space/shortage-tracker.ts';
 import type { ClientOperation } from '../../../src/sim/linearizability/index.ts';

@@ -31,7 +31,9 @@ describe('two processes', () => {
 });
 
 describe('kill -9 in the middle of a write', () => {
-  it('keeps every acknowledged write, and the next one completely or not at all', async () => {
+  it('keeps every acknowledged write, and the next one completely or not at all', {
+    tags: ['long'],
+  }, async () => {
     const program = await buildChild(await temporaryFolder());
     const folder = await temporaryFolder();
     let model = EMPTY;

@@ -59,7 +59,9 @@ describe('the durable log', () => {
     expect(await wholeLog(await openOn(disk), 200)).toEqual(commands(1, 200, 1));
   });
 
-  it('reads each range of entries with a single database request, even if the range spans several large blocks', async () => {
+  it('reads each range of entries with a single database request, even if the range spans several large blocks', {
+    tags: ['long'],
+  }, async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     const entries = Array.from({ length: 9 }, (_, at) => command(at + 1, 1, 'x'.repeat(50_000)));

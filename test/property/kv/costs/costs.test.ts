@@ -1,6 +1,7 @@
 /**
  * Sends every operation and query to stores with the largest data, and compares what the state machine has counted with
  * what it has really stored and encoded.
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 
@@ -37,26 +38,23 @@ const BLOCK_BYTES = 64 * 1_024;
 const NOW_MS = 1_000;
 
 for (const [title, store] of Object.entries(STORES)) {
-  const options = store.isSlow ? { tags: ['long'], timeout: 900_000 } : {};
-  test(
-    `with ${title}, every request costs no more than is counted, and the state can be saved and loaded`,
-    options,
-    () => {
-      const operations = store.operations();
-      const unchanged = build(operations);
-      const bytesBefore = saveAndLoad(unchanged, title).bytes;
-      const tried = new Set<string>();
-      for (const { name, operation, query } of costlyRequests(store)) {
-        if (operation !== undefined) checkOperation(build(operations), { name, operation, bytesBefore });
-        if (query !== undefined) checkQuery(unchanged, name, query);
-        tried.add(operation?.type ?? '');
-      }
-      expect(
-        Object.keys(SPECS).filter((type) => !tried.has(type)),
-        'operations that were never valid',
-      ).toEqual([]);
-    },
-  );
+  test(`with ${title}, every request costs no more than is counted, and the state can be saved and loaded`, {
+    timeout: 900_000,
+  }, () => {
+    const operations = store.operations();
+    const unchanged = build(operations);
+    const bytesBefore = saveAndLoad(unchanged, title).bytes;
+    const tried = new Set<string>();
+    for (const { name, operation, query } of costlyRequests(store)) {
+      if (operation !== undefined) checkOperation(build(operations), { name, operation, bytesBefore });
+      if (query !== undefined) checkQuery(unchanged, name, query);
+      tried.add(operation?.type ?? '');
+    }
+    expect(
+      Object.keys(SPECS).filter((type) => !tried.has(type)),
+      'operations that were never valid',
+    ).toEqual([]);
+  });
 }
 
 function checkQuery(machine: StateMachine, name: string, query: AnyQuery): void {

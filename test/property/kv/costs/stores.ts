@@ -34,8 +34,6 @@ export interface LargeStore {
   /** The keys between the first and the last. Those with a high number may not exist. */
   readonly keyAt: (number: number) => Uint8Array;
   readonly operations: () => readonly Operation[];
-  /** Its test takes too long for `npm test`. */
-  readonly isSlow?: true;
 }
 
 export const times = <T>(length: number, make: (number: number) => T): T[] =>
@@ -50,8 +48,8 @@ function put(key: Uint8Array, value = bytes('1')): Operation {
 }
 
 export const STORES: Readonly<Record<string, LargeStore>> = {
-  'the largest value': { keyAt: shortKey, operations: () => [put(shortKey(0), LARGEST_VALUE)], isSlow: true },
-  'the longest key': { keyAt: longKey, operations: () => [put(longKey(0))], isSlow: true },
+  'the largest value': { keyAt: shortKey, operations: () => [put(shortKey(0), LARGEST_VALUE)] },
+  'the longest key': { keyAt: longKey, operations: () => [put(longKey(0))] },
   'many of the longest keys, half of them deleted': {
     keyAt: longKey,
     operations: () =>
@@ -59,12 +57,10 @@ export const STORES: Readonly<Record<string, LargeStore>> = {
         put(start),
         ...(at % 2 === 1 ? [remove({ start, end: null })] : []),
       ]),
-    isSlow: true,
   },
   'a range that fills a response': {
     keyAt: shortKey,
     operations: () => times(31_000, (at) => put(shortKey(at))),
-    isSlow: true,
   },
   'many deleted keys that are compacted, but not freed': {
     keyAt: shortKey,
@@ -73,12 +69,10 @@ export const STORES: Readonly<Record<string, LargeStore>> = {
       remove(between('k/m', 'k/n')),
       compact(EARLY_REVISION + 5_001),
     ],
-    isSlow: true,
   },
   'a long history': {
     keyAt: shortKey,
     operations: () => times(20_000, () => put(shortKey(0))),
-    isSlow: true,
   },
   'many rules and fences': {
     keyAt: shortKey,
@@ -94,7 +88,6 @@ export const STORES: Readonly<Record<string, LargeStore>> = {
         }),
       ),
     ],
-    isSlow: true,
   },
   'a running import': { keyAt: shortKey, operations: () => [{ type: 'importBegin', id: ID }] },
 };

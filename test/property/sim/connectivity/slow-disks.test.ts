@@ -1,4 +1,7 @@
-/** Complete nodes on an overloaded machine: each sync takes about as long as an election timeout, or longer. */
+/**
+ * Complete nodes on an overloaded machine: each sync takes about as long as an election timeout, or longer.
+ * @module-tag long
+ */
 import { describe, expect, test } from 'vitest';
 import type { LatencyRange } from '../../../../src/sim/disk/index.ts';
 import { LinkedCluster } from './linked-cluster.ts';
@@ -57,7 +60,7 @@ async function expectToStay(cluster: LinkedCluster, tell: (broken: string) => st
 }
 
 describe.each([3, 5])('%i nodes get a stable leader in 4 election timeouts', { timeout: 240_000 }, (size) => {
-  test('when each sync takes 250 to 450 ms', { tags: ['long'] }, async () => {
+  test('when each sync takes 250 to 450 ms', async () => {
     for (const seed of [1, 2]) await expectStableLeaders(seed, size, LOADED, () => LOADED);
   });
 
