@@ -43,8 +43,7 @@ export async function initCluster(
     const result = await tryInit(connection, responses, options, untilMs);
     // After a lost response, the cluster that the nodes now have is the one that this command has asked for.
     if (!QuorateError.is(result)) return { ...result, isNew: result.isNew || mayHaveFounded };
-    mayHaveFounded ||=
-      result.outcome === 'unknown' && responses.every(({ status }) => status?.awaitsInit !== false);
+    mayHaveFounded ||= result.outcome === 'unknown' && !responses.some(knowsOfCluster);
     const isOver = performance.now() + RETRY_DELAY_MS >= untilMs || options.signal?.aborted === true;
     if (isOver || !TRANSIENT_CODES.has(result.code))
       throw mayHaveFounded
@@ -52,6 +51,12 @@ export async function initCluster(
         : result;
     await sleep(RETRY_DELAY_MS);
   }
+}
+
+/** A node that is still opening its files does not await `init` either, but it has no connection to a peer yet. */
+function knowsOfCluster({ status }: StatusResult): boolean {
+  if (status === null || status.awaitsInit) return false;
+  return status.clusterId !== null || status.members.some(({ id, linked }) => linked && id !== status.id);
 }
 
 /** Requests the status of each endpoint. */

@@ -2,10 +2,14 @@
  * Tests `quorate init` on real processes. test/process/node/second-cluster.test.ts has the nodes that lose their data.
  * @module-tag long
  */
+import { once } from 'node:events';
 import { readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
+import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
+import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { startArgs } from '../../support/harness/local-node.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type Cluster, type LocalNode, planCluster } from '../../support/cluster.ts';
@@ -119,6 +123,21 @@ test('init waits for a single node that starts after it', async () => {
     err: '',
   });
   expect(await cluster.node('n1').status()).toMatchObject({ role: 'leader', awaitsInit: false });
+});
+
+test('init knows that it has founded the cluster if the node was still starting, and its response is lost', async () => {
+  await using cluster = await planCluster({ nodes: 1 });
+  const node = cluster.node('n1');
+  node.launch();
+  await waiting([node]);
+  // A node reports this only for some milliseconds, after it has read its identity.
+  await using proxy = createServer(({ method }, response) => {
+    if (method === 'POST') void initAtOnce(node).then(() => response.destroy());
+    else void node.status().then((status) => response.end(JSON.stringify({ ...status, awaitsInit: false })));
+  });
+  const [address = ''] = await freeAddresses(1);
+  await once(proxy.listen(parseEndpoint(address)), 'listening');
+  expect((await quorate(['init', '--endpoints', address])).out).toMatch(/^founded cluster/u);
 });
 
 test('with TLS, init needs a certificate, takes the first rules, and is in the audit trail', async () => {
