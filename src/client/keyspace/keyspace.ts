@@ -318,14 +318,16 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     checkOptionNames('transact', options);
     if (typeof body !== 'function') throw new QuorateError('INVALID_ARGUMENT', 'transact needs a function');
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
+    // Validate `fence` before running the function, so that an invalid option fails at once.
+    const checked = toFenceField(options, this.#view);
     let deadline = this.#calls.deadline(options);
     const limits = (): TimeoutAndSignal => deadline();
     // The default timeout detects a cluster that does not answer, so it starts again while earlier calls commit.
     const turn = new Turn(this.#calls, () => {
       if (options.timeoutMs === undefined) deadline = this.#calls.deadline(options);
     });
-    // Validate `fence` before running the function, so that an invalid option fails at once.
-    const checked = toFenceField(options, this.#view);
+    const delay = turn.delayOfStart();
+    if (delay !== null) await delay;
     const scope = this.#calls.driver.transactScope;
     const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(() => body(tx));
     return await transact<In, Out, Result>(scoped, maxAttempts, {
@@ -334,7 +336,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
       limits,
       read: async (keys, atRevision) => {
         const response = asReadResponse(
-          await this.#get(() => checkKeyCount(keys), { ...limits(), atRevision }),
+          await this.#get(() => checkKeyCount(keys), { atRevision, ...limits() }),
         );
         return { revision: atRevision ?? response.revision, records: recordsOf(response) };
       },

@@ -23,6 +23,8 @@ export interface AttemptKeys {
 /** How long a function blocks all calls, times the number of its attempt. A nested call is delayed by this much. */
 const EXCLUSIVE_MS = 10;
 const MAX_RUN_MS = 1_000;
+/** About as many requests as the client sends at a time. */
+const GROUP_CALLS = 1_000;
 
 /** The turns of one client. */
 interface TurnTable {
@@ -31,6 +33,10 @@ interface TurnTable {
   readonly writers: Map<string, Set<Turn>>;
   /** A counter that orders the starts of calls, waits and runs. */
   clock: number;
+  /** The calls that have not ended. */
+  openCalls: number;
+  /** The last group of calls that wait to start. */
+  group: { readonly start: Promise<void>; calls: number } | null;
 }
 
 type TurnState =
@@ -56,13 +62,39 @@ export class Turn {
   #blocksBefore = Infinity;
   #blocked: Turn[] = [];
 
-  /** `onProgress` is called when a call that has waited longer commits while this one waits for it. */
+  /** `onProgress` is called when a call that has waited longer commits while this one waits for it, and after a delayed start. */
   constructor(calls: RequestSender, onProgress: () => void) {
     this.#calls = calls;
     this.#onProgress = onProgress;
-    this.#table = TABLES.get(calls) ?? { readers: new Map(), writers: new Map(), clock: 0 };
+    this.#table = TABLES.get(calls) ?? {
+      readers: new Map(),
+      writers: new Map(),
+      clock: 0,
+      openCalls: 0,
+      group: null,
+    };
     TABLES.set(calls, this.#table);
     this.#startedAt = this.#table.clock++;
+    this.#table.openCalls += 1;
+  }
+
+  /**
+   * Returns what the call must await before its first run, or null. A burst starts in groups, with a timer between them.
+   * Starting 100,000 functions at once would block the process for seconds, while its leases run out.
+   */
+  delayOfStart(): Promise<void> | null {
+    const table = this.#table;
+    if (table.openCalls <= GROUP_CALLS) return null;
+    if (table.group === null || table.group.calls === GROUP_CALLS) {
+      const start: Promise<void> = Promise.resolve(table.group?.start)
+        .then(() => new Promise<void>((resolve) => void this.#calls.driver.schedule(0, resolve)))
+        .finally(() => {
+          if (table.group?.start === start) table.group = null;
+        });
+      table.group = { start, calls: 0 };
+    }
+    table.group.calls += 1;
+    return table.group.start.then(this.#onProgress);
   }
 
   /** Whether another call has the turn for these keys. */
@@ -111,6 +143,7 @@ export class Turn {
 
   /** Gives up the turn, or the wait for it. */
   end(): void {
+    this.#table.openCalls -= 1;
     this.#unlist();
     this.#state = { is: 'none' };
     this.#blockOnlyBefore(0);

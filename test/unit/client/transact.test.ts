@@ -53,6 +53,23 @@ test('fifty concurrent changes of one key all succeed at their second attempt, a
   });
 });
 
+test('a burst starts a thousand functions at a time, and calls that are nested in them start too', async () => {
+  await withStore(async (db) => {
+    let started = 0;
+    const body = (): Promise<number> => {
+      started += 1;
+      return db.transact(() => 1);
+    };
+    const calls = Array.from({ length: 2_500 }, () => db.transact(body));
+    const startedAtOnce = started;
+    await Promise.all(calls);
+    expect(startedAtOnce).toBeLessThanOrEqual(1_000);
+    const later = db.transact(body);
+    expect(started, 'after the burst, a call starts at once').toBe(2_501);
+    await later;
+  });
+});
+
 test('the default timeout does not end a call while the calls before it commit', {
   tags: ['long'],
 }, async () => {
