@@ -7,6 +7,7 @@
  */
 import type { Json, DecodeLimits, FieldCodec } from './types.ts';
 import {
+  FIELDS_PER_ITEM,
   MAX_DEPTH,
   MAX_FIELDS,
   MalformedMessage,
@@ -112,7 +113,8 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
   /** Decodes a message, and ignores unknown fields. Throws `MalformedMessage` or `TooManyFields`. */
   decode(data: Uint8Array, maxFields: number = this.maxFields): T {
     try {
-      return this.#readFields(newReader(data), { fields: maxFields, depth: MAX_DEPTH });
+      const items = Math.max(MAX_FIELDS, maxFields / FIELDS_PER_ITEM);
+      return this.#readFields(newReader(data), { fields: maxFields, items, depth: MAX_DEPTH });
     } catch (error) {
       if (error instanceof TooManyFields || !isError(error)) throw error;
       throw new MalformedMessage(error.message);
@@ -141,9 +143,10 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
     const { absent, byNumber } = this.#fieldTable;
     const values: Record<string, unknown> = { ...absent };
     while (from.pos < from.len) {
-      chargeFieldLimit(limits);
       const tag = from.tag();
       const row = byNumber.get(tag >>> 3);
+      if (row?.rule === 'many') limits.items -= 1;
+      chargeFieldLimit(limits);
       if (row === undefined) skipField(from, tag & 7);
       else if (tag === row.tag) setField(values, row, row.type.read(from, limits));
       else if (row.rule === 'many' && (tag & 7) === 2) readPacked(from, limits, row, values);
@@ -245,7 +248,7 @@ function buildFieldTable(fields: FieldDefinitions): FieldTable {
 
 function chargeFieldLimit(limits: DecodeLimits): void {
   limits.fields -= 1;
-  if (limits.fields < 0 || limits.depth < 0) throw new TooManyFields();
+  if (limits.fields < 0 || limits.items < 0 || limits.depth < 0) throw new TooManyFields();
 }
 
 /** Reads the length prefix of a field, and limits the reader to the field's bytes. Returns the previous limit. */

@@ -6,9 +6,10 @@ import { MalformedMessage, type ProtobufReader, type WireType, type ProtobufWrit
 
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
-/** The remaining limits while a request is decoded: how many more fields and nesting levels it may have. */
+/** The remaining limits while a request is decoded: how many more fields, list items and nesting levels it may have. */
 export interface DecodeLimits {
   fields: number;
+  items: number;
   depth: number;
 }
 

@@ -21,7 +21,7 @@ const TAG = {
 } as const;
 const INITIAL_BUFFER_BYTES = 1_024;
 /**
- * If the encoder's buffer has grown beyond this many bytes, the next `write` replaces it. Otherwise each encoder could
+ * If the encoder's buffer has grown beyond this many bytes, the next smaller `write` replaces it. Otherwise each encoder could
  * retain 16 MiB after one large response.
  */
 const MAX_RETAINED_BYTES = 1 << 20;
@@ -55,7 +55,7 @@ export class CanonicalEncoder {
   /** Encodes `value`, replacing the previous output. `bytes` is the expected encoded size, if known. */
   write(value: unknown, bytes = INITIAL_BUFFER_BYTES): void {
     this.#length = 0;
-    if (this.#view.byteLength > MAX_RETAINED_BYTES || this.#view.byteLength < bytes)
+    if (this.#view.byteLength > Math.max(MAX_RETAINED_BYTES, 2 * bytes) || this.#view.byteLength < bytes)
       this.#setBuffer(new Uint8Array(bytes));
     this.#writeValue(value);
   }

@@ -37,6 +37,17 @@ export class Murmur128 implements Hash128 {
   absorb(view: DataView, offset: number, length: number): void {
     const end = offset + length;
     const tail = end - (length % BLOCK_BYTES);
+    this.#absorbBlocks(view, offset, tail);
+    // Mix in the last, partial block. Words past the end of the input read as zero, which leaves the hash unchanged.
+    this.a ^= mixA(wordAt(view, tail, end));
+    this.b ^= mixB(wordAt(view, tail + 4, end));
+    this.c ^= mixC(wordAt(view, tail + 8, end));
+    this.d ^= mixD(wordAt(view, tail + 12, end));
+    this.#finalize(length);
+  }
+
+  /** The loop has a function of its own, so that V8 inlines its calls even if most inputs so far were short. */
+  #absorbBlocks(view: DataView, offset: number, tail: number): void {
     let { a, b, c, d } = this;
     for (let at = offset; at < tail; at += BLOCK_BYTES) {
       a = (Math.imul(rotateLeft(a ^ mixA(view.getInt32(at, true)), 19) + b, 5) + 0x561ccd1b) | 0;
@@ -44,12 +55,10 @@ export class Murmur128 implements Hash128 {
       c = (Math.imul(rotateLeft(c ^ mixC(view.getInt32(at + 8, true)), 15) + d, 5) + 0x96cd1c35) | 0;
       d = (Math.imul(rotateLeft(d ^ mixD(view.getInt32(at + 12, true)), 13) + a, 5) + 0x32ac3b17) | 0;
     }
-    // Mix in the last, partial block. Words past the end of the input read as zero, which leaves the hash unchanged.
-    this.a = a ^ mixA(wordAt(view, tail, end));
-    this.b = b ^ mixB(wordAt(view, tail + 4, end));
-    this.c = c ^ mixC(wordAt(view, tail + 8, end));
-    this.d = d ^ mixD(wordAt(view, tail + 12, end));
-    this.#finalize(length);
+    this.a = a;
+    this.b = b;
+    this.c = c;
+    this.d = d;
   }
 
   #finalize(length: number): void {

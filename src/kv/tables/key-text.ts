@@ -21,6 +21,8 @@ export const MAX_HASHED_LENGTH = 16_383;
 /** Appending this byte to a key gives the next possible key in sort order. */
 const LOWEST_BYTE = '\0';
 const HIGHEST_BYTE = 0xff;
+/** Up to this length, a loop copies a key faster than a call of native code. */
+const MAX_LOOPED_LENGTH = 128;
 
 export function keyToLatin1(key: Bytes): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
@@ -32,7 +34,8 @@ export function keyToLatin1(key: Bytes): string {
  */
 export function latin1ToBytes(text: string): Bytes {
   const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
+  if (text.length > MAX_LOOPED_LENGTH) Buffer.from(bytes.buffer).write(text, 'latin1');
+  else for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
   return bytes;
 }
 

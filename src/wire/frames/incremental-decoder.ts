@@ -22,6 +22,8 @@ const MAX_RETAINED_RATIO = 4;
 const ELEMENT_US = 0.4;
 /** The fixed cost of decoding a message, in units of the time to decode one list element. */
 const MESSAGE_COST = 16;
+/** The cost of skipping one element, in the same units. */
+const SKIP_COST = 1 / 8;
 /** Receiving and copying this many bytes takes as long as decoding one element of a MessagePack list. */
 const BYTES_PER_ELEMENT = 64;
 
@@ -43,6 +45,8 @@ export class IncrementalFrameDecoder<T> {
   readonly #costOf: CostEstimator<T>;
   readonly #reader: WireReader;
   #remaining: number;
+  /** A second reader of a large frame, until the frame has been checked. */
+  #validator: WireReader | null = null;
 
   private constructor(
     frame: Uint8Array,
@@ -58,7 +62,7 @@ export class IncrementalFrameDecoder<T> {
     this.#remaining = count;
   }
 
-  /** Opens a frame for incremental decoding. A large frame is first checked against the limits in one quick pass. */
+  /** Opens a frame for incremental decoding. Reads only its header. */
   static open<T>(
     frame: Uint8Array,
     shape: Pick<Shape<T>, 'read'>,
@@ -67,12 +71,9 @@ export class IncrementalFrameDecoder<T> {
   ): DecodeResult<IncrementalFrameDecoder<T>> {
     return tryDecode(() => {
       const { reader, count } = readFrameHeader(frame, limits);
-      if (frame.length > MAX_IN_PLACE_BYTES) {
-        const validator = readFrameHeader(frame, limits).reader;
-        for (let message = 0; message < count; message += 1) validator.skip();
-        validator.expectEnd();
-      }
-      return new IncrementalFrameDecoder(frame, shape, costOf, reader, count);
+      const decoder = new IncrementalFrameDecoder(frame, shape, costOf, reader, count);
+      if (frame.length > MAX_IN_PLACE_BYTES) decoder.#validator = readFrameHeader(frame, limits).reader;
+      return decoder;
     });
   }
 
@@ -84,11 +85,11 @@ export class IncrementalFrameDecoder<T> {
     return this.#remaining === 0;
   }
 
-  /** Decodes the next messages until their total decoding cost reaches `maxUs` microseconds. */
+  /** Decodes the next messages until their total decoding cost reaches `maxUs` microseconds. There may be none yet. */
   take(maxUs: number): DecodeResult<DecodedBatch<T>> {
     return tryDecode(() => {
       const messages: T[] = [];
-      let cost = 0;
+      let cost = this.#validateOnce();
       while (this.#remaining > 0 && cost * ELEMENT_US < maxUs) {
         const { at, elements } = this.#reader;
         const message = this.#decodeNextMessage();
@@ -101,6 +102,16 @@ export class IncrementalFrameDecoder<T> {
       if (this.#remaining === 0) this.#reader.expectEnd();
       return { messages, costUs: cost * ELEMENT_US };
     });
+  }
+
+  /** Checks a large frame against the limits in one quick pass, before its first message. Returns the cost. */
+  #validateOnce(): number {
+    const validator = this.#validator;
+    if (validator === null) return 0;
+    this.#validator = null;
+    for (let message = 0; message < this.#remaining; message += 1) validator.skip();
+    validator.expectEnd();
+    return validator.elements * SKIP_COST;
   }
 
   /**

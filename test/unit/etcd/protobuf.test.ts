@@ -11,7 +11,13 @@ import {
   uint32,
   uint64,
 } from '../../../src/etcd/protobuf/types.ts';
-import { MAX_FIELDS, MalformedMessage, TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
+import { MAX_TXN_ITEMS } from '../../../src/wire/operations/txn-decode-budget.ts';
+import {
+  MAX_FIELDS,
+  MAX_TXN_FIELDS,
+  MalformedMessage,
+  TooManyFields,
+} from '../../../src/etcd/protobuf/wire.ts';
 
 const Inner = message({ id: field(1, id64) });
 const Sample = message({
@@ -132,6 +138,13 @@ describe('a message', () => {
   ])('is refused if it has too many %s', (_what, one) => {
     expect(() => Sample.decode(data(one.repeat(MAX_FIELDS / 2)))).not.toThrow();
     expect(() => Sample.decode(data(one.repeat(MAX_FIELDS + 1)))).toThrow(TooManyFields);
+  });
+
+  test('may have as many list items as the largest transaction, and no more', () => {
+    expect(() => Sample.decode(data('6200'.repeat(MAX_TXN_ITEMS)), MAX_TXN_FIELDS)).not.toThrow();
+    expect(() => Sample.decode(data('6200'.repeat(MAX_TXN_ITEMS + 1)), MAX_TXN_FIELDS)).toThrow(
+      TooManyFields,
+    );
   });
 });
 

@@ -103,7 +103,7 @@ export class FrameIntake {
       return false;
     }
     this.#lane.charge(source.principal, part.value.costUs);
-    source.receive(part.value.messages);
+    if (part.value.messages.length > 0) source.receive(part.value.messages);
     return true;
   }
 
