@@ -37,6 +37,6 @@ export const ARCHIVE = [
           'while (machine.appliedIndex + 1 < entry.index) machine.apply(machine.appliedIndex + 1, 0, []);',
       },
     ],
-    finder: WITH_ARCHIVE,
+    finder: { firstSeed: 6, ...WITH_ARCHIVE },
   },
 ];

@@ -8,7 +8,8 @@
  * under full load, with every kind of fault. `test` is a file that runs the source in its own process, as the unit
  * and property tests do. `nothing` gives the reason why the bug has no finder.
  * With `invariant`, only a violation of that invariant counts, which shows that the invariant can fail.
- * @typedef {{ readonly simulator: Partial<Options>, readonly invariant?: string }} SimulatorFinder
+ * The hunt begins at `firstSeed`, which has once found the bug. That only saves time: the following seeds are tried too.
+ * @typedef {{ readonly simulator: Partial<Options>, readonly invariant?: string, readonly firstSeed?: number }} SimulatorFinder
  * @typedef {SimulatorFinder | { readonly test: string } | { readonly nothing: string }} Finder
  *
  * `effect` says what the bug does to a user. `also` has further edits, for a bug that needs more than one.

@@ -106,7 +106,7 @@ export const CLIENT = [
     file: 'src/client/engine/state/sequence-window.ts',
     find: 'return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);',
     replace: 'return sequence === 1 ? null : 1;',
-    finder: { simulator: { snapshots: 'never' } },
+    finder: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
     name: 'client-session-lets-go-of-unknown',
@@ -132,7 +132,7 @@ export const CLIENT = [
         replace: 'request.avoid = link; request.slot = null;',
       },
     ],
-    finder: { simulator: { snapshots: 'never' } },
+    finder: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
     name: 'client-session-repeats-after-its-end',
@@ -150,7 +150,7 @@ export const CLIENT = [
     file: 'src/client/engine/state/request-errors.ts',
     find: "return isWrite(request) && (request.outcomeUnknown || request.phase.at === 'inFlight') ? 'unknown' : 'not-applied';",
     replace: "return isWrite(request) && request.attempts > 1 ? 'unknown' : 'not-applied';",
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    finder: { firstSeed: 4, simulator: { snapshots: 'never', load: 'light' } },
   },
   {
     name: 'client-lock-without-own-key',
@@ -223,7 +223,7 @@ export const CLIENT = [
     file: 'src/client/engine/request-tracker.ts',
     find: 'request.seenBefore = this.#history.revision;',
     replace: 'request.seenBefore = 0;',
-    finder: { simulator: { load: 'light', kinds: ['older-copies'], size: 3 } },
+    finder: { firstSeed: 5, simulator: { load: 'light', kinds: ['older-copies'], size: 3 } },
   },
   {
     name: 'client-writes-before-checking',

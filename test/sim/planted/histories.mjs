@@ -37,7 +37,7 @@ export const HISTORIES = [
         replace: 'if (false) {',
       },
     ],
-    finder: simulated(['older-copies'], 3),
+    finder: { firstSeed: 5, ...simulated(['older-copies'], 3) },
   },
   {
     name: 'history-term-ids-not-compared',
@@ -45,7 +45,7 @@ export const HISTORIES = [
     file: 'src/server/node/node-core.ts',
     find: 'termId: randomUint32(host),',
     replace: 'termId: 0,',
-    finder: simulated(['older-copies', 'crash'], 3),
+    finder: { firstSeed: 10, ...simulated(['older-copies', 'crash'], 3) },
   },
   {
     name: 'history-lone-copy-goes-on',

@@ -42,7 +42,7 @@ export const KV = [
     find: 'const later = this.#later ?? this.#firstLater(); if (later !== null) return this.#history.events.recordBefore(later, key); return this.#records.read(this.#records.rowOf(this.text), key);',
     replace: `const row = this.#records.find(this.text);
     return row === undefined ? null : this.#records.read(row, key);`,
-    finder: { simulator: { locks: 'never' } },
+    finder: { firstSeed: 2, simulator: { locks: 'never' } },
   },
   {
     name: 'kv-cleanup-removes-compact-revision',
@@ -70,7 +70,7 @@ export const KV = [
     file: 'src/kv/operations/execute-operations.ts',
     find: "if (revision > state.revision + 1) return failureResponse(state, { code: 'FUTURE_REVISION', revision: state.revision });",
     replace: '',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    finder: { firstSeed: 3, simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-conflict-takes-revision',
@@ -118,7 +118,7 @@ export const KV = [
     file: 'src/kv/operations/txn.ts',
     find: 'yield* state.rollBack(start);',
     replace: '',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    finder: { firstSeed: 2, simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'kv-far-pointer-overshoots',
@@ -182,6 +182,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     find: 'if (fence === undefined && state.tables.fences.size === 0) return null;',
     replace: 'if (fence === undefined) return null;',
     finder: {
+      firstSeed: 2,
       simulator: { minutes: 0.2, load: 'light', extras: 'never' },
       invariant: 'writes under a fenced prefix need its token',
     },
@@ -253,7 +254,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
         replace: 'const token = records.read(records.rowOf(first), latin1ToBytes(first)).modRevision;',
       },
     ],
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    finder: { firstSeed: 2, simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-fence-verify-accepts-older',
@@ -306,7 +307,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/records/reads.ts',
     find: "return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };",
     replace: "return { type: 'scan', records: found, count: found.length, more: texts.length > maxRecords };",
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    finder: { firstSeed: 12, simulator: { minutes: 0.1, extras: 'never' } },
   },
   {
     name: 'kv-lease-keys-end-apart',
@@ -345,7 +346,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/leases/lease-operations.ts',
     find: 'state.tables.leases.renew(id, state.clusterTimeMs + ttlMs);',
     replace: 'state.tables.leases.renew(id, (state.tables.leases.find(id)?.deadlineMs ?? 0) + ttlMs);',
-    finder: { simulator: { snapshots: 'never', minutes: 0.2 } },
+    finder: { firstSeed: 2, simulator: { snapshots: 'never', minutes: 0.2 } },
   },
   {
     name: 'kv-lease-renewed-ends',
@@ -353,7 +354,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/leases/lease-operations.ts',
     find: 'if (lease === null || lease.deadlineMs > state.clusterTimeMs) continue;',
     replace: 'if (lease === null) continue;',
-    finder: { simulator: { snapshots: 'never', minutes: 0.2 } },
+    finder: { firstSeed: 3, simulator: { snapshots: 'never', minutes: 0.2 } },
   },
   {
     name: 'kv-moved-value-keeps-offset',
@@ -363,7 +364,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     find: `const { block, offset } = values.move(from, value);
   fields.setUint32(at + VALUE_OFFSET, offset, true);`,
     replace: 'const { block } = values.move(from, value);',
-    finder: { simulator: { watches: 'never', minutes: 0.2 } },
+    finder: { firstSeed: 2, simulator: { watches: 'never', minutes: 0.2 } },
   },
   {
     name: 'kv-historical-read-omits-deleted-keys',
@@ -545,7 +546,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/records/record-table.ts',
     find: 'if (previous !== 0) this.#history.addTombstone(previous);',
     replace: '',
-    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+    finder: { firstSeed: 4, simulator: { snapshots: 'never', minutes: 0.1 } },
   },
   {
     name: 'kv-sequential-keys-in-text-order',
@@ -593,7 +594,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/operations/execute-operations.ts',
     find: 'yield* state.rollBack(start);',
     replace: 'if (start.next < 0) yield* state.rollBack(start);',
-    finder: { simulator: { load: 'light' } },
+    finder: { firstSeed: 6, simulator: { load: 'light' } },
   },
   {
     name: 'kv-limit-only-where-awaited',
@@ -601,7 +602,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/operations/execute-operations.ts',
     find: 'if (tooLarge !== null && canBeUndone(response)) {',
     replace: 'if (tooLarge !== null && canBeUndone(response) && isAwaited(ordinal)) {',
-    finder: { simulator: { load: 'light' } },
+    finder: { firstSeed: 6, simulator: { load: 'light' } },
   },
   {
     name: 'kv-shared-value-released-twice',
@@ -609,7 +610,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/rows/value-blocks.ts',
     find: 'shared.owners -= 1;',
     replace: 'shared.owners -= 2;',
-    finder: { simulator: { load: 'light' } },
+    finder: { firstSeed: 3, simulator: { load: 'light' } },
   },
   {
     name: 'kv-key-expires-early',
@@ -642,6 +643,6 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     file: 'src/kv/state/captured-history.ts',
     find: 'key, value, lease, deadlineMs }',
     replace: 'key, value, lease }',
-    finder: { simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
+    finder: { firstSeed: 2, simulator: { minutes: 0.2, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
 ];

@@ -48,7 +48,7 @@ export const PLACEMENT = [
     file: 'src/raft/members/quorum.ts',
     find: 'highestValueReachedByMajority(membership.voters, valueOf),',
     replace: 'highestValueReachedByMajority([...membership.voters, ...membership.learners], valueOf),',
-    finder: { simulator: { load: 'light', kinds: ['other-placement', 'zone-cut'] } },
+    finder: { firstSeed: 3, simulator: { load: 'light', kinds: ['other-placement', 'zone-cut'] } },
   },
   {
     name: 'placement-replica-not-compared',

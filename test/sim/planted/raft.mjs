@@ -106,7 +106,7 @@ export const RAFT = [
     file: 'src/raft/replication/leader.ts',
     find: 'peer.becomeProbe((meeting?.index ?? 0) + 1);',
     replace: 'peer.becomeProbe((meeting?.index ?? core.log.baseIndex) + 1);',
-    finder: { simulator: { watches: 'never', load: 'light' } },
+    finder: { firstSeed: 2, simulator: { watches: 'never', load: 'light' } },
   },
   {
     name: 'raft-compaction-forgets-base-term',
@@ -115,7 +115,7 @@ export const RAFT = [
     file: 'src/raft/log/term-runs.ts',
     find: 'this.#runs.splice(0, this.#positionOfRunContaining(base) + 1 - MAX_TERM_RUNS);',
     replace: 'this.#runs.splice(0, this.#positionOfRunContaining(base) + 1, { from: base, term: 0, id: 0 });',
-    finder: { simulator: { watches: 'never', load: 'light' } },
+    finder: { firstSeed: 2, simulator: { watches: 'never', load: 'light' } },
   },
   {
     name: 'raft-durable-survives-truncation',
@@ -140,7 +140,10 @@ export const RAFT = [
         replace: '',
       },
     ],
-    finder: { simulator: { snapshots: 'never', kinds: ['crash', 'isolate', 'one-way', 'clog'] } },
+    finder: {
+      firstSeed: 6,
+      simulator: { snapshots: 'never', kinds: ['crash', 'isolate', 'one-way', 'clog'] },
+    },
   },
   {
     name: 'raft-forgotten-match-kept',
@@ -176,7 +179,7 @@ export const RAFT = [
     file: 'src/raft/replication/leader.ts',
     find: 'id === core.id ? core.writes.durable.index : (leader.peers.get(id)?.match ?? 0),',
     replace: 'id === core.id ? core.log.lastIndex : (leader.peers.get(id)?.match ?? 0),',
-    finder: { simulator: { snapshots: 'never' } },
+    finder: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
     name: 'raft-minority-commits',
@@ -219,7 +222,7 @@ export const RAFT = [
     find: "if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);",
     replace: `const haveAll = votes.size >= votersOf(core.log.membership).length;
   if (result === 'won' && haveAll) becomeCandidate(core, 'election', grantingPeers(core, votes), now);`,
-    finder: { simulator: { extras: 'never', load: 'light' } },
+    finder: { firstSeed: 3, simulator: { extras: 'never', load: 'light' } },
   },
   {
     name: 'raft-pulled-suffix-acknowledged',

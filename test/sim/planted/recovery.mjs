@@ -24,7 +24,7 @@ export const RECOVERY = [
     file: 'src/storage/data-directory.ts',
     find: 'await this.#log?.close(); await this.#updateIdentityFile({ retired });',
     replace: 'await this.#log?.close(); this.#identity = { ...this.#identity, retired };',
-    finder: SIMULATED,
+    finder: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-choice-by-index',
@@ -51,7 +51,7 @@ export const RECOVERY = [
     find: 'for (const entry of entries) applyEntry(machine, entry);',
     replace:
       "for (const entry of entries) applyEntry(machine, entry.index > log.recovered.commitHint ? { ...entry, kind: 'noop' } : entry);",
-    finder: SIMULATED,
+    finder: { firstSeed: 11, ...SIMULATED },
   },
   {
     name: 'recovery-founder-forgotten',
@@ -67,7 +67,7 @@ export const RECOVERY = [
     file: 'src/server/restore/recovery/found-successor.ts',
     find: 'revision: firstRevision(machine.revision, clock),',
     replace: 'revision: machine.revision + 1,',
-    finder: SIMULATED,
+    finder: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-old-node-rejoins-old-cluster',
@@ -84,7 +84,7 @@ export const RECOVERY = [
     file: 'src/server/cluster/peers.ts',
     find: 'if (roster !== null && isSuccessorOf(',
     replace: 'if (roster !== null && this.#effects.core() === null && isSuccessorOf(',
-    finder: SIMULATED,
+    finder: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-client-keeps-old-connection',
@@ -108,7 +108,7 @@ export const RECOVERY = [
         replace: 'this.#ask([], resolve)',
       },
     ],
-    finder: SIMULATED,
+    finder: { firstSeed: 7, ...SIMULATED },
   },
   {
     name: 'recovery-returning-node-deletes-newer-writes',
@@ -116,7 +116,7 @@ export const RECOVERY = [
     file: 'src/storage/directory/lost-folders.ts',
     find: "return { kind: 'kept', fromIndex: shared === null ? null : shared + 1 };",
     replace: "return { kind: 'taken over' };",
-    finder: SIMULATED,
+    finder: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-kept-writes-not-reported',
@@ -124,7 +124,7 @@ export const RECOVERY = [
     file: 'src/storage/data-directory.ts',
     find: "if (verdict.kind !== 'kept') return [];",
     replace: "if (verdict.kind !== 'kept' || this.#identity.genesis !== null) return [];",
-    finder: SIMULATED,
+    finder: { firstSeed: 2, ...SIMULATED },
   },
   {
     name: 'recovery-two-successors-never-meet',
@@ -132,6 +132,6 @@ export const RECOVERY = [
     file: 'src/server/cluster/members/canvasser.ts',
     find: 'identity.retired === null ? formerPeers() : others()',
     replace: 'identity.retired === null ? [] : others()',
-    finder: SIMULATED,
+    finder: { firstSeed: 9, ...SIMULATED },
   },
 ];

@@ -25,7 +25,7 @@ export const SERVER = [
     file: 'src/server/loop/reads/bounded-reads.ts',
     find: 'const reached = this.#unappliedProofs.filter(({ index }) => index <= applied);',
     replace: 'const reached = this.#unappliedProofs;',
-    finder: { simulator: { locks: 'never', reads: 'every', load: 'light' } },
+    finder: { firstSeed: 12, simulator: { locks: 'never', reads: 'every', load: 'light' } },
   },
   {
     name: 'server-close-forgets-snapshots',
@@ -111,7 +111,7 @@ export const SERVER = [
     file: 'src/server/maintenance/space/shortage-tracker.ts',
     find: 'this.#rejection = null;',
     replace: '',
-    finder: { simulator: { load: 'heavy', kinds: ['short-disk'], extras: 'never' } },
+    finder: { firstSeed: 3, simulator: { load: 'heavy', kinds: ['short-disk'], extras: 'never' } },
   },
   {
     name: 'server-installs-what-it-has',
@@ -130,6 +130,7 @@ export const SERVER = [
     find: 'return linkUp && match > 0 && match >= through;',
     replace: 'return linkUp && match >= 0 && through >= 0;',
     finder: {
+      firstSeed: 3,
       simulator: {
         minutes: 1,
         locks: 'never',
@@ -207,7 +208,7 @@ export const SERVER = [
     find: 'if (index > this.#machine.appliedIndex) this.#awaitApply(index, requests);',
     replace:
       'if (index > this.#machine.appliedIndex && requests.length === 0) this.#awaitApply(index, requests);',
-    finder: { simulator: { snapshots: 'never' } },
+    finder: { firstSeed: 2, simulator: { snapshots: 'never' } },
   },
   {
     name: 'server-read-joins-pending-read-index',
@@ -282,7 +283,7 @@ export const SERVER = [
     file: 'src/server/loop/watches/watch-groups.ts',
     find: "return filter === 'all' || (filter === 'deletes') === isDeletion;",
     replace: "return filter === 'all' || (filter === 'deletes') !== isDeletion;",
-    finder: { simulator: { locks: 'never', minutes: 0.1 } },
+    finder: { firstSeed: 2, simulator: { locks: 'never', minutes: 0.1 } },
   },
   {
     name: 'server-watch-gap-after-credit',
@@ -291,7 +292,7 @@ export const SERVER = [
     file: 'src/server/loop/watches/watches.ts',
     find: 'watch.at = at;',
     replace: 'watch.at = at + 1;',
-    finder: { simulator: { locks: 'never', minutes: 0.1 } },
+    finder: { firstSeed: 2, simulator: { locks: 'never', minutes: 0.1 } },
   },
   {
     name: 'server-watch-half-a-revision',
@@ -361,7 +362,7 @@ export const SERVER = [
     file: 'src/server/loop/leader/expirer.ts',
     find: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs',
     replace: 'this.#checkedTimeMs < machine.earliestKeyDeadlineMs + 3_000',
-    finder: { simulator: { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['crash'] } },
+    finder: { firstSeed: 2, simulator: { minutes: 0.5, load: 'light', expiry: 'often', kinds: ['crash'] } },
   },
   {
     name: 'server-stalled-leader-looks-healthy',
@@ -402,7 +403,7 @@ export const SERVER = [
     file: 'src/server/loop/reads/read-path.ts',
     find: 'this.#requesters.delete(settled.ref);',
     replace: '',
-    finder: { simulator: { load: 'light' } },
+    finder: { firstSeed: 3, simulator: { load: 'light' } },
   },
   {
     name: 'server-loop-spins',

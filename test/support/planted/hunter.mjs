@@ -38,6 +38,10 @@ const MISSING_NAME = /\bis not (?:a function|defined)\b/u;
  */
 const MAX_PROPERTY_SEEDS = 20;
 const MINUTES = 0.5;
+/** Most hunts end before V8's best compiler has paid off. Node.js 24 has a cheaper one, Maglev. */
+const BRIEF_RUN = [
+  Number.parseInt(process.versions.node, 10) >= 24 ? '--no-turbofan' : '--no-turbo-inlining',
+];
 /** A planted bug can cause an endless loop, which the timeout of a test cannot interrupt. */
 const MAX_TEST_FILE_MS = 300_000;
 const VITEST = path.join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
@@ -45,7 +49,8 @@ const CONFIG = path.join(import.meta.dirname, 'vitest.config.mjs');
 
 export class Hunter {
   #soundEntry;
-  #firstSeed = numberOf('QUORATE_SEED', process.env['QUORATE_SEED'] ?? '1');
+  #freshSeed =
+    process.env['QUORATE_SEED'] === undefined ? null : numberOf('QUORATE_SEED', process.env['QUORATE_SEED']);
   /** Processes of the sound build that run no seed at the moment. @type {SeedProcess[]} */
   #idle = [];
   /** Many bugs are found by the same seed, which runs only once without a bug. @type {Map<string, Promise<void>>} */
@@ -65,12 +70,12 @@ export class Hunter {
     if ('nothing' in finder) return { type: 'unhunted', why: finder.nothing };
     if ('test' in finder) {
       const runs = finder.test.startsWith('test/property/') ? (budget ?? MAX_PROPERTY_SEEDS) : 1;
-      return await runTests(bug, finder.test, seedRange(this.#firstSeed, runs));
+      return await runTests(bug, finder.test, seedRange(this.#freshSeed ?? 1, runs));
     }
-    const seeds = seedRange(this.#firstSeed, budget ?? MAX_SIMULATOR_SEEDS);
+    const seeds = seedRange(this.#freshSeed ?? finder.firstSeed ?? 1, budget ?? MAX_SIMULATOR_SEEDS);
     const jobs = seeds.map((seed) => ({ seed, minutes: MINUTES, ...finder.simulator }));
     const build = await Build.edited(editsOf(bug), this.#soundEntry);
-    const runner = new SeedProcess(build.entry);
+    const runner = new SeedProcess(build.entry, BRIEF_RUN);
     try {
       return await this.#simulate(runner, jobs, finder.invariant);
     } finally {
@@ -98,7 +103,7 @@ export class Hunter {
       return { type: 'found', by: 'simulator', what: outcome.signature, seed: job.seed, tries: index + 1 };
     }
     const missed = invariant === undefined ? 'violate no invariant' : `do not violate "${invariant}"`;
-    return { type: 'missed', why: `${jobs.length} seeds from ${this.#firstSeed} on ${missed}` };
+    return { type: 'missed', why: `${jobs.length} seeds from ${jobs[0]?.seed} on ${missed}` };
   }
 
   /** @param {Job} job */

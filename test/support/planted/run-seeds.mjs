@@ -38,9 +38,9 @@ export class SeedProcess {
   #ended;
   #complaint = '';
 
-  /** @param {string} entry `sim/index.js` of a build */
-  constructor(entry) {
-    const args = [`--max-old-space-size=${MAX_HEAP_MB}`, '--max-semi-space-size=64', CHILD, entry];
+  /** @param {string} entry `sim/index.js` of a build @param {readonly string[]} flags of V8 */
+  constructor(entry, flags = []) {
+    const args = [`--max-old-space-size=${MAX_HEAP_MB}`, '--max-semi-space-size=64', ...flags, CHILD, entry];
     this.#child = spawn(process.execPath, args);
     this.#ended = new Promise((resolve) => this.#child.once('close', resolve));
     // A write fails if the process has ended. `run` reports that.
