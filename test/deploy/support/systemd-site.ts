@@ -7,6 +7,7 @@ import { mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { programFiles } from '../../../src/testing/containers/image-files.ts';
 import { attempt, run } from '../../support/engine/command.mjs';
 import { LABEL } from '../../support/engine/remains.mjs';
 import { findProgram } from '../../support/engine/system-packages.mjs';
@@ -94,7 +95,11 @@ export class SystemdSite implements AsyncDisposable {
   async #boot(machine: string, network: readonly string[]): Promise<void> {
     const container = `${this.#name}-${machine}`;
     const npm = path.resolve(await realpath(findProgram('npm') ?? 'npm'), '../..');
-    const mounts = ['/usr:/usr:ro', `${process.execPath}:/usr/local/bin/node:ro`, `${npm}:/opt/npm:ro`];
+    // A build of Node.js from conda-forge has libraries of its own.
+    const nodejs = (await programFiles('node', process.execPath))
+      .filter(([target]) => target.startsWith('/usr/local/'))
+      .map(([target, source]) => `${source}:${target}:ro`);
+    const mounts = ['/usr:/usr:ro', ...nodejs, `${npm}:/opt/npm:ro`];
     const empty = WITHOUT_WANTS.map((target) => `/usr/lib/systemd/system/${target}.target.wants`);
     const rights = ['seccomp=unconfined', 'apparmor=unconfined', 'systempaths=unconfined'];
     const options = [
@@ -130,6 +135,8 @@ export class SystemdSite implements AsyncDisposable {
       group: 'root:x:0:\nnogroup:x:65534:\n',
       'machine-id': '',
       'nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files\n',
+      // Node.js from conda-forge would look for this file in a home folder, which the units hide.
+      'systemd/system.conf': '[Manager]\nDefaultEnvironment=OPENSSL_CONF=/dev/null\n',
       'systemd/system/default.target': '[Unit]\nRequires=basic.target\nAfter=basic.target\n',
     };
     for (const [name, text] of Object.entries(files)) await writeFile(path.join(root, 'etc', name), text);
