@@ -326,7 +326,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     const turn = new Turn(this.#calls, () => {
       if (options.timeoutMs === undefined) deadline = this.#calls.deadline(options);
     });
-    const delay = turn.delayOfStart();
+    const delay = turn.delayOfStart(this.#calls.limits(options));
     if (delay !== null) await delay;
     const scope = this.#calls.driver.transactScope;
     const scoped: typeof body = scope === undefined ? body : (tx) => scope.run(() => body(tx));

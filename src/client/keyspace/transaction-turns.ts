@@ -11,7 +11,7 @@
  *   MAX_RUN_MS                   no call                            it may hang, or await an earlier call
  */
 import { alreadyAbortedError } from '../engine/state/request-errors.ts';
-import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
+import { IS_DEFAULT_TIMEOUT, type TimeoutAndSignal } from '../arguments/checked-options.ts';
 import type { RequestSender } from '../requests/request-sender.ts';
 
 /** The keys that an attempt has read and written, with the prefix of their namespace. */
@@ -81,8 +81,10 @@ export class Turn {
   /**
    * Returns what the call must await before its first run, or null. A burst starts in groups, with a timer between them.
    * Starting 100,000 functions at once would block the process for seconds, while its leases run out.
+   * A call with a given timeout or a signal starts at once, because this wait would notice neither.
    */
-  delayOfStart(): Promise<void> | null {
+  delayOfStart(limits: TimeoutAndSignal): Promise<void> | null {
+    if (!(IS_DEFAULT_TIMEOUT in limits) || limits.signal !== undefined) return null;
     const table = this.#table;
     if (table.openCalls <= GROUP_CALLS) return null;
     if (table.group === null || table.group.calls === GROUP_CALLS) {

@@ -62,7 +62,5 @@ export class TooManyFields extends Error {}
 export const MAX_FIELDS = 16_384;
 /** The same for a transaction. A put has four fields, so this is enough for the most operations that a node accepts. */
 export const MAX_TXN_FIELDS = 163_840;
-/** Only one in this many fields of a transaction may be a comparison or an operation, since each becomes a large object. */
-export const FIELDS_PER_ITEM = 5;
 /** Maximum nesting depth of a request. Each of the 129 levels of a transaction adds two, or three in JSON. */
 export const MAX_DEPTH = 400;

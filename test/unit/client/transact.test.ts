@@ -62,10 +62,15 @@ test('a burst starts a thousand functions at a time, and calls that are nested i
     };
     const calls = Array.from({ length: 2_500 }, () => db.transact(body));
     const startedAtOnce = started;
+    calls.push(
+      db.transact(body, { timeoutMs: 30_000 }),
+      db.transact(body, { signal: new AbortController().signal }),
+    );
+    expect.soft(started, 'a call with a timeout or a signal does not wait').toBe(startedAtOnce + 2);
     await Promise.all(calls);
     expect(startedAtOnce).toBeLessThanOrEqual(1_000);
     const later = db.transact(body);
-    expect(started, 'after the burst, a call starts at once').toBe(2_501);
+    expect(started, 'after the burst, a call starts at once').toBe(2_503);
     await later;
   });
 });
