@@ -7,7 +7,6 @@
  */
 import type { Json, DecodeLimits, FieldCodec } from './types.ts';
 import {
-  FIELDS_PER_ITEM,
   MAX_DEPTH,
   MAX_FIELDS,
   MalformedMessage,
@@ -17,6 +16,7 @@ import {
   TooManyFields,
   type ProtobufWriter,
 } from './wire.ts';
+import { MAX_TXN_ITEMS } from '../../wire/operations/txn-decode-budget.ts';
 import { isError } from '../../wire/thrown.ts';
 
 /** A message of type `T` as input for encoding: every field is optional, at any depth. */
@@ -113,7 +113,7 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
   /** Decodes a message, and ignores unknown fields. Throws `MalformedMessage` or `TooManyFields`. */
   decode(data: Uint8Array, maxFields: number = this.maxFields): T {
     try {
-      const items = Math.max(MAX_FIELDS, maxFields / FIELDS_PER_ITEM);
+      const items = Number.isFinite(maxFields) ? MAX_TXN_ITEMS : maxFields;
       return this.#readFields(newReader(data), { fields: maxFields, items, depth: MAX_DEPTH });
     } catch (error) {
       if (error instanceof TooManyFields || !isError(error)) throw error;
