@@ -6,7 +6,7 @@
  *   --finder JSON   tries this finder instead of the one in the table, for example '{"simulator":{"load":"heavy"}}'
  *   --jobs N        number of parallel hunts; default 2
  *
- * QUORATE_SEED sets the first seed; default 1. Exits with 1 if a finder misses its bug.
+ * QUORATE_SEED sets the first seed; default: the bug's `firstSeed`, or 1. Exits with 1 if a finder misses its bug.
  */
 import { parseArgs } from 'node:util';
 
