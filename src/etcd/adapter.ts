@@ -145,6 +145,7 @@ export class EtcdAdapter {
       turn: () => (connection?.isAnonymous === true ? connection.pauseForCalls() : turn()),
       remainingUs: () => (connection?.isAnonymous === true ? 0 : remainingUs(principal ?? address)),
       onReset: (id) => streams.cancel(id),
+      isClosed: (id) => streams.isClosed(id),
     });
     const end = async (): Promise<void> => {
       const session = this.#sessions.get(socket);

@@ -34,6 +34,11 @@ export class OpenStreams {
     return false;
   }
 
+  /** Returns true if the client has opened this stream, and either side has closed it. */
+  isClosed(id: number): boolean {
+    return id % 2 === 1 && id <= this.#lastId && this.#streams.get(id)?.closed !== false;
+  }
+
   cancel(id: number): void {
     if (id <= this.#lastId) {
       this.#streams.get(id)?.close(constants.NGHTTP2_CANCEL);

@@ -3,11 +3,16 @@
  * raw socket, Node.js would parse all received data of all connections in one event-loop turn, and one MiB can contain
  * 30,000 calls.
  *
- * Two things that gRPC clients send would make Node.js fail their calls, and are changed on the way:
+ * Three things that gRPC clients send would make Node.js fail their calls, and are changed on the way:
  * - The `:authority` header is replaced (replace-authority.ts).
  * - RST_STREAM frames are removed and reported to the owner, which closes the stream itself. Node.js closes a connection
  *   after 1,000 of them, and Node.js 20 has no option for that limit. The limit defends against clients that start and
  *   cancel calls without end. Here such a client gets only its share of time, and its calls count until they have ended.
+ * - DATA frames of closed streams are removed. They were on their way when a call was refused. nghttp2 1.67 and 1.68,
+ *   which some builds of Node.js 24 have, give up a connection after 1,000 of them.
+ *
+ * When nghttp2 gives up a connection, it sends GOAWAY with an error and ignores all further data, but Node.js may keep
+ * the socket open. Its watches would be silent for ever, so the socket is closed here.
  */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
@@ -33,13 +38,17 @@ const MAX_UNSENT_BYTES = 32 * 1024;
 /** If Node.js writes a call's response in one event-loop turn, it writes the status at the start of the third. */
 const STATUS_DELAY_TURNS = 3;
 
-/** Constants of the HTTP/2 wire format (RFC 9113, sections 3.4, 4.1, 4.2, 6.2 and 6.4). */
+/** Constants of the HTTP/2 wire format (RFC 9113, sections 3.4, 4.1, 4.2 and 6). */
 const PREFACE_BYTES = 24;
 const MAX_FRAME_BYTES = 16 * 1024;
+const DATA_FRAME = 0;
 const HEADERS_FRAME = 1;
 const RESET_FRAME = 3;
 const RESET_PAYLOAD_BYTES = 4;
+const GOAWAY_FRAME = 7;
+const WINDOW_UPDATE_FRAME = 8;
 const CONTINUATION_FRAME = 9;
+const MAX_UINT31 = 0x7fff_ffff;
 
 const NO_BYTES = Buffer.alloc(0);
 
@@ -53,6 +62,7 @@ interface ThrottledSocketHost {
   readonly remainingUs: () => number;
   /** Called when the client has cancelled a stream. The HTTP/2 server may not have seen that stream yet. */
   readonly onReset: (streamId: number) => void;
+  readonly isClosed: (streamId: number) => boolean;
 }
 
 export class ThrottledSocket extends Duplex {
@@ -68,6 +78,9 @@ export class ThrottledSocket extends Duplex {
    */
   #received: Buffer = NO_BYTES;
   #isReadRequested = false;
+  /** The payload of removed DATA frames that the client still counts against the connection's flow-control window. */
+  #removedBytes = 0;
+  #isUpdatingWindow = false;
   /** Counts down the turns until the socket is uncorked; null if it is not corked. */
   #uncorkTimer: NodeJS.Immediate | null = null;
 
@@ -104,32 +117,55 @@ export class ThrottledSocket extends Duplex {
     if (this.readableFlowing !== true) return;
     const frames = Math.max(MIN_PIECE_FRAMES, this.#host.remainingUs() / FRAME_US);
     const receivedBytes = this.#received.length;
-    const piece = this.#takeNextFrames(Math.min(frames, MAX_PIECE_FRAMES));
+    const { piece, resets } = this.#takeNextFrames(Math.min(frames, MAX_PIECE_FRAMES));
     if (this.#headerBytes > MAX_HEADER_BYTES) return void this.destroy();
     if (this.#received.length === receivedBytes) return void this.#socket.resume();
-    if (piece.length === 0) return this.#scheduleNextPush();
-    this.#isReadRequested = false;
-    this.push(piece);
+    if (piece.length === 0) {
+      this.#scheduleNextPush();
+    } else {
+      this.#isReadRequested = false;
+      this.push(piece);
+    }
+    // Close the streams only now, because the piece may have their last DATA frames.
+    for (const streamId of resets) this.#host.onReset(streamId);
+    this.#updateWindow();
+  }
+
+  /** Sends one WINDOW_UPDATE at a time, so that they do not pile up for a client that does not read. */
+  #updateWindow(): void {
+    if (this.#removedBytes < MAX_FRAME_BYTES || this.#isUpdatingWindow || !this.writable) return;
+    const frame = Buffer.of(0, 0, 4, WINDOW_UPDATE_FRAME, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+    frame.writeUInt32BE(Math.min(this.#removedBytes, MAX_UINT31), FRAME_HEADER_BYTES);
+    this.#removedBytes = 0;
+    this.#isUpdatingWindow = true;
+    this.write(frame, () => {
+      this.#isUpdatingWindow = false;
+      this.#updateWindow();
+    });
   }
 
   /** Removes the next few frames from the received data, and returns them as the HTTP/2 server is to see them. */
-  #takeNextFrames(maxFrames: number): Buffer {
+  #takeNextFrames(maxFrames: number): { readonly piece: Buffer; readonly resets: readonly number[] } {
     const received = this.#received;
     const parts: Buffer[] = [];
+    const resets: number[] = [];
     let unchangedAt = 0;
     let end = this.#restBytes;
     for (let frames = 0; frames < maxFrames && end < PIECE_BYTES; frames += 1) {
       if (end + FRAME_HEADER_BYTES > received.length) break;
       const type = received[end + 3];
       const payloadBytes = received.readUIntBE(end, 3);
+      const streamId = received.readUInt32BE(end + 5) & MAX_UINT31;
       const frameEnd = end + FRAME_HEADER_BYTES + payloadBytes;
       // The HTTP/2 server closes the connection if a frame has an invalid size.
       const isReset = type === RESET_FRAME && payloadBytes === RESET_PAYLOAD_BYTES;
-      if (isReset || (type === HEADERS_FRAME && payloadBytes <= MAX_FRAME_BYTES)) {
+      const isLate = type === DATA_FRAME && this.#host.isClosed(streamId);
+      if ((isReset || isLate || type === HEADERS_FRAME) && payloadBytes <= MAX_FRAME_BYTES) {
         if (frameEnd > received.length) break;
         const frame = received.subarray(end, frameEnd);
-        if (isReset) this.#host.onReset(frame.readUInt32BE(5) & 0x7fff_ffff);
-        const changed = isReset ? NO_BYTES : replaceAuthority(frame);
+        if (isReset) resets.push(streamId);
+        if (isLate) this.#removedBytes += payloadBytes;
+        const changed = type === HEADERS_FRAME ? replaceAuthority(frame) : NO_BYTES;
         if (changed !== frame) {
           parts.push(received.subarray(unchangedAt, end), changed);
           unchangedAt = frameEnd;
@@ -142,7 +178,7 @@ export class ThrottledSocket extends Duplex {
     this.#restBytes = Math.max(0, end - received.length);
     this.#received = received.subarray(end);
     const rest = received.subarray(unchangedAt, end);
-    return parts.length === 0 ? rest : Buffer.concat([...parts, rest]);
+    return { piece: parts.length === 0 ? rest : Buffer.concat([...parts, rest]), resets };
   }
 
   /**
@@ -152,6 +188,13 @@ export class ThrottledSocket extends Duplex {
   override _writev(chunks: readonly { chunk: Buffer }[], done: (error?: Error | null) => void): void {
     const socket = this.#socket;
     const data = withoutPool(() => Buffer.concat(chunks.map(({ chunk }) => chunk)));
+    if (hasConnectionError(data)) {
+      this.#uncorkAfter(0);
+      // Do not wait for the write, because the client may never read it.
+      socket.write(data);
+      socket.destroy();
+      return done();
+    }
     if (socket.writableLength + data.length > MAX_UNSENT_BYTES) {
       // Drop an error, which would end all calls in one step. The socket closes, and the owner ends them gradually.
       socket.write(data, () => done());
@@ -178,4 +221,12 @@ export class ThrottledSocket extends Duplex {
     this.#socket.destroy();
     done(error);
   }
+}
+
+/** Returns true if one of the frames is GOAWAY with an error code. Node.js writes only whole frames. */
+function hasConnectionError(frames: Buffer): boolean {
+  const codeAt = FRAME_HEADER_BYTES + 4;
+  for (let at = 0; at + codeAt + 4 <= frames.length; at += FRAME_HEADER_BYTES + frames.readUIntBE(at, 3))
+    if (frames[at + 3] === GOAWAY_FRAME && frames.readUInt32BE(at + codeAt) !== 0) return true;
+  return false;
 }

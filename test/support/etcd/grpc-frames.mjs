@@ -10,7 +10,7 @@ const FRAME_HEADER_BYTES = 9;
 const POST = Buffer.of(0x83, 0x86);
 
 /** @param {number} type @param {number} flags @param {number} stream @param {Uint8Array} payload */
-function frame(type, flags, stream, payload) {
+export function frame(type, flags, stream, payload) {
   const header = Buffer.alloc(FRAME_HEADER_BYTES);
   header.writeUIntBE(payload.length, 0, 3);
   header.set([type, flags], 3);

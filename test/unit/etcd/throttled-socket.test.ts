@@ -18,7 +18,12 @@ async function throttled(remainingUs: () => number): Promise<{
   readonly pieces: readonly number[];
 }> {
   const socket = new Socket();
-  const paced = new ThrottledSocket(socket, { turn: async () => {}, remainingUs, onReset: () => {} });
+  const paced = new ThrottledSocket(socket, {
+    turn: async () => {},
+    remainingUs,
+    onReset: () => {},
+    isClosed: () => false,
+  });
   socket.emit('data', PREFACE);
   await once(paced, 'data');
   const pieces: number[] = [];
@@ -60,7 +65,12 @@ test('a response and its status are sent in one write', async () => {
     socket.on('error', () => {});
     http2.emit(
       'connection',
-      new ThrottledSocket(socket, { turn: async () => {}, remainingUs: () => 0, onReset: () => {} }),
+      new ThrottledSocket(socket, {
+        turn: async () => {},
+        remainingUs: () => 0,
+        onReset: () => {},
+        isClosed: () => false,
+      }),
     );
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
