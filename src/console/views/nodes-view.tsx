@@ -77,10 +77,9 @@ function nodeRow(member: MemberView, leader: string | null, now: number): VNode 
   );
 }
 
-/** The size of the heap is 0 until the first full garbage collection has measured it. */
 function memoryText({ heap }: NodeStatus): string {
   if (heap === null) return '–';
-  return `${heap.liveBytes === 0 ? '…' : formatBytes(heap.liveBytes)} of ${formatBytes(heap.limitBytes)}`;
+  return `${formatBytes(heap.liveBytes)} of ${formatBytes(heap.limitBytes)}`;
 }
 
 /** Returns the age of a replica's state, and for other members the number of entries that they lack. */

@@ -32,7 +32,8 @@ export class V8HeapMeter implements HeapMeter {
     const kinds = list.getEntries().map(gcKindOf);
     if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) this.#onMajorGc();
   });
-  #survived: FullGcStats = { bytes: 0, collections: 0 };
+  /** On Node.js 24, a quiet node may run for long without a full collection. Until then, the size at the start counts. */
+  #survived: FullGcStats = { bytes: this.usedBytes(), collections: 0 };
   #isGcRequested = false;
 
   constructor() {
