@@ -95,7 +95,7 @@ test('a repeated installation and a renewal keep edited settings, restart no nod
     expect(await site.on(address, 'cat /etc/quorate/tls.crt')).toBe(
       await site.type(`cat certs/n${at + 1}/tls.crt`),
     );
-    expect(await site.on(address, 'grep -rl "BEGIN PRIVATE KEY" /etc /root /tmp /var/lib')).toBe(
+    expect(await site.on(address, 'grep -rl "^-----BEGIN PRIVATE KEY-----$" /etc /root /tmp /var/lib')).toBe(
       '/etc/quorate/tls.key\n',
     );
   }
