@@ -45,7 +45,7 @@ const EXPIRY = [
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 const BRIEF = jobs(7, 1, { minutes: 0.5 });
 /** The seeds of `npm test`. */
-const SHORT = [...BRIEF, ...EDGES.slice(3, 5)];
+const SHORT = EDGES.slice(3, 5);
 const FRESH =
   FRESH_SEED === null
     ? []

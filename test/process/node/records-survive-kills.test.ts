@@ -14,7 +14,9 @@ const IN_FLIGHT = 64;
  */
 const NO_SESSION = { sessions: false };
 
-test('three nodes keep every acknowledged record at its revision when the leader is killed twice under load', async () => {
+test('three nodes keep every acknowledged record at its revision when the leader is killed twice under load', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const db = await cluster.connect(NO_SESSION);
   const terms: number[] = [];

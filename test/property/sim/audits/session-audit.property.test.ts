@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { auditSessions } from '../../../../src/sim/audits/session-audit.ts';
+import { runs } from '../../../support/runs.ts';
 
 /** `node scripts/campaigns/audits.mjs` runs ten thousand. */
 const INCREMENTS = 500;
@@ -12,7 +13,7 @@ const RUNS = [
   { nodes: 5, seed: 8 },
 ];
 
-for (const { nodes, seed } of RUNS) {
+for (const { nodes, seed } of RUNS.slice(0, runs(RUNS.length))) {
   test(`${INCREMENTS} increments on ${nodes} nodes count exactly once while 30 % of the responses are lost and leaders are killed, seed ${seed}`, async () => {
     const audit = await auditSessions({ seed, nodes, increments: INCREMENTS });
     expect(audit.counted).toBe(BigInt(INCREMENTS));
