@@ -35,7 +35,7 @@ import { greetedSocket } from '../../support/wire-client.ts';
 
 const ROOT = path.resolve(MAIN, '../../..');
 const READY = /"event":"ready"/u;
-const [CTRL_S, CTRL_Q] = [Buffer.of(0x13), Buffer.of(0x11)];
+const [CTRL_C, CTRL_S, CTRL_Q] = [Buffer.of(0x03), Buffer.of(0x13), Buffer.of(0x11)];
 const run = promisify(execFile);
 
 interface Place {
@@ -399,6 +399,9 @@ test('a node whose terminal is halted serves, and prints its lines when the term
   expect(node.out).not.toMatch(READY);
   await node.feed(CTRL_Q);
   await node.prints(READY);
+  // If `script` were killed, the node would outlive it, and write into its folder while that is removed.
+  await node.feed(CTRL_C);
+  expect(await node.ended).toMatchObject({ code: 0 });
 });
 
 test('a node whose log file hangs serves, and writes its lines later', { tags: ['cc', 'long'] }, async () => {
