@@ -224,7 +224,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_heap_live_bytes',
     type: 'gauge',
-    help: 'Size of the heap after the last full garbage collection, mostly keys.',
+    help: 'Size of the heap after the last full garbage collection, or at the start. Mostly keys.',
     value: ({ status: { heap } }) => (heap === null ? [] : heap.liveBytes),
   },
   {
