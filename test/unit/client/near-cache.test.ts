@@ -52,20 +52,21 @@ test('while a cache lacks a write, its reported age reaches back to before that 
 });
 
 test('the age of a cache counts from when its freshness check was sent, not from when it was answered', async () => {
-  await withStore(async (db, store) => {
-    await using cache = await db.cache({ prefix: '' }, { confirmMs: 100 });
-    store.tellsWatches = false;
-    const response = await new Promise<() => void>((resolve) => {
-      store.responsesRead = resolve;
-    });
-    await db.put('a', 'unheard');
-    const writtenAt = performance.now();
-    response();
-    // Answered after the first request on the same connection.
-    await db.put('b', 'unheard');
-    expect(performance.now() - cache.ageMs).toBeLessThan(writtenAt);
-    expect(cache.get('a')).toBeUndefined();
+  await using store = await StoreNode.start();
+  let wallMs = Date.now();
+  await using db = await connectWithPlatform({ ...nodePlatform, wallNow: () => wallMs }, store.node.url, {});
+  await using cache = await db.cache({ prefix: '' }, { confirmMs: 100 });
+  store.tellsWatches = false;
+  const response = await new Promise<() => void>((resolve) => {
+    store.responsesRead = resolve;
   });
+  await db.put('a', 'unheard');
+  wallMs += 600_000;
+  response();
+  // Answered after the first request on the same connection.
+  await db.put('b', 'unheard');
+  expect(cache.ageMs).toBeGreaterThanOrEqual(600_000);
+  expect(cache.get('a')).toBeUndefined();
 });
 
 test('the time that the machine sleeps counts towards the age of a cache, and a clock that is set back does not', async () => {
