@@ -240,7 +240,11 @@ export class QueueWorker<Out> {
     const until = driver.now() + this.#nextProbe.forMs;
     for (let now = driver.now(); now < until && this.#handling.has(claim); now = driver.now()) {
       await this.#nextChange(SLICE_MS);
-      if (driver.now() - now >= BLOCKED_MS) return;
+      const gapMs = Math.min(driver.now() - now, PAUSE_MS);
+      if (gapMs < BLOCKED_MS) continue;
+      // The next handler gets as long as this one has computed, so that one slow response does not release all others.
+      this.#nextProbe.forMs = Math.max(this.#nextProbe.forMs, gapMs);
+      return;
     }
     this.#nextProbe = { at: driver.now() + PROBE_EVERY_MS, forMs: PROBE_MS };
   }

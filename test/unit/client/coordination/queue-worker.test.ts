@@ -67,8 +67,10 @@ test('handlers that compute after a read keep their jobs, although together they
   tags: ['long'],
 }, async () => {
   await withJobs(20, async (db, store) => {
-    // Without latency, each read would be answered before the next handlers have started.
-    store.responsesRead = (respond) => void setTimeout(respond, 20);
+    // Without latency, each read would be answered before the next handlers have started. One slow read must not
+    // make the worker forget that its handlers compute.
+    const latenciesMs = [5, 20, 80];
+    store.responsesRead = (respond) => void setTimeout(respond, latenciesMs.shift() ?? 20);
     const [errors, stop] = [[] as unknown[], new AbortController()];
     let runs = 0;
     const handle = async (job: Job): Promise<void> => {
