@@ -178,6 +178,8 @@ export const statusSchema = fields({
   oldNodesWithLostWrites: namedAddresses,
   /** The free disk space for the data directory; null if it is unknown or not watched. */
   freeBytes: v.nullable(v.number()),
+  /** The forecast from the last six hours, which may be negative; null until the node has run that long. */
+  freeBytesInADay: v.nullish(v.number(), null),
   /** The setting `diskReserveBytes`: below this much free space the node reports a shortage. 0 disables the check. */
   reserveBytes: v.optional(v.number(), 0),
   /** The members that are known to be short of disk space, including this node. */

@@ -219,7 +219,10 @@ const TABLE = {
     meaning: 'The certificate of a client that is connected, or was lately, expires within 30 days.',
   },
   'memory-filling': { level: 'warning', meaning: 'A node will soon be short of memory for keys.' },
-  'disk-filling': { level: 'warning', meaning: 'A disk will soon have less free space than its reserve.' },
+  'disk-filling': {
+    level: 'warning',
+    meaning: 'A disk is near its reserve, or would reach it within a day at the rate of the last six hours.',
+  },
   'quota-reached': {
     level: 'warning',
     meaning: 'A principal has reached its limit of sessions, leases or fences, or a table is nearly full.',

@@ -155,9 +155,13 @@ function formatHeapUsage({ heap }: NodeStatus): string {
 
 function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] {
   return nodes.flatMap(({ id, status }): readonly Finding[] => {
-    const { freeBytes, reserveBytes } = status;
-    if (freeBytes === null || freeBytes >= threshold('fillingReserves') * reserveBytes) return [];
-    const what = `the disk of ${id} is filling up: ${formatFreeSpace(status)} left, near its reserve of ${formatSize(reserveBytes)}`;
+    const { freeBytes, freeBytesInADay, reserveBytes } = status;
+    const isNear = (freeBytes ?? Infinity) < threshold('fillingReserves') * reserveBytes;
+    if (!isNear && (freeBytesInADay ?? Infinity) >= reserveBytes) return [];
+    const relation = isNear
+      ? 'near'
+      : 'and at the rate of the last six hours it takes less than a day to reach';
+    const what = `the disk of ${id} is filling up: ${formatFreeSpace(status)} left, ${relation} its reserve of ${formatSize(reserveBytes)}`;
     return [
       {
         cause: 'disk-filling',

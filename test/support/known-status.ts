@@ -47,6 +47,7 @@ const HEALTHY: NodeStatus = {
   keptFolders: [],
   oldNodesWithLostWrites: [],
   freeBytes: null,
+  freeBytesInADay: null,
   reserveBytes: 0,
   shortOfSpace: [],
   heap: null,

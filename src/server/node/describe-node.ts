@@ -58,6 +58,7 @@ export interface StatusSources {
   readonly endingCredentials: NodeStatus['endingCredentials'];
   readonly connections: number;
   readonly freeBytes: number | null;
+  readonly freeBytesInADay: number | null;
   readonly keptFolders: NodeStatus['keptFolders'];
   readonly heap: HeapStatus | null;
   readonly access: Pick<NodeAccess, 'state' | 'needsLogin'>;
@@ -116,6 +117,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     keptFolders: sources.keptFolders,
     oldNodesWithLostWrites: sources.peers?.canvasser.oldNodesWithLostWrites ?? [],
     freeBytes: sources.freeBytes,
+    freeBytesInADay: sources.freeBytesInADay,
     reserveBytes: settings.diskReserveBytes,
     shortOfSpace: core?.loop.space.membersShortOf('disk').map(nodeNameOf) ?? [],
     heap: sources.heap,

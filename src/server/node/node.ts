@@ -528,6 +528,7 @@ export class RunningNode {
       endingCredentials: this.#protocols.authenticator.endingCredentials,
       connections: this.#clients.port.count,
       freeBytes: this.#disk.freeBytes,
+      freeBytesInADay: this.#disk.freeBytesInADay,
       keptFolders: this.#directory?.keptFolders ?? [],
       heap: this.#heap?.status ?? null,
       access: this.#access,

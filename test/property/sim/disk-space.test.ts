@@ -3,6 +3,7 @@
  * @module-tag long
  */
 import { describe, expect, test } from 'vitest';
+import { FORECAST_WINDOW_MS } from '../../../src/server/maintenance/space/disk-forecast.ts';
 import { mayGrowStore } from '../../../src/server/maintenance/space/shortage-tracker.ts';
 import type { ClientOperation } from '../../../src/sim/linearizability/index.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
@@ -73,4 +74,14 @@ describe.each([1, 2, 3].slice(0, runs(3)))('seed %i', (seed) => {
     ).toBe(true);
     expect(cluster.leaders.map(({ id }) => id)).not.toContain(short.id);
   });
+});
+
+test('a node whose disk has filled steadily for six hours reports the forecast', async () => {
+  const cluster = new LinkedCluster(1, 1, { freeBytes: 4 * AMPLE, isQuiet: true });
+  const steps = 100;
+  for (let step = 0; step <= steps; step++) {
+    fill(cluster.nodes, (4 - step / steps) * AMPLE);
+    await cluster.run(FORECAST_WINDOW_MS / steps);
+  }
+  expect(Number(cluster.nodes[0]?.running?.status().freeBytesInADay) / AMPLE).toBeCloseTo(-1, 1);
 });

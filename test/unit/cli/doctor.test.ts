@@ -349,6 +349,12 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       { n2: { freeBytes: 512 * MIB } },
     ],
     [
+      'a disk that reaches its reserve within a day',
+      { n2: { freeBytesInADay: 255 * MIB } },
+      ['disk-filling n2'],
+      { n2: { freeBytesInADay: 256 * MIB } },
+    ],
+    [
       'a disk that nobody watches',
       { n2: { freeBytes: 0 } },
       ['disk-filling n2'],

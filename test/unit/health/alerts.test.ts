@@ -3,6 +3,10 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { type FindingCause, CAUSES } from '../../../src/health/finding-causes.ts';
 import { threshold } from '../../../src/health/thresholds.ts';
+import {
+  FORECAST_AHEAD_MS,
+  FORECAST_WINDOW_MS,
+} from '../../../src/server/maintenance/space/disk-forecast.ts';
 
 const DAY_MS = 86_400_000;
 const RULES = readFileSync(new URL('../../../cluster/prometheus/quorate.rules.yml', import.meta.url), 'utf8');
@@ -65,6 +69,10 @@ test.each([
   ['EventLoopSlow', `delay_seconds > ${threshold('lateWakeMs') / 1_000}\n`],
   ['CapacityLow', `> ${threshold('busyShare')}\n`],
   ['DiskFilling', `< ${threshold('fillingReserves')} * quorate_disk_reserve_bytes`],
+  [
+    'DiskFilling',
+    `[${FORECAST_WINDOW_MS / 3_600_000}h], ${FORECAST_AHEAD_MS / 1_000}) < quorate_disk_reserve_bytes`,
+  ],
   ['LeaderChangesOften', `[15m])) > ${threshold('leaderChanges')}\n`],
   ['EventLoopSlow', `[5m]) > ${threshold('fullyBusyShare')}\n`],
   ['MemoryFilling', `> ${threshold('heapShare')}\n`],

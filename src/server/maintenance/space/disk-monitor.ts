@@ -14,6 +14,7 @@ import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { LoopEvent } from '../../runtime/core/loop-types.ts';
 import type { NodeSettings } from '../../config/settings.ts';
+import { DiskForecast } from './disk-forecast.ts';
 import { isNearlyFull, isDiskLow, minFreeBytesToStart } from './disk-thresholds.ts';
 import type { ShortageTracker } from './shortage-tracker.ts';
 
@@ -27,7 +28,7 @@ const MIB = 1_024 * 1_024;
 
 type DiskMonitorSettings = Pick<NodeSettings, 'dataDir' | 'diskReserveBytes'>;
 
-type MonitoredHost = Pick<NodeHost, 'freeBytes'> & { readonly clock: Pick<HostClock, 'schedule'> };
+type MonitoredHost = Pick<NodeHost, 'freeBytes'> & { readonly clock: Pick<HostClock, 'now' | 'schedule'> };
 
 export interface MonitoredNode {
   post(event: LoopEvent): void;
@@ -48,6 +49,7 @@ export class DiskMonitor {
   readonly #machine: MonitoredHost;
   readonly #log: Logger;
   readonly #node: MonitoredNode;
+  readonly #forecast = new DiskForecast();
   #freeBytes: number | null = null;
   #isShort = false;
   #nearlyFullPolls = 0;
@@ -67,6 +69,10 @@ export class DiskMonitor {
   /** The free disk space at the last successful check; null while it is unknown. */
   get freeBytes(): number | null {
     return this.#freeBytes;
+  }
+
+  get freeBytesInADay(): number | null {
+    return this.#forecast.freeBytesInADay;
   }
 
   /**
@@ -113,6 +119,7 @@ export class DiskMonitor {
     // If this check could not determine the free space, keep the previous value.
     if (freeBytes === null) return;
     this.#freeBytes = freeBytes;
+    this.#forecast.observe(freeBytes, this.#machine.clock.now());
     this.#updateShortage(freeBytes);
   }
 

@@ -152,3 +152,28 @@ describe('a node whose disk is nearly full', () => {
     expect([one.started, one.posted]).toEqual([1, [SHORT]]);
   });
 });
+
+function runMinutes(one: Watched, minutes: number, freeBytesAt: (minute: number) => number): void {
+  for (let minute = 1; minute <= minutes; minute++)
+    one.lookAt(...Array.from({ length: 60 }, () => freeBytesAt(minute)));
+}
+
+describe('the forecast', () => {
+  const FREE = 1_000 * MIB;
+
+  test('begins after six hours, continues their trend, and forgets what is older', async () => {
+    const one = await watched(FREE);
+    runMinutes(one, 359, (minute) => FREE - minute * MIB);
+    expect(one.watch.freeBytesInADay).toBeNull();
+    runMinutes(one, 1, () => FREE - 360 * MIB);
+    expect(one.watch.freeBytesInADay).toBe(FREE - (360 + 1_440) * MIB);
+    runMinutes(one, 360, () => FREE - 360 * MIB);
+    expect(one.watch.freeBytesInADay).toBe(FREE - 360 * MIB);
+  });
+
+  test('stays above the reserve for a log that grows and is compacted every half hour', async () => {
+    const one = await watched(FREE);
+    runMinutes(one, 389, (minute) => FREE - (minute % 30) * 10 * MIB);
+    expect(one.watch.freeBytesInADay).toBeGreaterThan(FREE / 2);
+  });
+});

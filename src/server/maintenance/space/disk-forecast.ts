@@ -1,0 +1,43 @@
+/** Forecasts the free disk space as the alert QuorateDiskFilling does, with a least-squares line through six hours. */
+import type { Millis } from '../../../raft/contract/types.ts';
+
+export const FORECAST_WINDOW_MS = 6 * 3_600_000;
+export const FORECAST_AHEAD_MS = 86_400_000;
+const SAMPLE_INTERVAL_MS = 60_000;
+
+interface Sample {
+  readonly at: Millis;
+  readonly freeBytes: number;
+}
+
+export class DiskForecast {
+  #samples: readonly Sample[] = [];
+  #firstAt: Millis | null = null;
+  #freeBytesInADay: number | null = null;
+
+  /** Negative if the disk would be full earlier; null during the first six hours. */
+  get freeBytesInADay(): number | null {
+    return this.#freeBytesInADay;
+  }
+
+  observe(freeBytes: number, now: Millis): void {
+    if (now - (this.#samples.at(-1)?.at ?? -Infinity) < SAMPLE_INTERVAL_MS) return;
+    this.#firstAt ??= now;
+    this.#samples = [
+      ...this.#samples.filter(({ at }) => now - at <= FORECAST_WINDOW_MS),
+      { at: now, freeBytes },
+    ];
+    const hasTrend = now - this.#firstAt >= FORECAST_WINDOW_MS && this.#samples.length > 1;
+    this.#freeBytesInADay = hasTrend ? extrapolate(this.#samples, now + FORECAST_AHEAD_MS) : null;
+  }
+}
+
+function extrapolate(samples: readonly Sample[], to: Millis): number {
+  const mean = (of: (sample: Sample) => number): number =>
+    samples.reduce((sum, sample) => sum + of(sample), 0) / samples.length;
+  const meanAt = mean(({ at }) => at);
+  const meanBytes = mean(({ freeBytes }) => freeBytes);
+  const covariance = mean(({ at, freeBytes }) => (at - meanAt) * (freeBytes - meanBytes));
+  const bytesPerMs = covariance / mean(({ at }) => (at - meanAt) ** 2);
+  return Math.round(meanBytes + bytesPerMs * (to - meanAt));
+}
