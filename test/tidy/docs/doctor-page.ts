@@ -55,7 +55,11 @@ Each node repeats the checks of a start: it reads its settings file and its TLS 
 its data directory and its program. Any error is \`start-blocked\`. \`doctor\` and \`status\` get a fresh result; that of \`top\` and the console
 is up to 20 seconds old.
 
-A node cannot see changes to its flags, its variables or its unit of systemd. Of its data it reads the newest part of the log and both ends of
+Under systemd it takes its next flags and variables from its unit and drop-ins: \`ExecStart\`, \`Environment\` and \`EnvironmentFile\`. It does not judge other
+directives, such as \`User\` or \`MemoryMax\`. It assumes that flags and variables stay the same in a container, with a template or a wrapper script, and if
+those lines contain \`%\`, \`$\` or an escape, or are in a file that only root can read.
+
+Of its data it reads the newest part of the log and both ends of
 each snapshot; the hourly check of the disk reads the rest.
 
 ## The last quarter of an hour

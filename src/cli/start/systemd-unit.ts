@@ -1,0 +1,155 @@
+/**
+ * Reads from the files of a service how systemd would start it (systemd.unit(5), systemd.service(5), systemd.exec(5)).
+ * Asking systemd would need D-Bus and a fork of the node, and would miss the edits since the last `daemon-reload`.
+ */
+import { readdir, readFile, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { split } from 'shlex';
+import { QuorateError } from '../../wire/errors.ts';
+
+/** A file in an earlier folder hides those of the same name in later folders. */
+const UNIT_FOLDERS = ['/etc', '/run', '/usr/local/lib', '/usr/lib'].map((root) => `${root}/systemd/system`);
+const PROGRAM_FOLDERS = ['/usr/local', '/usr', ''].flatMap((root) => [`${root}/sbin`, `${root}/bin`]);
+/** The escapes, specifiers and variables that systemd replaces, and this reader does not. */
+const EXPANDED = /[\\%$]/u;
+
+export interface Unit {
+  readonly name: string;
+  readonly folders: readonly string[];
+}
+
+export interface Invocation {
+  readonly command: readonly string[];
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+/** Returns the values of a directive, without those that a later empty assignment has removed. */
+type Directives = (name: string) => readonly string[];
+
+/** Returns the system service to which this process belongs, or null. */
+export async function findOwnUnit(): Promise<Unit | null> {
+  const groups = await readFile('/proc/self/cgroup', 'utf8').catch(() => '');
+  const name = /:(?:\/[^/\n]+\.slice)+\/([^/\n]+\.service)$/mu.exec(groups)?.[1];
+  return name === undefined ? null : { name, folders: UNIT_FOLDERS };
+}
+
+/**
+ * Returns null if a file is not readable for this user, or needs an expansion. Rejects with CONFIG_INVALID if systemd
+ * would not run the command.
+ */
+export async function readInvocation(unit: Unit): Promise<Invocation | null> {
+  const texts = await readUnitFiles(unit);
+  if (texts === null) return null;
+  const directives = parseService(texts);
+  const [line, ...more] = directives('ExecStart');
+  if (line === undefined) throw unitError(unit, 'has no ExecStart');
+  if (more.length > 0)
+    throw unitError(unit, 'has more than one ExecStart: a drop-in needs an empty ExecStart= first');
+  for (const each of [...directives('ExecStartPre'), line]) await requireProgram(unit, each);
+  const variables = await readVariables(unit, directives);
+  return variables === null || EXPANDED.test(line) ? null : { command: wordsOf(line), variables };
+}
+
+export function unitError({ name }: Unit, problem: string): QuorateError {
+  const hint = `Correct the unit (systemctl cat ${name} shows its files), and run systemctl daemon-reload.`;
+  return new QuorateError('CONFIG_INVALID', `the unit ${name} ${problem}`, { details: { hint } });
+}
+
+/** Returns the texts of the unit and its drop-ins, in the order in which they apply. */
+async function readUnitFiles(unit: Unit): Promise<readonly string[] | null> {
+  const main = await findFile(unit.folders, unit.name);
+  if (main === null) throw unitError(unit, 'was deleted');
+  const dropIns = new Map<string, string>();
+  for (const folder of unit.folders.toReversed().map((each) => path.join(each, `${unit.name}.d`))) {
+    const names = await readdir(folder).catch((error: NodeJS.ErrnoException) =>
+      isMissing(error) ? [] : null,
+    );
+    if (names === null) return null;
+    for (const name of names) if (/^[^.].*\.conf$/u.test(name)) dropIns.set(name, path.join(folder, name));
+  }
+  const texts: string[] = [];
+  for (const file of [main, ...[...dropIns.keys()].toSorted().flatMap((name) => dropIns.get(name) ?? [])]) {
+    const text = await readFile(file, 'utf8').catch(() => null);
+    if (text === null) return null;
+    texts.push(text);
+  }
+  if (texts[0] === '') throw unitError(unit, 'is masked or empty');
+  return texts;
+}
+
+function parseService(texts: readonly string[]): Directives {
+  const values = new Map<string, readonly string[]>();
+  for (const text of texts) {
+    let section = '';
+    for (const line of withoutComments(text)
+      .replaceAll(/\\(?:\r?\n|$)/gu, ' ')
+      .split('\n')) {
+      section = /^\s*\[(.*)\]\s*$/u.exec(line)?.[1] ?? section;
+      const [name, value] = parseAssignment(line) ?? [];
+      if (section !== 'Service' || name === undefined) continue;
+      values.set(name, value ? [...(values.get(name) ?? []), value] : []);
+    }
+  }
+  return (name) => values.get(name) ?? [];
+}
+
+async function requireProgram(unit: Unit, line: string): Promise<void> {
+  // A prefix allows the command to fail, or runs it outside the sandbox of this process.
+  if (/^[-@:+!|]/u.test(line) || EXPANDED.test(line)) return;
+  const [program] = wordsOf(line);
+  if (program === undefined) throw unitError(unit, 'has a command with a quote that is not closed');
+  if ((await findFile(PROGRAM_FOLDERS, program)) === null)
+    throw unitError(unit, `runs ${program}, which does not exist`);
+}
+
+async function readVariables(unit: Unit, directives: Directives): Promise<Invocation['variables'] | null> {
+  const [lines, files] = [directives('Environment'), directives('EnvironmentFile')];
+  if (EXPANDED.test([...lines, ...files].join('')) || /[*?[]/u.test(files.join(''))) return null;
+  if (directives('UnsetEnvironment').length > 0) return null;
+  const assignments = lines.flatMap((line) => wordsOf(line));
+  // systemd ignores a relative path. A leading "-" makes the file optional.
+  for (const file of files.filter((each) => /^-?\//u.test(each))) {
+    const text = await readFile(file.replace(/^-/u, ''), 'utf8').then(
+      withoutComments,
+      (error: NodeJS.ErrnoException) => {
+        if (!isMissing(error)) return null;
+        if (file.startsWith('-')) return '';
+        throw unitError(unit, `needs the EnvironmentFile ${file}, which does not exist`);
+      },
+    );
+    if (text === null || text.includes('\\')) return null;
+    assignments.push(
+      ...text.split('\n').map((line) => line.replace(/^([^=]*=)\s*(["'])(.*)\2\s*$/u, '$1$3')),
+    );
+  }
+  return Object.fromEntries(assignments.map((each) => parseAssignment(each)).filter((each) => each !== null));
+}
+
+function withoutComments(text: string): string {
+  return text.replaceAll(/^[\t ]*[#;][^\n]*\n?/gmu, '');
+}
+
+function parseAssignment(text: string): readonly [string, string] | null {
+  const [, name, value = ''] = /^(\w+)\s*=\s*(.*)$/u.exec(text.trim()) ?? [];
+  return name === undefined ? null : [name, value];
+}
+
+/** Returns no words if a quote is not closed. */
+export function wordsOf(line: string): readonly string[] {
+  try {
+    return split(line);
+  } catch {
+    return [];
+  }
+}
+
+/** Returns the first path that exists, or that this user cannot examine. `name` may be absolute. */
+async function findFile(folders: readonly string[], name: string): Promise<string | null> {
+  for (const file of folders.map((folder) => path.resolve(folder, name)))
+    if (!(await stat(file).then(() => false, isMissing))) return file;
+  return null;
+}
+
+function isMissing(error: NodeJS.ErrnoException): boolean {
+  return error.code === 'ENOENT';
+}
