@@ -14,7 +14,7 @@ import { CERTS_HINT } from '../access/certificates/tls-files.ts';
 import { sharedSettings } from '../cluster/members/link-options.ts';
 import { checkSettingsFitDirectory } from '../cluster/node-directory.ts';
 import type { HostPort, NodeSettings } from '../config/settings.ts';
-import { minFreeBytesToStart } from '../maintenance/space/disk-thresholds.ts';
+import { isDiskLow } from '../maintenance/space/disk-thresholds.ts';
 import type { Logger } from '../runtime/host/logger.ts';
 import type { PresentRun } from '../runtime/host/node-host.ts';
 import { machineHost } from './machine-host.ts';
@@ -93,10 +93,10 @@ async function checkFreeSpace(
   const freeBytes = await new Promise<number | null>((resolve) => {
     machineHost.freeBytes(dataDir, resolve);
   });
-  if (freeBytes === null || freeBytes >= minFreeBytesToStart(diskReserveBytes)) return;
+  if (freeBytes === null || !isDiskLow(freeBytes, diskReserveBytes, false)) return;
   throw new QuorateError(
     'NO_SPACE',
-    `with diskReserveBytes ${diskReserveBytes} it would wait for free disk space`,
+    `with diskReserveBytes ${diskReserveBytes} it would be short of space: its disk has ${freeBytes} bytes free`,
   );
 }
 
