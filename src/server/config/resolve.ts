@@ -142,7 +142,7 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
         hint:
           decoded === null
             ? 'save it as UTF-8'
-            : 'no comma after the last entry; a comment is a key that begins with "//"',
+            : 'put a comma after each entry except the last; a comment is a key that begins with "//"',
       },
     });
   }

@@ -161,7 +161,7 @@ export const MIN_ELECTION_TIMEOUT_MS: Setting<number> = {
   kind: kinds.integer('ms', 50, 60_000),
   group: 'timing',
   about:
-    'Lower bound of the random election timeout. By default six heartbeats, so that one slow fsync causes no election.',
+    'Lower bound of the random election timeout. Keep it at six heartbeats or more, so that one slow fsync causes no election.',
   fallback: { type: 'value', value: 300 },
 };
 

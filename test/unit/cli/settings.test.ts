@@ -386,7 +386,7 @@ test('a configuration file that cannot be read or is not a JSON object is refuse
     await writeFile(file, '{\n  "id": "n1",\n}\n');
     await expect(readSettingsFile(file)).rejects.toMatchObject({
       message: expect.stringContaining(`${file}:3 is not JSON: `),
-      details: { hint: expect.stringContaining('no comma') },
+      details: { hint: expect.stringContaining('except the last') },
     });
     await writeFile(file, '');
     await expect(readSettingsFile(file)).rejects.toMatchObject({
