@@ -201,7 +201,7 @@ test('a job that may not save fails its installation; later, doctor reports it, 
 
 test.each([
   ['Environment=QUORATE_LOG_LEVEL=loud', 'logLevel is "loud"'],
-  ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'which Node.js refuses'],
+  ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'a number of MiB'],
   ['EnvironmentFile=/etc/default/quorate', 'needs the EnvironmentFile'],
   ['ExecStart=quorate start --config /etc/quorate/node.json', 'more than one ExecStart'],
   ['ExecStart=\nExecStart=quorate start --confg /etc/quorate/node.json', "unknown option '--confg'"],
@@ -218,6 +218,16 @@ test.each([
   await waitFor('the failure of the start', () => site.on(N3, '! systemctl is-active quorate'));
   await site.on(N3, `rm -r ${folder}; systemctl daemon-reload; systemctl restart quorate`);
   await waitFor('a healthy cluster', () => site.type('quorate status --check'));
+});
+
+test('a drop-in with a path that only the next process can use passes the check, and the node starts', async () => {
+  const folder = '/etc/systemd/system/quorate.service.d';
+  const dropIn = '[Service]\nLogsDirectory=trail\nEnvironment=QUORATE_AUDIT_FILE=/var/log/trail/audit.log\n';
+  await site.on(N3, `mkdir ${folder}; cat >${folder}/audit.conf; systemctl daemon-reload`, dropIn);
+  await waitFor('a healthy cluster', () => site.type('quorate status --check'));
+  await site.on(N3, 'systemctl restart quorate');
+  await waitFor('a healthy cluster', () => site.type('quorate status --check'));
+  await site.on(N3, 'test -e /var/log/trail/audit.log');
 });
 
 test('a node is restarted unless only an operator can repair it', async () => {

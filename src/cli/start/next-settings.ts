@@ -10,6 +10,9 @@ import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { type Invocation, readInvocation, wordsOf, type Unit, unitError } from './systemd-unit.ts';
 
+/** A heap limit up to this size leaves no room for data, and was probably meant in GiB. */
+const TINY_HEAP_MIB = 32;
+
 type Variables = NonNullable<SettingsInput['env']>;
 
 export interface StartFlags {
@@ -34,12 +37,12 @@ export interface PresentStart {
  */
 export async function createNextSettingsReader(present: PresentStart): Promise<() => Promise<NodeSettings>> {
   const { input, unit } = present;
-  const first = unit && (await readInvocation(unit).catch(() => null));
-  const isFromUnit = unit !== null && first !== null && describesStart(first, present);
+  let first = await readPresentInvocation(present);
   return async () => {
     await requireProgram(process.execPath, constants.X_OK);
     await requireProgram(process.argv[1] ?? process.execPath, constants.R_OK);
-    const changes = isFromUnit ? await readUnitChanges(unit, first, present) : null;
+    first ??= await readPresentInvocation(present);
+    const changes = unit && first && (await readUnitChanges(unit, first, present));
     const { config, ...next } = { ...input, config: present.config, ...changes };
     const isPipe = config === '-' || (config === present.config && config !== input.file?.path);
     if (isPipe) return resolveForMachine(next);
@@ -47,31 +50,28 @@ export async function createNextSettingsReader(present: PresentStart): Promise<(
   };
 }
 
-/** False if a script of the unit has started this process, or if systemd has understood the unit differently. */
-function describesStart({ command, variables }: Invocation, { args, input }: PresentStart): boolean {
-  return (
-    isDeepStrictEqual(command.slice(-args.length), args) &&
-    Object.entries(variables).every(([name, value]) => input.env?.[name] === value)
-  );
+/** Returns null unless the unit has the arguments of this process. A script of the unit may have started it instead. */
+async function readPresentInvocation({ unit, args }: PresentStart): Promise<Invocation | null> {
+  const invocation = unit && (await readInvocation(unit).catch(() => null));
+  return isDeepStrictEqual(invocation?.command.slice(-args.length), args) ? invocation : null;
 }
 
-/** Returns null if the unit starts the node as before, or in a way that this process cannot judge. */
+/** Returns null if this process cannot judge the next start, as with another program or sandbox. */
 async function readUnitChanges(
   unit: Unit,
   first: Invocation,
   { input, args, parse }: PresentStart,
 ): Promise<(StartFlags & { readonly env: Variables }) | null> {
   const next = await readInvocation(unit);
-  if (next === null || isDeepStrictEqual(next, first)) return null;
+  if (next === null || !isDeepStrictEqual(next.sandbox, first.sandbox)) return null;
   const programs = [first.command.slice(0, -args.length), process.argv.slice(1, 2)];
   const program = programs.find((words) => isDeepStrictEqual(next.command.slice(0, words.length), words));
   if (program === undefined) return null;
   const inherited = Object.entries(input.env ?? {}).filter(([name]) => !(name in first.variables));
   const env = { ...Object.fromEntries(inherited), ...next.variables };
-  const refused = nodeOptionsOf(env).find(
-    (each) => isRefusedByNode(each) && !nodeOptionsOf(input.env).includes(each),
-  );
-  if (refused !== undefined) throw unitError(unit, `has ${refused} in NODE_OPTIONS, which Node.js refuses`);
+  const presentOptions = nodeOptionsOf(input.env);
+  for (const option of nodeOptionsOf(env))
+    if (!presentOptions.includes(option)) checkNodeOption(unit, option);
   try {
     return { ...parse(next.command.slice(program.length), env), env };
   } catch (error) {
@@ -87,9 +87,13 @@ function nodeOptionsOf(env: Variables = {}): readonly string[] {
 }
 
 /** Of the values, it checks only that of the heap limit, which docs/operate/troubleshoot.md advises to set. */
-function isRefusedByNode(option: string): boolean {
-  const isHeapLimit = /^--max.old.space.size(?:=|$)/u.test(option);
-  return isHeapLimit ? !/=\d*$/u.test(option) : !process.allowedNodeEnvironmentFlags.has(option);
+function checkNodeOption(unit: Unit, option: string): void {
+  if (!process.allowedNodeEnvironmentFlags.has(option))
+    throw unitError(unit, `has ${option} in NODE_OPTIONS, which Node.js refuses`);
+  const [name = '', value = ''] = option.split('=');
+  if (name.replaceAll('_', '-') !== '--max-old-space-size' || value === '0') return;
+  if (!/^\d+$/u.test(value) || Number(value) <= TINY_HEAP_MIB)
+    throw unitError(unit, `sets ${name} to "${value}", but it takes a number of MiB, such as 8192`);
 }
 
 async function requireProgram(file: string, mode: number): Promise<void> {

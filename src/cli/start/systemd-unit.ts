@@ -12,6 +12,10 @@ const UNIT_FOLDERS = ['/etc', '/run', '/usr/local/lib', '/usr/lib'].map((root) =
 const PROGRAM_FOLDERS = ['/usr/local', '/usr', ''].flatMap((root) => [`${root}/sbin`, `${root}/bin`]);
 /** The escapes, specifiers and variables that systemd replaces, and this reader does not. */
 const EXPANDED = /[\\%$]/u;
+/** The directives that decide which files and ports a process can use. */
+const SANDBOX = /Director|Paths$|^Protect|^Private|Credential|Capabilit|User$|Group|^ExecStartPre$/u;
+/** With PrivateTmp, systemd sees other files there than this process. */
+const PRIVATE_PATH = /^-?(?:\/var)?\/tmp\//u;
 
 export interface Unit {
   readonly name: string;
@@ -21,10 +25,11 @@ export interface Unit {
 export interface Invocation {
   readonly command: readonly string[];
   readonly variables: Readonly<Record<string, string>>;
+  readonly sandbox: Directives;
 }
 
-/** Returns the values of a directive, without those that a later empty assignment has removed. */
-type Directives = (name: string) => readonly string[];
+/** The values of each directive, without those that a later empty assignment has removed. */
+type Directives = ReadonlyMap<string, readonly string[]>;
 
 /** Returns the system service to which this process belongs, or null. */
 export async function findOwnUnit(): Promise<Unit | null> {
@@ -41,18 +46,23 @@ export async function readInvocation(unit: Unit): Promise<Invocation | null> {
   const texts = await readUnitFiles(unit);
   if (texts === null) return null;
   const directives = parseService(texts);
-  const [line, ...more] = directives('ExecStart');
+  const [line, ...more] = directives.get('ExecStart') ?? [];
   if (line === undefined) throw unitError(unit, 'has no ExecStart');
   if (more.length > 0)
     throw unitError(unit, 'has more than one ExecStart: a drop-in needs an empty ExecStart= first');
-  for (const each of [...directives('ExecStartPre'), line]) await requireProgram(unit, each);
+  for (const each of [...(directives.get('ExecStartPre') ?? []), line]) await requireProgram(unit, each);
   const variables = await readVariables(unit, directives);
-  return variables === null || EXPANDED.test(line) ? null : { command: wordsOf(line), variables };
+  if (variables === null || EXPANDED.test(line)) return null;
+  const sandbox = new Map([...directives].filter(([name]) => SANDBOX.test(name)));
+  return { command: wordsOf(line), variables, sandbox };
 }
 
+/** Hides the value of each NAME=VALUE in `problem`, because it may be a secret. */
 export function unitError({ name }: Unit, problem: string): QuorateError {
   const hint = `Correct the unit (systemctl cat ${name} shows its files), and run systemctl daemon-reload.`;
-  return new QuorateError('CONFIG_INVALID', `the unit ${name} ${problem}`, { details: { hint } });
+  return new QuorateError('CONFIG_INVALID', `the unit ${name} ${problem.replaceAll(/=[^\s']+/gu, '=…')}`, {
+    details: { hint },
+  });
 }
 
 /** Returns the texts of the unit and its drop-ins, in the order in which they apply. */
@@ -69,7 +79,7 @@ async function readUnitFiles(unit: Unit): Promise<readonly string[] | null> {
   }
   const texts: string[] = [];
   for (const file of [main, ...[...dropIns.keys()].toSorted().flatMap((name) => dropIns.get(name) ?? [])]) {
-    const text = await readFile(file, 'utf8').catch(() => null);
+    const text = await readText(file).catch(() => null);
     if (text === null) return null;
     texts.push(text);
   }
@@ -90,7 +100,7 @@ function parseService(texts: readonly string[]): Directives {
       values.set(name, value ? [...(values.get(name) ?? []), value] : []);
     }
   }
-  return (name) => values.get(name) ?? [];
+  return values;
 }
 
 async function requireProgram(unit: Unit, line: string): Promise<void> {
@@ -103,13 +113,14 @@ async function requireProgram(unit: Unit, line: string): Promise<void> {
 }
 
 async function readVariables(unit: Unit, directives: Directives): Promise<Invocation['variables'] | null> {
-  const [lines, files] = [directives('Environment'), directives('EnvironmentFile')];
+  const [lines, files] = [directives.get('Environment') ?? [], directives.get('EnvironmentFile') ?? []];
   if (EXPANDED.test([...lines, ...files].join('')) || /[*?[]/u.test(files.join(''))) return null;
-  if (directives('UnsetEnvironment').length > 0) return null;
-  const assignments = lines.flatMap((line) => wordsOf(line));
+  if (directives.has('UnsetEnvironment')) return null;
+  if (directives.has('PrivateTmp') && files.some((file) => PRIVATE_PATH.test(file))) return null;
+  const assignments = lines.flatMap((line) => wordsOf(line)).filter((word) => /^\w+=/u.test(word));
   // systemd ignores a relative path. A leading "-" makes the file optional.
   for (const file of files.filter((each) => /^-?\//u.test(each))) {
-    const text = await readFile(file.replace(/^-/u, ''), 'utf8').then(
+    const text = await readText(file.replace(/^-/u, '')).then(
       withoutComments,
       (error: NodeJS.ErrnoException) => {
         if (!isMissing(error)) return null;
@@ -119,10 +130,16 @@ async function readVariables(unit: Unit, directives: Directives): Promise<Invoca
     );
     if (text === null || text.includes('\\')) return null;
     assignments.push(
-      ...text.split('\n').map((line) => line.replace(/^([^=]*=)\s*(["'])(.*)\2\s*$/u, '$1$3')),
+      ...text.split('\n').map((line) => line.replace(/^([^=]*=)\s*(["'])(.*?)\2?\s*$/u, '$1$3')),
     );
   }
   return Object.fromEntries(assignments.map((each) => parseAssignment(each)).filter((each) => each !== null));
+}
+
+/** Rejects for a pipe, which would block a thread until a program writes to it. */
+async function readText(file: string): Promise<string> {
+  if ((await stat(file)).isFIFO()) throw new Error(`${file} is a pipe`);
+  return await readFile(file, 'utf8');
 }
 
 function withoutComments(text: string): string {

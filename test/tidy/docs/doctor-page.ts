@@ -41,25 +41,31 @@ A command on a line of its own is safe to paste: it needs no editing and destroy
 whether systemd, a container or a shell runs a node. It says that the majority is lost only if too many voters answer that they
 have no usable data. A node that does not answer may still have its data.
 
-The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which need an operator, and 0 if there are only notes.
+The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which need an operator, 0 if there are only notes, and 5 if no node answers.
 \`-o json\` prints one object per line, with
 \`level\`, \`cause\`, \`nodes\`, \`what\` and \`command\`, which may be null. The names of causes are stable, their descriptions are not.
 
 \`quorate status\`, \`quorate top\` and the console show the same findings, as they are at that moment; \`doctor\` leaves out those that
-pass within a second. \`quorate status --check\` asks a narrower question: may a node be restarted now? It exits with 7 for the causes
+disappear within a second. \`quorate status --check\` asks a narrower question: may a node be restarted now? It exits with 7 for the causes
 that the table marks.
 
 ## The next start
 
-Each node repeats the checks of a start: it reads its settings file and its TLS files, opens its audit file, tries its addresses, and examines
+Each node repeats the checks of a start: it reads its settings file and its TLS files, opens or creates its audit file, tries its addresses, and examines
 its data directory and its program. Any error is \`start-blocked\`. \`doctor\` and \`status\` get a fresh result; that of \`top\` and the console
 is up to 20 seconds old.
 
-Under systemd it takes its next flags and variables from its unit and drop-ins: \`ExecStart\`, \`Environment\` and \`EnvironmentFile\`. It does not judge other
-directives, such as \`User\` or \`MemoryMax\`. It assumes that flags and variables stay the same in a container, with a template or a wrapper script, and if
-those lines contain \`%\`, \`$\` or an escape, or are in a file that only root can read.
+Under systemd, the node also reads \`ExecStart\`, \`Environment\` and \`EnvironmentFile\` in its unit and drop-ins, as they apply after
+\`systemctl daemon-reload\`. It does not check other directives, \`PATH\`, or files named in \`NODE_OPTIONS\`. It checks with its present flags and
+variables instead if:
 
-Of its data it reads the newest part of the log and both ends of
+- it runs in a container, from a template unit or a script, or with an \`ExecStart\` that was already outdated when it started
+- any of those lines has \`%\`, \`$\`, a wildcard or an escape, or is in a file that the node cannot read, or the unit has \`UnsetEnvironment\`
+- the unit now has another program, user, sandbox or \`ExecStartPre\`
+
+A node tries paths with its present rights. If a setting needs more, such as a new \`ReadWritePaths\`, change the unit and restart first.
+
+To check its data, a node reads the newest part of the log and both ends of
 each snapshot; the hourly check of the disk reads the rest.
 
 ## The last quarter of an hour

@@ -1,4 +1,5 @@
 /** The settings of the next start follow the unit of systemd. test/deploy/systemd.test.ts compares with systemd itself. */
+import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -42,6 +43,9 @@ test.each([
   ['[Unit]\nEnvironment=QUORATE_ZONE=second', 'first'],
   ['EnvironmentFile=-ROOT/missing\nExecStartPre=-/missing', 'first'],
   ['Environment="NODE_OPTIONS=--max_old_space_size=8192 --no-warnings"', 'first'],
+  ['Environment="QUORATE_ZONE = second"', 'first'],
+  ['WorkingDirectory=ROOT\nEnvironment=QUORATE_CONFIG=node.json', 'first'],
+  ['PrivateTmp=true\nEnvironmentFile=/tmp/hidden-from-the-node', 'first'],
   ['Environment=QUORATE_ZONE=%H', 'first'],
   [`ExecStart=\n${START} $MORE`, 'first'],
   ['ExecStart=\nExecStart=sh -c "exec quorate start"', 'first'],
@@ -62,7 +66,9 @@ test.each([
   ['ExecStartPre=/missing', 'runs /missing'],
   ['EnvironmentFile=ROOT/missing', 'needs the EnvironmentFile'],
   ['Environment=QUORATE_LOG_LEVEL=loud', 'logLevel is "loud"'],
-  ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'which Node.js refuses'],
+  ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'a number of MiB'],
+  ['Environment=NODE_OPTIONS=--max-old-space-size=8', 'a number of MiB'],
+  [`ExecStart=\n${START} --token=secret`, "'--token=…'"],
   ['Environment=NODE_OPTIONS=--max-old-size=8192', 'which Node.js refuses'],
 ])('the drop-in %j is a problem until it is removed', async (lines, problem) => {
   const { root, write, zone } = await startedBy();
@@ -89,11 +95,26 @@ test('a masked or deleted unit is a problem', async () => {
   await expect(zone()).rejects.toThrow('was deleted');
 });
 
-test.each(['ExecStart=sh -c cron', `${START}\nEnvironment=QUORATE_ZONE=other`])(
-  'the unit %j has not started this process, and is ignored',
-  async (lines) => {
-    const { write, zone } = await startedBy(lines);
-    await write(DROP_IN, 'ExecStart=');
-    expect(await zone()).toBe('first');
-  },
-);
+test('a unit that has not started this process is ignored', async () => {
+  const { write, zone } = await startedBy('ExecStart=sh -c cron');
+  await write(DROP_IN, 'ExecStart=');
+  expect(await zone()).toBe('first');
+});
+
+test('a variable counts that systemd had not loaded when the node started', async () => {
+  const { zone } = await startedBy(`${START}\nEnvironment=QUORATE_ZONE=second`);
+  expect(await zone()).toBe('second');
+});
+
+test('a unit that could not be judged at the start counts as soon as it can', async () => {
+  const { write, zone } = await startedBy(`${START}\nEnvironment=QUORATE_ZONE=%H`);
+  await write(MAIN, `${START}\nEnvironment=QUORATE_ZONE=second`);
+  expect(await zone()).toBe('second');
+});
+
+test('a pipe as EnvironmentFile is not read', async () => {
+  const { root, write, zone } = await startedBy();
+  execFileSync('mkfifo', [`${root}/pipe`]);
+  await write(DROP_IN, 'EnvironmentFile=ROOT/pipe');
+  expect(await zone()).toBe('first');
+});
