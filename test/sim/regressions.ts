@@ -300,6 +300,8 @@ export const REGRESSIONS: readonly Regression[] = [
     [
       [2_912_116, 'an archive was called damaged when it had kept the files of a forked history'],
       [2_912_130, 'the simulator restored from a named snapshot beyond the last mark of the log'],
+      [3_012_300, 'the simulator gave the last step of a repair no time'],
+      [3_012_326, 'the simulator expected service for a client that was pinned to a removed node'],
     ] as const
   ).map(
     ([seed, found]): Regression => ({

@@ -3,7 +3,7 @@ import type { RandomSource } from '../kernel/random.ts';
 import type { LockChecker } from '../invariants/service/locks.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { createClients } from '../workload/all-clients.ts';
-import type { AllClients } from '../workload/all-clients.ts';
+import type { AllClients, AllClientsOptions } from '../workload/all-clients.ts';
 import type { HistorySink } from '../workload/recording/call-recorder.ts';
 import type { ClientContext } from '../workload/recording/simulated-client.ts';
 import { maxClockGainMs } from './plan/clock-drift.ts';
@@ -19,18 +19,18 @@ export interface ClientEnvironment extends ClientContext {
   readonly nodes: readonly SimulatedNode[];
 }
 
-/** Creates all simulated clients of a run. `endpoints` lists the client address of every node. */
+/** Creates all simulated clients of a run. */
 export function createPlanClients(
   plan: RunPlan,
   { kernel, network, random, nodes }: ClientEnvironment,
-  endpoints: readonly string[],
+  addresses: Pick<AllClientsOptions, 'endpoints' | 'isMember'>,
   locks: LockChecker,
   recording: HistorySink,
 ): AllClients {
   const { clients: hosts, watchers } = hostsOf(plan);
   const options = {
     hosts,
-    endpoints,
+    ...addresses,
     watchers,
     bulkClients: plan.isNearLimits ? NEAR_LIMITS_CLIENTS : plan.bulkClients,
     isNearLimits: plan.isNearLimits,

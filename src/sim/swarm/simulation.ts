@@ -158,7 +158,9 @@ class Simulation {
     this.#injector = this.#createInjector();
     this.#logArchive = plan.hasArchive ? new ArchiveAudit(plan, this, this.#singleHistory) : null;
     const endpoints = settings.map(({ clientListen }) => formatEndpoint(clientListen));
-    this.#clients = createPlanClients(plan, this, endpoints, this.#locks, this.#recording);
+    const isMember = (endpoint: string): boolean =>
+      this.#members.some((node) => formatEndpoint(node.settings.clientListen) === endpoint);
+    this.#clients = createPlanClients(plan, this, { endpoints, isMember }, this.#locks, this.#recording);
     // The simulator checks that healthy nodes answer probe requests in time. With membership changes (`plan.spares >
     // 0`) there is no fixed majority to check. All nodes then count as unhealthy, and are probed only at the end of the
     // run. `init` needs every founder, so no node has to serve before all of them have joined.
@@ -425,7 +427,10 @@ class Simulation {
     this.note(() => 'all faults have ended');
     this.#isHealed = true;
     this.#versions.upgradeOutdatedNodes();
-    const settlesMs = this.#injector.healAll() + maxMemberChangeMs(this.#plan, this.#damaged.isAnyRepairing);
+    // A repaired node already counts as a voter while the membership is still joint.
+    const isJoint = (this.#singleHistory.archive.membership?.outgoing.length ?? 0) > 0;
+    const settlesMs =
+      this.#injector.healAll() + maxMemberChangeMs(this.#plan, this.#damaged.isAnyRepairing || isJoint);
     const phase = this.#faultPhases;
     this.#settledAtMs = this.kernel.now() + settlesMs;
     const { leaderWithinMs } = livenessOptions(this.#plan.timing.maxElectionTimeoutMs);

@@ -83,6 +83,8 @@ export interface AllClientsOptions {
   readonly hosts: readonly string[];
   /** The address of every node as `host:port`. */
   readonly endpoints: readonly string[];
+  /** Whether the node at an address is a member now. @default always true */
+  readonly isMember?: (endpoint: string) => boolean;
   readonly watchers: readonly string[];
   readonly timing: ClientTiming;
   readonly aheadMs: LeaseHolderContext['aheadMs'];
@@ -111,6 +113,7 @@ export function createClients(
   {
     hosts,
     endpoints,
+    isMember = () => true,
     watchers: watching,
     timing,
     aheadMs,
@@ -179,7 +182,8 @@ export function createClients(
       unfencedWriters.push(new UnfencedWriter({ name: host, driver, checker: locks, draws, recording }));
     }
     if (position < bulkCount) {
-      const bulkContext = { driver, levels, isNearLimits, timeoutsMs: timing.timeoutsMs };
+      const mayReachMember = (): boolean => reach.seeds.some((seed) => isMember(seed));
+      const bulkContext = { driver, levels, isNearLimits, mayReachMember, timeoutsMs: timing.timeoutsMs };
       bulkClients.push(
         new BulkClient({
           name: host,

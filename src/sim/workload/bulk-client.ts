@@ -43,6 +43,8 @@ export interface BulkClientContext {
   readonly driver: EngineDriver;
   readonly levels: readonly RequestedReadLevel[];
   readonly isNearLimits: boolean;
+  /** False if the client is pinned to nodes that are not members. */
+  readonly mayReachMember: () => boolean;
   readonly timeoutsMs: ClientTiming['timeoutsMs'];
 }
 
@@ -101,7 +103,7 @@ export class BulkClient {
 
   async #checkServed(recorder: CallRecorder): Promise<void> {
     const request = { type: 'read', query: getQuery('b'), level: 'linearizable', minRevision: 0 } as const;
-    if ((await recorder.send(request, SERVED_WITHIN_MS)) !== null) return;
+    if ((await recorder.send(request, SERVED_WITHIN_MS)) !== null || !this.#world.mayReachMember()) return;
     const detail = `${this.#name} received no response for ${SERVED_WITHIN_MS} ms`;
     throw new InvariantViolation(SERVED, null, this.#runtime.now(), detail);
   }
