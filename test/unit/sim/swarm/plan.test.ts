@@ -124,6 +124,6 @@ describe('scaled-down limits', () => {
     const scaled = REGRESSIONS.filter(
       ({ seed, kinds, ...options }) => kinds === undefined && drawPlan(seed, options).isNearLimits,
     );
-    expect(scaled.map(({ seed }) => seed)).toEqual([670_049]);
+    expect(scaled.map(({ seed }) => seed)).toEqual([670_049, 3_012_326]);
   });
 });
