@@ -22,9 +22,9 @@ const JOIN_MS = 10_000;
  */
 export function maxMemberChangeMs(
   { spares, timing }: Pick<RunPlan, 'spares' | 'timing'>,
-  areDamaged: boolean,
+  isRepairing: boolean,
 ): number {
-  return spares === 0 && !areDamaged ? 0 : JOIN_MS + 8 * timing.maxElectionTimeoutMs;
+  return spares === 0 && !isRepairing ? 0 : JOIN_MS + 8 * timing.maxElectionTimeoutMs;
 }
 
 /** Returns the nodes that belong to the membership `committed`, or the cluster's initial nodes if it is null. */
