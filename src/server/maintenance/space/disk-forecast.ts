@@ -4,6 +4,8 @@ import type { Millis } from '../../../raft/contract/types.ts';
 export const FORECAST_WINDOW_MS = 6 * 3_600_000;
 export const FORECAST_AHEAD_MS = 86_400_000;
 const SAMPLE_INTERVAL_MS = 60_000;
+/** The window is a count, so that a pause of the process does not leave a line through a few samples. */
+const WINDOW_SAMPLES = FORECAST_WINDOW_MS / SAMPLE_INTERVAL_MS + 1;
 
 interface Sample {
   readonly at: Millis;
@@ -12,7 +14,6 @@ interface Sample {
 
 export class DiskForecast {
   #samples: readonly Sample[] = [];
-  #firstAt: Millis | null = null;
   #freeBytesInADay: number | null = null;
 
   /** Negative if the disk would be full earlier; null during the first six hours. */
@@ -22,12 +23,8 @@ export class DiskForecast {
 
   observe(freeBytes: number, now: Millis): void {
     if (now - (this.#samples.at(-1)?.at ?? -Infinity) < SAMPLE_INTERVAL_MS) return;
-    this.#firstAt ??= now;
-    this.#samples = [
-      ...this.#samples.filter(({ at }) => now - at <= FORECAST_WINDOW_MS),
-      { at: now, freeBytes },
-    ];
-    const hasTrend = now - this.#firstAt >= FORECAST_WINDOW_MS && this.#samples.length > 1;
+    this.#samples = [...this.#samples, { at: now, freeBytes }].slice(-WINDOW_SAMPLES);
+    const hasTrend = this.#samples.length === WINDOW_SAMPLES;
     this.#freeBytesInADay = hasTrend ? extrapolate(this.#samples, now + FORECAST_AHEAD_MS) : null;
   }
 }
