@@ -22,7 +22,7 @@ const MODULE_CACHE =
  */
 const WITHOUT_EXTRA_CAS = ['cli', 'node', 'etcd', 'console', 'faults'];
 
-/** With V8's defaults, garbage collection takes an eighth of the time, and its threads compete with the other worker. */
+/** With V8's defaults, garbage collection takes an eighth of the time, and its threads compete with the other workers. */
 const LESS_GC = ['--max-semi-space-size=64', '--single-threaded-gc'];
 
 /** Matches a file that needs a process of its own: it replaces modules or globals, or measures memory. */
@@ -84,7 +84,8 @@ function skipIf(condition: boolean) {
 export default defineConfig({
   test: {
     pool: 'forks',
-    maxWorkers: 2,
+    // A worker often waits for timers, disks and processes. A third one uses that time, where no times are judged.
+    maxWorkers: SHORT ? 3 : 2,
     experimental: MODULE_CACHE,
     passWithNoTests: true,
     ...(OUTCOMES_FILE === undefined

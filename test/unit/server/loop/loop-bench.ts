@@ -241,10 +241,8 @@ export class Bench {
 
   /** n2 stores everything up to `match`, and confirms all barriers so far. */
   acknowledge(match: number, now: number): void {
-    const [newest] = this.sent('raft')
-      .flatMap(({ message }) => (message.type === 'append' ? [message] : []))
-      .toReversed();
-    const readSeq = newest?.readSeq ?? 0;
+    const newest = this.toPeer.findLast((each) => each.type === 'raft' && each.message.type === 'append');
+    const readSeq = newest?.type === 'raft' && newest.message.type === 'append' ? newest.message.readSeq : 0;
     const result = { accepted: true as const, match };
     this.hearRaft({ type: 'appendResponse', from: N2, to: N1, term: 1, result, readSeq, sentAt: now }, now);
   }
