@@ -5,7 +5,7 @@ import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { decodeWatermarkFile, WATERMARK_FILE, WATERMARK_VERSION } from '../log/watermark-slots.ts';
 import { SNAPSHOT_VERSION, snapshotIdOfFile } from '../snapshots/manifest.ts';
 import { ACCESS_FILE, ACCESS_FILE_VERSION } from './access-file.ts';
-import { UNFINISHED_LOST_FOLDER } from './folder-inspection.ts';
+import { errorCodeOf, UNFINISHED_LOST_FOLDER } from './folder-inspection.ts';
 import { DIRECTORY_VERSION, IDENTITY_FILE } from './identity.ts';
 import { PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION } from './peer-write-counts.ts';
 
@@ -28,7 +28,11 @@ export async function assertKnownFormats(
   ];
   for (const [name, version] of versions) {
     if (!names.some((each) => name === each || name.startsWith(`${each}/`))) continue;
-    const file = await files.read(name);
+    const file = await files.read(name).catch((error: unknown) => {
+      // A bad sector in one snapshot must not prevent a start from the other one.
+      if (manifests.includes(name) && errorCodeOf(error) === 'EIO') return null;
+      throw error;
+    });
     const other = file === null ? null : otherVersionOf(name, file, version);
     if (other !== null) throw unsupportedFormatError(`${path}/${name}`, other, version);
   }

@@ -1,4 +1,5 @@
 /** The snapshot interfaces that the rest of the node uses. */
+import type { QuorateError } from '../../wire/errors.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 
 export type { SnapshotManifest };
@@ -20,11 +21,17 @@ export interface SnapshotStore {
   readonly unfinished: readonly string[];
   /** True if a snapshot was found to be damaged, and no new snapshot has been finished since. */
   readonly hasLostSnapshot: boolean;
+  /**
+   * The last failed read (IO_FAILED) since a snapshot was finished; otherwise null. The store treats an unreadable
+   * snapshot as corrupt, so that the node replaces it. But the error may be transient: while it is set, callers must
+   * not conclude that the data is lost.
+   */
+  readonly readError: QuorateError | null;
   /** Begins a snapshot of this node's own state. Abandons the previous such snapshot if it is still unfinished. */
   begin(id: string): SnapshotWriter;
   /**
-   * Reads a chunk and verifies its CRC. Rejects with CORRUPT on a mismatch. Returns null if there is no such chunk, or
-   * if the snapshot was deleted.
+   * Reads a chunk and verifies its CRC. Rejects with CORRUPT on a mismatch or a read error. Returns null if there is no
+   * such chunk, or if the snapshot was deleted.
    */
   read(id: string, chunk: number): Promise<Uint8Array | null>;
   /**

@@ -51,6 +51,7 @@ export class SnapshotFiles implements SnapshotStore {
   #manifests: readonly SnapshotManifest[] = [];
   #isLoaded = false;
   #hasLostSnapshot = false;
+  #readError: QuorateError | null = null;
   readonly #unfinished = new Set<string>();
   /** The id of the snapshot that this node is making. */
   #creatingId: string | null = null;
@@ -80,6 +81,10 @@ export class SnapshotFiles implements SnapshotStore {
 
   get hasLostSnapshot(): boolean {
     return this.#hasLostSnapshot;
+  }
+
+  get readError(): QuorateError | null {
+    return this.#readError;
   }
 
   /**
@@ -152,11 +157,12 @@ export class SnapshotFiles implements SnapshotStore {
     const found = await this.#readValidChunk(manifest, chunk);
     // A failed read is not damage if the snapshot was deleted during the read.
     if (found !== null || !this.#manifests.includes(manifest)) return found;
-    throw corruptError(`chunk ${chunk} of snapshot ${id} fails its check`);
+    const reason = this.#readError === null ? '' : ` (${this.#readError.message})`;
+    throw corruptError(`chunk ${chunk} of snapshot ${id} fails its check${reason}`);
   }
 
   async isManifestIntact(manifest: SnapshotManifest): Promise<boolean> {
-    const record = await this.#files.read(snapshotManifestPath(manifest.id));
+    const record = await this.#readManifest(manifest.id);
     const isThere = record !== null && Buffer.compare(record, encodeManifest(manifest)) === 0;
     return isThere || !this.#manifests.includes(manifest);
   }
@@ -189,7 +195,7 @@ export class SnapshotFiles implements SnapshotStore {
 
   async #loadManifest(id: string, hasData: boolean): Promise<void> {
     const { warn, clusterId } = this.#options;
-    const record = await this.#files.read(snapshotManifestPath(id));
+    const record = await this.#readManifest(id);
     const manifest = record === null ? null : decodeManifest(record, this.chunkBytes);
     const isValid = manifest !== null && manifest.id === id;
     if (!isValid || !hasData) this.#hasLostSnapshot = true;
@@ -246,6 +252,7 @@ export class SnapshotFiles implements SnapshotStore {
     this.#addManifest(manifest);
     this.#unfinished.delete(id);
     this.#hasLostSnapshot = false;
+    this.#readError = null;
     if (id === this.#creatingId) this.#creatingId = null;
     if (id === receiving?.id && this.#receiving === receiving) this.#receiving = null;
   }
@@ -267,10 +274,19 @@ export class SnapshotFiles implements SnapshotStore {
     const [from, to] = chunkRange(manifest, position, this.chunkBytes);
     const chunk = await this.#files
       .readPart(snapshotDataPath(manifest.id), from, to - from)
-      .catch((error: Error) => {
-        throw ioError(`snapshot ${manifest.id} could not be read`, error);
-      });
+      .catch((error: Error) => this.#recordReadError(manifest.id, error));
     return chunk !== null && isValidChunk(manifest, position, chunk, this.chunkBytes) ? chunk : null;
+  }
+
+  async #readManifest(id: string): Promise<Uint8Array | null> {
+    return await this.#files
+      .read(snapshotManifestPath(id))
+      .catch((error: Error) => this.#recordReadError(id, error));
+  }
+
+  #recordReadError(id: string, cause: Error): null {
+    this.#readError = ioError(`snapshot ${id} could not be read`, cause);
+    return null;
   }
 }
 

@@ -61,6 +61,23 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
     },
   );
 
+  test('a node keeps serving while its disk is unreadable, and replaces its snapshots', {
+    tags: ['long'],
+  }, async () => {
+    const cluster = new LinkedCluster(seed, 3, { scrubPace: SCRUB_PACE });
+    await cluster.run(WORKING_MS);
+    const node = cluster.nodes[0] ?? expect.unreachable();
+    const { running } = node;
+    node.disk.setFaults({ readErrorPercent: 100 });
+    await until(cluster, FOUND_WITHIN_MS, () => damaged(node).some((what) => what.startsWith('snapshot')));
+    node.disk.setFaults({ readErrorPercent: 0 });
+    await until(cluster, REPLACED_WITHIN_MS, () => damaged(node).length === 0);
+    expect(node.running === running, cluster.story).toBe(true);
+    node.crash('power cut');
+    node.start();
+    await until(cluster, REPLACED_WITHIN_MS, () => node.running?.status().phase === 'serving');
+  });
+
   test('data that is truncated, compacted or written during the check is not reported as damaged', {
     tags: ['long'],
   }, async () => {

@@ -5,6 +5,8 @@
  *   a chunk of a snapshot is damaged   the snapshot is removed and a new one made
  *   a block of the log is damaged      a new snapshot replaces the log up to there (Snapshots.replaceLog)
  *
+ * A read error, as from a bad sector, is handled like a checksum failure.
+ *
  * A snapshot cannot replace a damaged entry that is not applied yet. The next pass, which starts early after any
  * damage, finds that entry again. If the node restarts before the log is replaced, the node finds the log incomplete
  * and rejoins the cluster with an empty data directory (core-lifecycle.ts).
@@ -98,7 +100,7 @@ export class Scrubber {
       if (this.#halted) return;
       if (error !== null) return failed(error);
       if (damagedAt !== null) {
-        this.#reportDamage(`the log at index ${damagedAt}`);
+        this.#reportDamage(`the log at index ${damagedAt}`, 'a block is corrupt or unreadable');
         replaceLog(damagedAt);
       }
       this.#continueThrottled(bytes, () => {
@@ -121,7 +123,7 @@ export class Scrubber {
     const onError = (error: unknown): void => {
       if (this.#halted) return;
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') return this.#options.failed(error);
-      this.#reportDamage(`snapshot ${manifest.id}`);
+      this.#reportDamage(`snapshot ${manifest.id}`, error.message);
       this.#options.store.markDamaged(manifest);
       this.#checkSnapshots(others, 0);
     };
@@ -131,15 +133,12 @@ export class Scrubber {
   async #read(manifest: SnapshotManifest, chunk: number): Promise<Uint8Array | null> {
     const { store } = this.#options;
     if (chunk > 0 || (await store.isManifestIntact(manifest))) return await store.read(manifest.id, chunk);
-    throw new QuorateError(
-      'CORRUPT',
-      `the manifest of snapshot ${manifest.id} differs from what was written`,
-    );
+    throw new QuorateError('CORRUPT', `the manifest of snapshot ${manifest.id} is corrupt or unreadable`);
   }
 
-  #reportDamage(what: string): void {
+  #reportDamage(what: string, reason: string): void {
     this.#found.push(what);
-    this.#options.warn(`${what} is damaged on disk; a new snapshot will replace it`);
+    this.#options.warn(`${what} is damaged on disk: ${reason}; a new snapshot will replace it`);
   }
 
   #finishPass(): void {

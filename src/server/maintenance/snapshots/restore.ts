@@ -61,6 +61,7 @@ export async function restoreState(
       last: LOG_START,
     };
   }
+  if (store.readError !== null) throw store.readError;
   throw new QuorateError(
     'REPAIRING',
     `all snapshots are damaged, and the log begins after index ${logBase}`,

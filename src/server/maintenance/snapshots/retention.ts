@@ -11,6 +11,7 @@
  */
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../../storage/index.ts';
+import { messageOf } from '../../../wire/thrown.ts';
 
 const RETAINED_SNAPSHOTS = 2;
 
@@ -74,11 +75,12 @@ export class SnapshotRetention {
 
   /**
    * Frees disk space after a new snapshot did not fit. Deletes the files of damaged snapshots even if no intact
-   * snapshot is left, because the new snapshot needs their space.
+   * snapshot is left, because the new snapshot needs their space. A last snapshot that was only unreadable is kept.
    */
   onNoSpace(): void {
-    if (this.#halted) return;
-    this.#deleteAllExcept(this.#options.store.manifests, false);
+    const { manifests, readError } = this.#options.store;
+    if (this.#halted || (manifests.length === 0 && readError !== null)) return;
+    this.#deleteAllExcept(manifests, false);
     this.freeSpace();
   }
 
@@ -109,10 +111,13 @@ export class SnapshotRetention {
   }
 
   #deleteAllExcept(kept: readonly SnapshotManifest[], compacts: boolean): void {
-    const { store, idsBeingSent, idsBeingSaved, compact, failed } = this.#options;
+    const { store, idsBeingSent, idsBeingSaved, compact, warn } = this.#options;
     const withLog = new Set([...kept.map(({ id }) => id), ...idsBeingSent()]);
     const oldest = store.manifests.findLast(({ id }) => withLog.has(id));
-    store.deleteAllExcept(new Set([...withLog, ...idsBeingSaved()])).catch(failed);
+    // A file that cannot be deleted only takes space, and the next snapshot retries the deletion.
+    store
+      .deleteAllExcept(new Set([...withLog, ...idsBeingSaved()]))
+      .catch((error: unknown) => warn(messageOf(error)));
     if (compacts && oldest !== undefined) compact(oldest.last.index);
   }
 }

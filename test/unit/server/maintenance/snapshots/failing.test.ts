@@ -67,3 +67,20 @@ test('a snapshot that lacked space is repeated without a pause when much more is
   expect(nodes.clock.now() - freedAt).toBeLessThan(4_000);
   expect(node.snapshots.failure).toBe(null);
 });
+
+test('the last snapshot is not deleted to free space after a read error, which may be transient', async () => {
+  const nodes = new SnapshotNodes();
+  const node = nodes.node('n1');
+  node.write(10);
+  await nodes.until(() => node.made.length === 1);
+  const files = [...node.disk.files.keys()];
+  vi.spyOn(node.disk.fileEngine, 'readPart').mockRejectedValueOnce(FAULT);
+  node.isShort = true;
+  node.roomBytes = 0;
+  for (let second = 0; second < 3; second += 1) {
+    node.turn();
+    await nodes.run(1_000);
+  }
+  expect(node.snapshots.failure).toContain('not enough disk space');
+  expect([[...node.disk.files.keys()], node.failures]).toEqual([files, []]);
+});
