@@ -66,7 +66,7 @@ import {
 import { ACCESS_FILE, type AccessRecord, encodeAccessRecord } from './directory/access-file.ts';
 import { checkContents, checkPermissions } from './disk/check-open-files.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
-import { openLog } from './log/log-opening.ts';
+import { assertWalComplete, openLog } from './log/log-opening.ts';
 import type { DurableLog } from './log/log-store.ts';
 import { initialWatermarkFile, WATERMARK_FILE } from './log/watermark-slots.ts';
 import type { Schedule } from './log/watermark.ts';
@@ -147,10 +147,13 @@ async function openOrCreate(
   await handle.create();
   const warnings = [...(await handle.restrictPermissions())];
   const isAlone = known !== null && known.genesis !== null && !hasOtherVoters(known, false);
-  const onHarmlessDamage = (message: string): void => void warnings.push(message);
   const engine = await handle.openLog({
     createIfMissing: known === null,
-    ...(isAlone ? { onHarmlessDamage } : {}),
+    ...(isAlone && {
+      onHarmlessDamage: (message) => void warnings.push(message),
+      verifyReplay: (replayed, wal) =>
+        assertWalComplete({ engine: replayed, files: handle.files, incarnation: known.incarnation }, wal),
+    }),
   });
   try {
     const found = await readIdentity(handle, options.nodeId, options.levels);
@@ -518,7 +521,9 @@ export class DataDirectory {
     // If a founder's first snapshot is damaged before it has replaced the log, the log is still the predecessor's.
     const { genesis, memberSince } = this.#identity;
     if (memberSince === 0 && this.#log.baseIndex <= (genesis?.succession?.lastIndex ?? -1))
-      throw corruptError(`${handle.path} has lost the first snapshot of its cluster`);
+      throw (
+        this.#snapshots.readError ?? corruptError(`${handle.path} has lost the first snapshot of its cluster`)
+      );
     return this.#log;
   }
 

@@ -115,6 +115,14 @@ export interface OpenEngineOptions {
    * and fetch an intact copy from them.
    */
   readonly onHarmlessDamage?: (message: string) => void;
+  /**
+   * Checks the database after its write-ahead log was replayed, and before the result replaces the original files. If
+   * it rejects, opening fails and those files are unchanged. Only the local disk has a write-ahead log.
+   */
+  readonly verifyReplay?: (
+    replayed: KeyValueEngine,
+    wal: { readonly hasCorruptRecord: boolean },
+  ) => Promise<void>;
 }
 
 /**

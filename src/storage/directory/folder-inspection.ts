@@ -9,6 +9,7 @@
  *   log/                the LevelDB database; its lock protects the whole directory
  *   lost/, lost.2/, …   data that the node has given up, kept until its cluster is known to have it (lost-folders.ts)
  *   snapshots/          snapshots of the state machine; created with the first snapshot
+ *   quorate.replay/     temporary files of a start (wal-replay.ts)
  *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
  */
 import { QuorateError } from '../../wire/errors.ts';
@@ -117,10 +118,17 @@ export function toUnusableFolderError(folder: string, error: unknown): Error {
   );
 }
 
-/** Wraps a disk error (ENOSPC, EDQUOT or EIO) as IO_FAILED that names `folder`. Returns other errors unchanged. */
+const IO_ERROR_CODES: ReadonlySet<string | undefined> = new Set([
+  'EIO',
+  'ENOSPC',
+  'EDQUOT',
+  'EMFILE',
+  'ENFILE',
+]);
+
+/** Wraps a disk error or a lack of file descriptors as IO_FAILED that names `folder`. Returns other errors unchanged. */
 export function wrapIfDiskFailure(folder: string, error: unknown): unknown {
-  const code = errorCodeOf(error);
-  if (!isError(error) || (code !== 'ENOSPC' && code !== 'EDQUOT' && code !== 'EIO')) return error;
+  if (!isError(error) || !IO_ERROR_CODES.has(errorCodeOf(error))) return error;
   return ioError(`${folder} could not be read or written`, error);
 }
 

@@ -170,6 +170,11 @@ function hasCode(error: unknown, code: string): boolean {
   return isError(error) && 'code' in error && error.code === code;
 }
 
+/** Returns true if this user or this file system cannot perform an operation such as chmod or symlink. */
+export function isUnsupported(error: unknown): boolean {
+  return ['EPERM', 'EACCES', 'ENOTSUP', 'ENOSYS'].some((code) => hasCode(error, code));
+}
+
 /** Makes a rename or a new file survive a power cut. */
 export async function syncFolder(folder: string): Promise<void> {
   const handle = await openFile(folder, 'r');

@@ -7,6 +7,7 @@ import { type BatchOperation, Level } from 'level';
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import { corruptError, deletedError, ioError, lockedError } from '../contract/errors.ts';
+import type { KeyVersion } from '../level-files/table-file.ts';
 import { isError } from '../../wire/thrown.ts';
 
 declare module 'level' {
@@ -43,10 +44,24 @@ export async function openLevelEngine(location: string, options: OpenEngineOptio
   });
   try {
     await database.open();
+    return new LevelEngine(database, location);
   } catch (error) {
+    await database.close();
     throw openingError(location, error);
   }
-  return new LevelEngine(database, location);
+}
+
+/**
+ * Rejects with DATA_LOCKED if the database is open, even in this process, where a POSIX lock reports no conflict.
+ * Creates the lock file if it is missing. With these options LevelDB always gives up right after it has taken the lock.
+ */
+export async function assertNotOpen(location: string): Promise<void> {
+  await new Level(location, { createIfMissing: false, errorIfExists: true })
+    .open()
+    .catch((error: unknown) => {
+      const { code } = unwrapLevelError(error);
+      if (code === 'LEVEL_LOCKED' || code === 'LEVEL_IO_ERROR') throw openingError(location, error);
+    });
 }
 
 export class LevelEngine implements KeyValueEngine {
@@ -113,9 +128,9 @@ export class LevelEngine implements KeyValueEngine {
         // native memory until the iterator is garbage collected, even after it is closed. V8 is unaware of that memory
         // and collects late, so reading the log at startup would keep the whole log in memory.
         iterator.seek(KEY_AFTER_ALL);
-        // This read only serves to free the iterator's memory. Ignore its errors, because the requested records were
-        // already read successfully.
-        await iterator.nextv(1).catch(() => []);
+        // An iterator skips a table that it cannot read, and reports the error only at its end. So this read also
+        // proves that the page has no gap.
+        await iterator.nextv(1);
       }
       return records.map(toEngineRecord);
     } finally {
@@ -126,6 +141,17 @@ export class LevelEngine implements KeyValueEngine {
   /** Returns only keys, which is much faster than `range`: 0.7 ms instead of 7 ms for 64 blocks of 30 kB (Node 20). */
   async keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
     return await this.#readWithRetry(() => this.#database.keys({ gte, lte, limit }).all());
+  }
+
+  /** Returns true if every key has the given value, or is absent if that value is null. */
+  async contains(expected: readonly KeyVersion[]): Promise<boolean> {
+    const found = await this.#database.getMany(expected.map(({ key }) => key)).catch((error: unknown) => {
+      throw openingError(this.#location, error);
+    });
+    return expected.every(({ value }, at) => {
+      const actual = found[at];
+      return actual === undefined ? value === null : value !== null && Buffer.compare(actual, value) === 0;
+    });
   }
 
   /**
@@ -170,15 +196,13 @@ function writeSynced(database: Database, { deletes, puts }: EngineBatch): Promis
 }
 
 /**
- * Converts a failure to open LevelDB into DATA_LOCKED, IO_FAILED or CORRUPT. LevelDB reports "IO error" both for a disk
- * failure and for a missing file. This function assumes a disk failure, because the caller has already checked that all
- * files exist.
+ * Converts a failure to open LevelDB into DATA_LOCKED or IO_FAILED. It is never CORRUPT: the caller has already verified
+ * the files, and LevelDB reports them as missing if a directory listing fails.
  */
 function openingError(location: string, error: unknown): Error {
   const { code, cause } = unwrapLevelError(error);
   if (code === 'LEVEL_LOCKED') return lockedError(location, error);
-  if (code === 'LEVEL_IO_ERROR') return ioError(`the database ${location} cannot be opened`, cause);
-  return corruptError(`the database ${location} cannot be opened: ${cause.message}`, error);
+  return ioError(`the database ${location} cannot be opened`, cause);
 }
 
 /** LevelDB reports EMFILE and ENFILE only as text. The second text is that of musl. */
@@ -190,8 +214,8 @@ function isLevelOutOfDescriptors(error: unknown): boolean {
 
 /**
  * Returns true if LevelDB found no descriptor for its next log file. It has then written nothing, and accepts the batch
- * again. After the same failure in a compaction it refuses all writes until it is reopened, which only a start may do:
- * LevelDB skips a log file that it cannot open, and only the checks of a start would notice that.
+ * again. After the same failure in a compaction it refuses all writes until it is reopened, which only a start may do
+ * (wal-replay.ts).
  */
 function isLogFileOpenFailure(error: unknown): boolean {
   return isLevelOutOfDescriptors(error) && /\d\.log: /u.test(unwrapLevelError(error).cause.message);

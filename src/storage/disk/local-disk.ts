@@ -4,7 +4,7 @@ import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promise
 import path from 'node:path';
 import { ACCESS_FILE } from '../directory/access-file.ts';
 import { takeLock } from './lock.ts';
-import { NodeFileEngine, syncFolder } from './file-engine.ts';
+import { isUnsupported, NodeFileEngine, syncFolder } from './file-engine.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import {
   errorCodeOf,
@@ -22,27 +22,31 @@ import type {
   OpenEngineOptions,
   DirectoryHandle,
 } from '../contract/interfaces.ts';
-import { openLevelEngine } from './level-engine.ts';
-import { type FileDamage, findDatabaseDamage } from '../level-files/read-database.ts';
+import { assertNotOpen, openLevelEngine } from './level-engine.ts';
+import { findDatabaseDamage, readWal } from '../level-files/read-database.ts';
 import { logDatabaseFiles, throwOrWarnOnDamage } from './log-files.ts';
-import { corruptError } from '../contract/errors.ts';
+import { replayWal } from './wal-replay.ts';
+import { corruptError, lockedError } from '../contract/errors.ts';
 import { SNAPSHOT_FOLDER } from '../snapshots/manifest.ts';
 
 const PRIVATE_FOLDER_MODE = 0o700;
+const REPLAY_FOLDER = 'quorate.replay';
 /**
  * Folders that a file system keeps in the root of a volume: ext4, NetApp, Snapper and ZFS. They are ignored when a data
  * directory is listed.
  */
 const VOLUME_SYSTEM_FOLDERS: ReadonlySet<string> = new Set(['lost+found', '.snapshot', '.snapshots', '.zfs']);
-/** The errors of chmod for a folder of another user, and on a file system without modes. */
-const CHMOD_REFUSED_CODES: ReadonlySet<string | undefined> = new Set([
-  'EPERM',
-  'EACCES',
-  'ENOTSUP',
-  'ENOSYS',
-]);
 
-export const LOCAL_DISK: Disk = { at: (folder) => new LocalDirectory(path.resolve(folder)) };
+class LocalDisk implements Disk {
+  /** The directories whose log is being opened. A POSIX lock does not exclude a second node in the same process. */
+  readonly #opening = new Set<string>();
+
+  at(folder: string): DirectoryHandle {
+    return new LocalDirectory(path.resolve(folder), this.#opening);
+  }
+}
+
+export const LOCAL_DISK: Disk = new LocalDisk();
 
 /** Returns null if the folder or the file is missing. Rejects with DATA_DIR_UNUSABLE or IO_FAILED. */
 export async function readAccessFile(folder: string): Promise<Uint8Array | null> {
@@ -57,12 +61,16 @@ class LocalDirectory implements DirectoryHandle {
   readonly files: NodeFileEngine;
   readonly #log: string;
   readonly #lostFolder: string;
+  readonly #replayFolder: string;
+  readonly #opening: Set<string>;
 
-  constructor(folder: string) {
+  constructor(folder: string, opening: Set<string>) {
     this.path = folder;
     this.files = new NodeFileEngine(folder);
     this.#log = path.join(folder, LOG_FOLDER);
     this.#lostFolder = path.join(folder, UNFINISHED_LOST_FOLDER);
+    this.#replayFolder = path.join(folder, REPLAY_FOLDER);
+    this.#opening = opening;
   }
 
   async list(): Promise<readonly string[] | null> {
@@ -94,7 +102,7 @@ class LocalDirectory implements DirectoryHandle {
     try {
       await chmod(this.path, PRIVATE_FOLDER_MODE);
     } catch (error) {
-      if (!CHMOD_REFUSED_CODES.has(errorCodeOf(error))) throw error;
+      if (!isUnsupported(error)) throw error;
       // A Kubernetes volume with `fsGroup` belongs to root. The node creates its own files and folders private.
       return [
         `${this.path} is open to other users (mode ${mode.toString(8)}), and this user cannot change that; ` +
@@ -105,35 +113,44 @@ class LocalDirectory implements DirectoryHandle {
   }
 
   async openLog(options: OpenEngineOptions): Promise<KeyValueEngine> {
-    // Check for LevelDB's CURRENT file before opening, because a failed open would leave an empty folder behind.
-    if (!options.createIfMissing && (await this.files.read(`${LOG_FOLDER}/CURRENT`)) === null) {
-      throw corruptError(`the log of ${this.path} is missing or has lost its file CURRENT`);
+    if (this.#opening.has(this.path)) throw lockedError(this.path);
+    this.#opening.add(this.path);
+    let engine: KeyValueEngine | null = null;
+    try {
+      if (options.createIfMissing) await ensureFolderDurably(this.#log);
+      else await this.#verifyAndReplayLog(options);
+      engine = await openLevelEngine(this.#log, options);
+      // Sync the folder, because LevelDB does not sync it after writing its CURRENT file.
+      await syncFolder(this.#log);
+      return engine;
+    } catch (error) {
+      await engine?.close();
+      throw error;
+    } finally {
+      this.#opening.delete(this.path);
     }
-    if (options.createIfMissing) await ensureFolderDurably(this.#log);
-    else await this.#checkLogFiles(options.onHarmlessDamage);
-    // `openLevelEngine` treats any I/O error as a failing or full disk. Missing or damaged files cannot be the cause,
-    // because `#checkLogFiles` has already verified the files of an existing database.
-    const engine = await openLevelEngine(this.#log, options);
-    // Sync the folder, because LevelDB does not sync it after writing its CURRENT file.
-    await syncFolder(this.#log);
-    return engine;
   }
 
-  async #checkLogFiles(onHarmlessDamage: OpenEngineOptions['onHarmlessDamage']): Promise<void> {
-    if ((await this.#findLogDamage()) === null) return;
-    // The first search for damage ran without the directory's lock, so a running node may have been changing the files.
-    // Take the lock and search again.
-    const unlock = await takeLock(this.#log, this.path);
+  /** Makes an existing database safe for LevelDB to open: its files are intact, and its write-ahead log is empty. */
+  async #verifyAndReplayLog(options: OpenEngineOptions): Promise<void> {
+    // Check for LevelDB's CURRENT file first, because a failed open would leave an empty folder behind.
+    if ((await this.files.read(`${LOG_FOLDER}/CURRENT`)) === null)
+      throw corruptError(`the log of ${this.path} is missing or has lost its file CURRENT`);
+    await assertNotOpen(this.#log);
+    await mkdir(this.#replayFolder, { recursive: true, mode: PRIVATE_FOLDER_MODE });
+    const unlock = await takeLock(this.#log, this.#replayFolder);
     try {
-      const damage = await this.#findLogDamage();
-      if (damage !== null) throwOrWarnOnDamage(this.path, damage, onHarmlessDamage);
+      const files = logDatabaseFiles((await listFolder(this.#log)) ?? [], this.files);
+      // Confirm corruption with a second read, because a node with peers gives up its data on this evidence.
+      const damage = (await findDatabaseDamage(files)) && (await findDatabaseDamage(files));
+      if (damage !== null) throwOrWarnOnDamage(this.path, damage, options.onHarmlessDamage);
+      const staging = path.join(this.#replayFolder, LOG_FOLDER);
+      await replayWal(await readWal(files), { ...options, log: this.#log, staging });
     } finally {
+      // The next start removes whatever remains.
+      await rm(this.#replayFolder, { recursive: true }).catch(() => {});
       await unlock();
     }
-  }
-
-  async #findLogDamage(): Promise<FileDamage | null> {
-    return await findDatabaseDamage(logDatabaseFiles((await listFolder(this.#log)) ?? [], this.files));
   }
 
   async #assertUnlocked(): Promise<void> {

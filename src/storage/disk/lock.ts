@@ -10,6 +10,7 @@ import path from 'node:path';
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import { errorCodeOf, toUnusableFolderError } from '../directory/folder-inspection.ts';
+import { isUnsupported } from './file-engine.ts';
 import { openLevelEngine } from './level-engine.ts';
 import { lockedError, unusableDirectoryError } from '../contract/errors.ts';
 
@@ -33,7 +34,12 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
       ? lockPermissionError(path.dirname(log), error)
       : toUnusableFolderError(path.dirname(log), error);
   }
-  if (scratch !== undefined) return await lockViaSymlink(scratch, lock);
+  try {
+    if (scratch !== undefined) return await lockViaSymlink(scratch, lock);
+  } catch (error) {
+    // Some volumes, such as SMB shares, have no symlinks.
+    if (!isUnsupported(error)) throw error;
+  }
   const temporary = tmpdir();
   return await lockViaSymlink(temporary, lock).catch((error: unknown) => {
     if (QuorateError.is(error) && error.code === 'DATA_LOCKED') throw error;

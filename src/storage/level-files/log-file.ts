@@ -28,7 +28,7 @@ export function* readLogFile(file: Uint8Array): Generator<LogFileItem> {
   for (const fragment of readFragments(file)) {
     if (fragment.kind !== 'fragment') {
       begun = null;
-      yield fragment;
+      if (fragment.kind !== 'zeroed') yield fragment;
       continue;
     }
     const { offset, type, data } = fragment;
@@ -47,6 +47,8 @@ export function* readLogFile(file: Uint8Array): Generator<LogFileItem> {
 
 type Fragment =
   | { readonly kind: 'fragment'; readonly offset: number; readonly type: number; readonly data: Uint8Array }
+  /** A zeroed header. LevelDB skips the rest of the block, and drops the record that it interrupts. */
+  | { readonly kind: 'zeroed' }
   | Exclude<LogFileItem, { kind: 'record' }>;
 
 function* readFragments(file: Uint8Array): Generator<Fragment> {
@@ -55,7 +57,6 @@ function* readFragments(file: Uint8Array): Generator<Fragment> {
     let at = 0;
     while (at + HEADER_BYTES <= block.length) {
       const fragment = readFragmentAt(block, at, start, start + BLOCK_BYTES >= file.length);
-      if (fragment === null) break;
       yield fragment;
       if (fragment.kind !== 'fragment') break;
       at += HEADER_BYTES + fragment.data.length;
@@ -63,14 +64,13 @@ function* readFragments(file: Uint8Array): Generator<Fragment> {
   }
 }
 
-/** Reads the record fragment at offset `at`. Returns null for a zeroed header: the rest of the block is unwritten. */
-function readFragmentAt(block: Uint8Array, at: number, start: number, isLast: boolean): Fragment | null {
+function readFragmentAt(block: Uint8Array, at: number, start: number, isLast: boolean): Fragment {
   const header = new ByteCursor(block, at);
   const crc = header.littleEndianUint(4);
   const length = header.littleEndianUint(2);
   const type = header.byte();
   const offset = start + at;
-  if (type === 0 && length === 0) return null;
+  if (type === 0 && length === 0) return { kind: 'zeroed' };
   const end = at + HEADER_BYTES + length;
   if (end > block.length) {
     return isLast ? { kind: 'torn', offset } : { kind: 'damaged', offset, what: 'a record is too long' };

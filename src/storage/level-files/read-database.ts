@@ -3,6 +3,7 @@
  * opens a database, stops at the first missing file, and does not say where it found damage. This reader keeps only the
  * keys in memory. To get a value, it reads the value's whole file (a few megabytes) again.
  */
+import { corruptError } from '../contract/errors.ts';
 import { FILE_READS_AHEAD, readAhead } from '../contract/read-ahead.ts';
 import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 import { readLogFile } from './log-file.ts';
@@ -65,18 +66,19 @@ export async function readDatabase(files: DatabaseFiles): Promise<DatabaseConten
  *
  * Verifies the checksums of all tables, because LevelDB skips that check and may abort the process when it reads a
  * damaged record. Ignores damage in write-ahead logs: LevelDB skips damaged records there, and recovery-checks.ts then
- * detects
- * the missing data.
+ * detects the missing data.
  */
 export async function findDatabaseDamage(files: DatabaseFiles): Promise<FileDamage | null> {
   const { live, unusable } = await findLiveFiles(files);
   if (live === null) return unusable;
   const [missing] = missingTables(files, live);
   if (missing !== undefined) return { file: missing, offset: 0, what: MISSING };
-  await assertLogsCanBeRead(files, live);
-  const isLive = (name: string): boolean => live.tables.has(Number.parseInt(name, 10));
-  const tables = files.names.filter((name) => TABLE_NAME.test(name) && isLive(name));
-  return await findDamagedTable(files, tables);
+  // A truncated MANIFEST still parses, but names a write-ahead log that a later one has replaced. LevelDB would delete
+  // the tables that the lost part of the MANIFEST listed.
+  const logs = liveLogs(files, live);
+  if (logs.length > 0 && !logs.includes(firstLogName(live)))
+    return { file: firstLogName(live), offset: 0, what: 'it is missing, or the MANIFEST is truncated' };
+  return await findDamagedTable(files, liveTables(files, live));
 }
 
 /**
@@ -88,7 +90,7 @@ export async function findDamageWhileOpen(files: DatabaseFiles): Promise<FileDam
   if (live === null) return unusable;
   const [missing] = missingTables(files, live);
   if (missing !== undefined) return { file: missing, offset: 0, what: MISSING };
-  const file = `${String(live.firstLog).padStart(6, '0')}.log`;
+  const file = firstLogName(live);
   const content = await files.read(file);
   if (content === null) return { file, offset: 0, what: MISSING };
   for (const part of readLogFile(content))
@@ -118,15 +120,48 @@ async function findDamagedTable(files: DatabaseFiles, tables: readonly string[])
   return harmless;
 }
 
-/**
- * Rejects if one of LevelDB's current write-ahead logs cannot be read, for example because permissions or file
- * descriptors are lacking. On opening, LevelDB would skip the unreadable file and then delete it, losing its records.
- */
-async function assertLogsCanBeRead(files: DatabaseFiles, live: LiveFiles): Promise<void> {
-  const isLive = createLiveFileFilter(live);
-  for (const file of files.names) {
-    if (LOG_NAME.test(file) && isLive(Number.parseInt(file, 10), 'log')) await files.read(file);
+/** The write-ahead log (WAL) of a database: the writes that are not in a table yet. */
+export interface Wal {
+  readonly files: readonly string[];
+  /** The rest of the database: CURRENT, the MANIFEST and the tables. */
+  readonly baseFiles: readonly string[];
+  /** The last put or deletion of each key in the intact records. */
+  readonly changes: readonly KeyVersion[];
+  /** Whether a record is corrupt. An incomplete last record is normal after a crash, and does not count. */
+  readonly hasCorruptRecord: boolean;
+}
+
+/** Reads the write-ahead log. Rejects with CORRUPT if the MANIFEST is unusable. */
+export async function readWal(files: DatabaseFiles): Promise<Wal> {
+  const found = await findLiveFiles(files);
+  if (found.live === null) throw corruptError(`${found.unusable.file} is corrupt: ${found.unusable.what}`);
+  const logs = liveLogs(files, found.live);
+  const changes = new Map<string, KeyVersion>();
+  let hasCorruptRecord = false;
+  for (const file of logs) {
+    for (const part of readFileParts(file, (await files.read(file)) ?? new Uint8Array(0))) {
+      if (part.kind === 'damaged') hasCorruptRecord = true;
+      else for (const version of part.versions) changes.set(toLatin1(version.key), version);
+    }
   }
+  const baseFiles = ['CURRENT', found.manifestName, ...liveTables(files, found.live)];
+  return { files: logs, baseFiles, changes: [...changes.values()], hasCorruptRecord };
+}
+
+/** Returns the files of the write-ahead log, oldest first. */
+function liveLogs({ names }: DatabaseFiles, live: LiveFiles): readonly string[] {
+  const isLive = createLiveFileFilter(live);
+  return names
+    .filter((name) => LOG_NAME.test(name) && isLive(Number.parseInt(name, 10), 'log'))
+    .toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
+}
+
+function liveTables({ names }: DatabaseFiles, live: LiveFiles): readonly string[] {
+  return names.filter((name) => TABLE_NAME.test(name) && live.tables.has(Number.parseInt(name, 10)));
+}
+
+function firstLogName({ firstLog }: LiveFiles): string {
+  return `${String(firstLog).padStart(6, '0')}.log`;
 }
 
 /** Whether the damage affects only a table's Bloom filters, so that LevelDB can safely read the table. */
@@ -152,10 +187,9 @@ function createLiveFileFilter({
   };
 }
 
-interface LiveFilesResult {
-  readonly live: LiveFiles | null;
-  readonly unusable: FileDamage | null;
-}
+type LiveFilesResult =
+  | { readonly live: LiveFiles; readonly unusable: null; readonly manifestName: string }
+  | { readonly live: null; readonly unusable: FileDamage };
 
 /** Returns the files that LevelDB is using. They are listed in the MANIFEST, whose name is in the file CURRENT. */
 async function findLiveFiles(files: DatabaseFiles): Promise<LiveFilesResult> {
@@ -167,7 +201,7 @@ async function findLiveFiles(files: DatabaseFiles): Promise<LiveFilesResult> {
   if (content === null) return damagedManifestResult(name, 0, MISSING);
   const manifest = readManifest(content);
   if (manifest.kind === 'damaged') return damagedManifestResult(name, manifest.offset, manifest.what);
-  return { live: manifest.live, unusable: null };
+  return { live: manifest.live, unusable: null, manifestName: name };
 }
 
 function damagedManifestResult(file: string, offset: number, what: string): LiveFilesResult {

@@ -50,7 +50,7 @@ export async function checkBlocks(
   return { bytes, verifiedTo, hasMore, damagedAt: hasMore || isComplete ? null : verifiedTo.index + 1 };
 }
 
-/** Returns the next page of records to check; null if the database reports them as corrupt. */
+/** Returns the next page of records to check; null if they are corrupt or unreadable. */
 async function readPage(
   engine: KeyValueEngine,
   after: ChainPoint,
@@ -59,7 +59,7 @@ async function readPage(
   try {
     return await engine.range(stateKey(after.index), stateKey(end.index), PAGE_RECORDS, false);
   } catch (error) {
-    if (QuorateError.is(error) && error.code === 'CORRUPT') return null;
+    if (QuorateError.is(error) && (error.code === 'CORRUPT' || error.code === 'IO_FAILED')) return null;
     throw error;
   }
 }

@@ -19,7 +19,7 @@ import { type LogOnDisk, resetLogToSnapshot, writeWatermark } from './startup-wr
 import { type LogScan, scanLog } from './log-scan.ts';
 import { DurableLog, MAX_BLOCK_BYTES, MAX_CACHE_BYTES } from './log-store.ts';
 import { findRecoveryError } from './recovery-checks.ts';
-import { STATE_VERSION, type StateRecord } from './state-record.ts';
+import { type DecodedState, STATE_VERSION, type StateRecord } from './state-record.ts';
 import {
   decodeWatermarkFile,
   WATERMARK_FILE,
@@ -53,10 +53,7 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
   const { engine, files, snapshots } = options;
   const start = chainStart(options.incarnation);
   const slots = await readWatermarkFile(files);
-  const found = await readState(engine);
-  if (found.kind === 'unsupported')
-    throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
-  const stored = found.kind === 'valid' ? found.state : initialStateRecord(start);
+  const { found, stored } = await readStoredState(engine, start);
   await snapshots.load(stored.base.index > 0);
   const wantedIndexes = [slots?.newest?.end.index ?? 0, stored.end.index];
   const scan = await scanLog(
@@ -95,6 +92,38 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
     schedule: options.schedule,
     watermark: (onFailure) => new DurableWatermark({ files, schedule: options.schedule, written, onFailure }),
   });
+}
+
+/**
+ * Rejects with CORRUPT or REPAIRING, as `openLog` would, if LevelDB's write-ahead log has lost acknowledged writes.
+ * Writes nothing, and scans the log only if there is a sign of loss.
+ */
+export async function assertWalComplete(
+  { engine, files, incarnation }: Pick<OpenLogOptions, 'engine' | 'files' | 'incarnation'>,
+  wal: { readonly hasCorruptRecord: boolean },
+): Promise<void> {
+  const start = chainStart(incarnation);
+  const slots = await readWatermarkFile(files);
+  const { found, stored } = await readStoredState(engine, start);
+  if (!wal.hasCorruptRecord && stored.writes >= (slots?.newest?.writes ?? 0)) return;
+  const noMembers = { index: 0, membership: { voters: [], outgoing: [], learners: [] } };
+  const scan = await scanLog(engine, stored.base, noMembers, [
+    slots?.newest?.end.index ?? 0,
+    stored.end.index,
+  ]);
+  const rejection = findRecoveryError({ slots, state: found, scan, start });
+  if (rejection !== null) throw rejection;
+}
+
+/** Reads the state record. `stored` is that of an empty log if the record is missing or corrupt. */
+async function readStoredState(
+  engine: KeyValueEngine,
+  start: ChainPoint,
+): Promise<{ readonly found: DecodedState; readonly stored: StateRecord }> {
+  const found = await readState(engine);
+  if (found.kind === 'unsupported')
+    throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
+  return { found, stored: found.kind === 'valid' ? found.state : initialStateRecord(start) };
 }
 
 async function readWatermarkFile(files: FileEngine): Promise<WatermarkSlots | null> {
@@ -176,7 +205,8 @@ async function findSnapshotAheadOfLog(
     warn(`snapshot ${id} is damaged`);
     snapshots.markDamaged(manifest);
   }
-  if (log.base.index > 0) throw dataLossError('the snapshot that precedes the log is missing');
+  if (log.base.index > 0)
+    throw snapshots.readError ?? dataLossError('the snapshot that precedes the log is missing');
   return null;
 }
 

@@ -25,6 +25,7 @@ import { expect, onTestFinished, test } from 'vitest';
 
 import { initWhile } from '../../support/harness/status.mjs';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
+import { compileLibrary } from '../../support/faults/compile-library.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { ADMIN_REQUEST_HEADER } from '../../../src/wire/versions.ts';
 import { MAIN, Running } from '../cli/cli-process.ts';
@@ -164,27 +165,13 @@ test.for([
   },
 );
 
-/** Compiles a C file of test/support/faults, and returns the path of the library. */
-async function compiled(name: string, folder: string): Promise<string> {
-  const library = path.join(folder, `${name}.so`);
-  await run('cc', [
-    '-shared',
-    '-fPIC',
-    '-o',
-    library,
-    path.join(ROOT, `test/support/faults/${name}.c`),
-    '-ldl',
-  ]);
-  return library;
-}
-
 /** Returns the variables that give a process the name service of name-service.c. All names lead to the host of `client`. */
 async function nameService({
   folder,
   client,
 }: Pick<Place, 'folder' | 'client'>): Promise<Record<string, string>> {
   return {
-    LD_PRELOAD: await compiled('name-service', folder),
+    LD_PRELOAD: await compileLibrary('name-service', folder),
     QUORATE_TEST_NAMES: folder,
     QUORATE_TEST_ADDRESS: client.split(':')[0] ?? '',
   };
@@ -408,7 +395,10 @@ test('a node whose log file hangs serves, and writes its lines later', { tags: [
   const there = await place();
   const log = path.join(there.folder, 'log');
   await writeFile(`${log}.hangs`, '');
-  const env = { LD_PRELOAD: await compiled('hanging-log', there.folder), QUORATE_TEST_HANGS: `${log}.hangs` };
+  const env = {
+    LD_PRELOAD: await compileLibrary('hanging-log', there.folder),
+    QUORATE_TEST_HANGS: `${log}.hangs`,
+  };
   await using node = new Running(there.args, env, MAIN, shell(`exec "$@" 2>${log}`));
   await initWhile(there, takesWrite(there.client));
   expect(await readFile(log, 'utf8')).toBe('');

@@ -1,6 +1,18 @@
 /** Checks what a start does with damaged tables of LevelDB, which does not verify them itself. */
-import { mkdir, readdir, readFile, rename, rmdir, symlink, writeFile } from 'node:fs/promises';
+import {
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  rmdir,
+  stat,
+  symlink,
+  truncate,
+  writeFile,
+} from 'node:fs/promises';
 import path from 'node:path';
+import { Level } from 'level';
 import { expect, test } from 'vitest';
 
 import { Deferred } from '../../../src/server/runtime/host/deferred.ts';
@@ -11,6 +23,9 @@ import {
 import { findDatabaseDamage } from '../../../src/storage/level-files/read-database.ts';
 import { findTableDamage, readTable } from '../../../src/storage/level-files/table-file.ts';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
+import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
+import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
+import type { QuorateError } from '../../../src/wire/errors.ts';
 import { openFolder, openLogIn, temporaryFolder } from './fixtures.ts';
 import { append, commands, written } from './log-calls.ts';
 
@@ -183,4 +198,49 @@ test('if LevelDB cannot write while it opens, the error is IO_FAILED and the log
   await expect(openLogIn(folder)).rejects.toMatchObject({ code: 'IO_FAILED' });
   for (const each of inTheWay) await rmdir(each);
   expect((await openLogIn(folder)).log.recovered.last.index).toBe(9);
+});
+
+test('a start with a truncated MANIFEST keeps the tables that it no longer lists', async () => {
+  const folder = await temporaryFolder();
+  const { directory, log } = await openLogIn(folder);
+  await written(log, append(commands(1, 9, 1)));
+  await directory.close();
+  const level = new Level(path.join(folder, 'log'));
+  await level.open();
+  const manifest = path.join(level.location, (await readFile(`${level.location}/CURRENT`, 'utf8')).trim());
+  const { size } = await stat(manifest);
+  // Writes a further table, and appends it to the MANIFEST.
+  await level.put('z', 'z');
+  await level.compactRange('y', 'y');
+  await level.close();
+  await truncate(manifest, size);
+  const before = await readdir(level.location);
+  await expect(openLogIn(folder)).rejects.toMatchObject({ code: 'CORRUPT' });
+  expect(await readdir(level.location)).toEqual(before);
+});
+
+test('a page of the log fails instead of skipping an unreadable table', async () => {
+  const log = await logWithTables(1);
+  const engine = await openLevelEngine(log, { createIfMissing: false });
+  const oldest = path.join(log, '000005.ldb');
+  await rm(oldest);
+  await mkdir(oldest);
+  await expect(engine.page(FIRST_KEY, LAST_KEY, 1)).rejects.toMatchObject({ code: 'IO_FAILED' });
+  await engine.close();
+});
+
+test('of several concurrent starts in one process, one opens the whole log', async () => {
+  const folder = path.dirname(await logWithTables(1));
+  const starts = Array.from({ length: 4 }, () =>
+    openLogIn(folder).then(
+      ({ log }) => `${log.recovered.last.index} entries`,
+      (error: QuorateError) => error.code,
+    ),
+  );
+  expect((await Promise.all(starts)).toSorted()).toEqual([
+    '20 entries',
+    'DATA_LOCKED',
+    'DATA_LOCKED',
+    'DATA_LOCKED',
+  ]);
 });
