@@ -157,7 +157,7 @@ export const ERROR_MEANINGS = {
   CORRUPT: 'Stored data is damaged: a checksum or another check failed. It is not used.',
   REPAIRING:
     'The node may have lost acknowledged data. Until it has rejoined, it neither votes nor answers requests.',
-  IO_FAILED: 'Writing to disk failed. If it was the data of a node, that node has stopped.',
+  IO_FAILED: 'A disk read or write failed. If the file belongs to the log of a node, that node has exited.',
   FRAME_INVALID: 'A frame was malformed or too large, so the connection was closed.',
   INTERNAL: 'A bug in Quorate; please report it.',
 } as const satisfies Record<ErrorCode, string>;

@@ -3,7 +3,7 @@ import { closeSync, fstatSync, openSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { callbackify } from 'node:util';
-import { type BatchOperation, Level } from 'level';
+import { type BatchOperation, type IteratorOptions, Level } from 'level';
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import { corruptError, deletedError, ioError, lockedError } from '../contract/errors.ts';
@@ -18,6 +18,7 @@ declare module 'level' {
 }
 
 type Database = Level<Uint8Array, Uint8Array>;
+type KeyRange = IteratorOptions<Uint8Array, Uint8Array>;
 
 /**
  * The read-ahead buffer size of a LevelDB iterator, in bytes. With the default of 16 KiB, the iterator would need a
@@ -102,8 +103,20 @@ export class LevelEngine implements KeyValueEngine {
     limit: number,
     reverse: boolean,
   ): Promise<readonly EngineRecord[]> {
-    const options = { gte, lte, limit, reverse, highWaterMarkBytes: SCAN_BYTES };
-    return (await this.#readWithRetry(() => this.#database.iterator(options).all())).map(toEngineRecord);
+    const options = await this.#narrow({ gte, lte, reverse, highWaterMarkBytes: SCAN_BYTES }, limit);
+    const records = await this.#readWithRetry(() => this.#database.iterator(options).all());
+    return records.slice(0, limit).map(toEngineRecord);
+  }
+
+  /**
+   * Narrows a range to its first `limit` keys. An iterator skips a table that it cannot read, and reports the error only
+   * at the end of its range. One that stopped at a limit instead could return a gap, which looks like corruption.
+   */
+  async #narrow(range: KeyRange, limit: number): Promise<KeyRange> {
+    const keys = await this.#readWithRetry(() => this.#database.keys({ ...range, limit }).all());
+    const last = keys[limit - 1];
+    if (last === undefined) return range;
+    return range.reverse === true ? { ...range, gte: last } : { ...range, lte: last };
   }
 
   async #readWithRetry<T>(attempt: () => Promise<T>): Promise<T> {
@@ -128,8 +141,7 @@ export class LevelEngine implements KeyValueEngine {
         // native memory until the iterator is garbage collected, even after it is closed. V8 is unaware of that memory
         // and collects late, so reading the log at startup would keep the whole log in memory.
         iterator.seek(KEY_AFTER_ALL);
-        // An iterator skips a table that it cannot read, and reports the error only at its end. So this read also
-        // proves that the page has no gap.
+        // Reaching the end also proves that no table was skipped (see `#narrow`).
         await iterator.nextv(1);
       }
       return records.map(toEngineRecord);
@@ -140,7 +152,8 @@ export class LevelEngine implements KeyValueEngine {
 
   /** Returns only keys, which is much faster than `range`: 0.7 ms instead of 7 ms for 64 blocks of 30 kB (Node 20). */
   async keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
-    return await this.#readWithRetry(() => this.#database.keys({ gte, lte, limit }).all());
+    const range = await this.#narrow({ gte, lte }, limit);
+    return (await this.#readWithRetry(() => this.#database.keys(range).all())).slice(0, limit);
   }
 
   /** Returns true if every key has the given value, or is absent if that value is null. */
@@ -175,7 +188,11 @@ export class LevelEngine implements KeyValueEngine {
    * after each sync, and reports the write as failed. The check is one fstat of about 2 µs.
    */
   #checkLockFile(): Error | null {
-    if (fstatSync(this.#lockFile).nlink > 0) return null;
+    try {
+      if (fstatSync(this.#lockFile).nlink > 0) return null;
+    } catch (error) {
+      return unwrapLevelError(error).cause;
+    }
     return deletedError(`${this.#location}, or its file LOCK,`);
   }
 }
@@ -195,13 +212,17 @@ function writeSynced(database: Database, { deletes, puts }: EngineBatch): Promis
   return database.batch(operations, { sync: true });
 }
 
+/** Matches EIO and ENOLCK, which `level` reports with the same code as a lock that another process holds. */
+const LOCK_FAILURE_PATTERN = /(?:Input\/output|I\/O) error$|No locks available$/u;
+
 /**
  * Converts a failure to open LevelDB into DATA_LOCKED or IO_FAILED. It is never CORRUPT: the caller has already verified
  * the files, and LevelDB reports them as missing if a directory listing fails.
  */
 function openingError(location: string, error: unknown): Error {
   const { code, cause } = unwrapLevelError(error);
-  if (code === 'LEVEL_LOCKED') return lockedError(location, error);
+  if (code === 'LEVEL_LOCKED' && !LOCK_FAILURE_PATTERN.test(cause.message))
+    return lockedError(location, error);
   return ioError(`the database ${location} cannot be opened`, cause);
 }
 

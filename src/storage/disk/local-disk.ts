@@ -137,7 +137,9 @@ class LocalDirectory implements DirectoryHandle {
     if ((await this.files.read(`${LOG_FOLDER}/CURRENT`)) === null)
       throw corruptError(`the log of ${this.path} is missing or has lost its file CURRENT`);
     await assertNotOpen(this.#log);
-    await mkdir(this.#replayFolder, { recursive: true, mode: PRIVATE_FOLDER_MODE });
+    await mkdir(this.#replayFolder, PRIVATE_FOLDER_MODE).catch((error: unknown) => {
+      if (errorCodeOf(error) !== 'EEXIST') throw error;
+    });
     const unlock = await takeLock(this.#log, this.#replayFolder);
     try {
       const files = logDatabaseFiles((await listFolder(this.#log)) ?? [], this.files);
