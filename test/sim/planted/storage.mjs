@@ -144,9 +144,17 @@ export const STORAGE = [
     effect:
       'LevelDB opens its tables without a check before. Some kinds of damage end the process, again after each restart.',
     file: 'src/storage/disk/local-disk.ts',
-    find: 'else await this.#checkLogFiles(options.onHarmlessDamage);',
+    find: 'if (damage !== null) throwOrWarnOnDamage(this.path, damage, options.onHarmlessDamage);',
     replace: '',
     finder: { test: 'test/unit/storage/damaged-tables.test.ts' },
+  },
+  {
+    name: 'storage-replay-unverified',
+    effect: 'A read error while LevelDB replays its write-ahead log loses acknowledged writes.',
+    file: 'src/storage/disk/wal-replay.ts',
+    find: 'if (!(await engine.contains(wal.changes))) {',
+    replace: 'if (false) {',
+    finder: { test: 'test/process/node/disk-errors.test.ts' },
   },
   {
     name: 'storage-truncated-block-stays',
