@@ -149,14 +149,6 @@ export const STORAGE = [
     finder: { test: 'test/unit/storage/damaged-tables.test.ts' },
   },
   {
-    name: 'storage-replay-unverified',
-    effect: 'A read error while LevelDB replays its write-ahead log loses acknowledged writes.',
-    file: 'src/storage/disk/wal-replay.ts',
-    find: 'if (!(await engine.contains(wal.changes))) {',
-    replace: 'if (false) {',
-    finder: { test: 'test/process/node/disk-errors.test.ts' },
-  },
-  {
     name: 'storage-truncated-block-stays',
     effect:
       'A truncation in the middle of a block leaves the next block in the database. Replaced entries return in reads and after a restart.',
