@@ -56,7 +56,7 @@ function describeTotalLoss({ report }: ClusterFacts): Pick<Finding, 'what' | 'co
   const what =
     'the majority is lost, so there are no writes: the data of every node is damaged or gone, and none can repair another. ' +
     `Make new data directories from a backup with quorate snapshot restore (--cluster ${cluster} --peers ${peers.join(',')}), ` +
-    'stop all nodes, move their directories aside, and start them on the new ones. The writes after the backup are lost. ' +
+    'stop all nodes, and start them on the new ones. The writes after the backup are lost. ' +
     'Without a backup, quorate snapshot save ' +
     '--data saves what is readable in the directory of a stopped node, or in its folder lost';
   return { what, command: 'quorate snapshot restore --help' };

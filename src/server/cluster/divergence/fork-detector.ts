@@ -244,7 +244,7 @@ function describeFork(self: string, facts: Omit<Fork, 'message'>): Fork {
       ? `${what}. ${self} and ${peer} have different entries from there on, and ignore each other. ` +
         'One side stops as soon as the other has a leader, and then says what to do'
       : `${what}. ${stopped} has stopped serving and keeps its data, which may have acknowledged writes that the others lack. ` +
-        `End its process and save it: quorate snapshot save ${stopped}.snapshot --data DIR. Then either move DIR aside and ` +
+        `End its process and save it: quorate snapshot save ${stopped}.snapshot --data DIR. If that succeeds, either move the contents of DIR aside and ` +
         `start ${stopped}, which gives up those writes and needs the others to be a majority; or back up the others and restore that file on all nodes, which ` +
         'gives up theirs (docs/operate/troubleshoot.md#the-history-has-forked)';
   return { ...facts, message };

@@ -73,7 +73,8 @@ export class Site {
 
   /** Runs commands in the terminal and returns their standard output. Exported variables stay. Rejects if a command fails. */
   async type(commands: string): Promise<string> {
-    const script = `${SLEEP}\n. ../exported\n${this.localize(commands)}\n${KEEP_VARIABLES}`;
+    // `bash -e` ignores a failure in the middle of an `&&` list.
+    const script = `${SLEEP}\n. ../exported\n${this.localize(commands)}\n[ $? = 0 ]\n${KEEP_VARIABLES}`;
     const env = {
       PATH: `${path.join(this.#folder, 'bin')}:${process.env['PATH']}`,
       XDG_CONFIG_HOME: path.join(this.home, '.config'),
