@@ -371,6 +371,10 @@ class KvStateMachine implements StateMachine {
     this.#state.stopAtRevision(revision);
   }
 
+  replaceAccess(access: AccessState): void {
+    this.#state.tables.access.replace(access);
+  }
+
   beginNewCluster(beginning: NewClusterIdentity): DueCounts {
     this.#state.unfinished.finish();
     return resetStateForNewCluster(this.#state, beginning);

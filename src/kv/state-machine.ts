@@ -230,6 +230,9 @@ export interface StateMachine {
    */
   beginNewCluster(beginning: NewClusterIdentity): DueCounts;
 
+  /** Replaces the access rules of a salvaged or restored state. Never call it in a running node. */
+  replaceAccess(access: AccessState): void;
+
   /**
    * Makes `apply` skip everything after the change that reaches `revision`, even within an entry. This is for a restore
    * to a revision. Never call it in a running node.

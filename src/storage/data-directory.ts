@@ -29,6 +29,7 @@ import {
   classifyDataFolder,
   DELETED_FOLDER,
   errorCodeOf,
+  findClusterEvidence,
   LOG_FOLDER,
 } from './directory/folder-inspection.ts';
 import { assertKnownFormats } from './directory/format-check.ts';
@@ -86,6 +87,12 @@ export interface DataDirectoryOptions {
    */
   readonly hasPeers?: boolean;
   /**
+   * Whether the node bootstraps a cluster automatically if the directory has none. If so, the remains of an earlier
+   * cluster are rejected with CORRUPT.
+   * @default false
+   */
+  readonly autoBootstraps?: boolean;
+  /**
    * Source of random bytes for the id of a new directory (its "incarnation"). Two directories must never get the same
    * id, so the bytes must be unpredictable.
    */
@@ -118,7 +125,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
       const known = await readIdentity(handle, options.nodeId, options.levels).catch(() => null);
       if (!isDataLoss(error) || !hasOtherVoters(known, options.hasPeers === true)) throw error;
       await handle.quarantineData();
-      return await openOrCreate(handle, options, error.message);
+      return await openOrCreate(handle, { ...options, autoBootstraps: false }, error.message);
     });
   } catch (error) {
     throw toUnusableFolderError(handle.path, error);
@@ -136,6 +143,7 @@ async function openOrCreate(
 ): Promise<DataDirectory> {
   const names = await handle.list();
   await assertKnownFormats(handle, names ?? []);
+  if (options.autoBootstraps === true) await assertNoEarlierCluster(handle, names ?? [], options);
   const kind = classifyDataFolder(handle.path, names);
   const known = kind === 'ours' ? await readIdentity(handle, options.nodeId, options.levels) : null;
   if (kind === 'unfinished quarantine') {
@@ -177,6 +185,21 @@ async function openOrCreate(
     await engine.close();
     throw error;
   }
+}
+
+/** Rejects with CORRUPT if the directory belongs to no cluster, but has files that only a cluster member writes. */
+async function assertNoEarlierCluster(
+  handle: DirectoryHandle,
+  names: readonly string[],
+  { nodeId, levels }: DataDirectoryOptions,
+): Promise<void> {
+  const evidence = findClusterEvidence(names);
+  if (evidence === undefined) return;
+  const identity = await readIdentity(handle, nodeId, levels);
+  if (identity !== null && (identity.genesis !== null || identity.replaces !== null)) return;
+  throw corruptError(
+    `${handle.path} has lost its cluster identity but still contains ${evidence}, so no new cluster is bootstrapped`,
+  );
 }
 
 interface DataDirectoryParts {

@@ -32,6 +32,7 @@ export function addSnapshotCommands(parent: Command, io: Io, interruptible: RunI
 
 interface SaveFlags {
   readonly data?: string;
+  readonly acceptLoss?: boolean;
   readonly every?: number;
   readonly keep?: number;
   readonly log?: boolean;
@@ -97,6 +98,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
         parseFolderPath,
       ).conflicts(['context', 'endpoints', 'timeout', 'every']),
     )
+    .addOption(flagWithoutEnv('--accept-loss', ACCEPT_LOSS_HELP))
     .addOption(
       flagWithoutEnv(
         '--local',
@@ -142,8 +144,9 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
       const output = file === '-' ? new SnapshotOutput(io, interrupt) : null;
       if (data !== undefined) {
         const offline = await import('./save-offline.ts');
-        if (output === null) await offline.saveFromDataDirectory(out, io.stderr, { file, data, interrupt });
-        else await offline.saveDataDirectoryToStandardOutput(output, io.stderr, { data, interrupt });
+        const source = { data, interrupt, acceptLoss: flags.acceptLoss === true };
+        if (output === null) await offline.saveFromDataDirectory(out, io.stderr, { file, ...source });
+        else await offline.saveDataDirectoryToStandardOutput(output, io.stderr, source);
         return;
       }
       const { saveSnapshot, saveToStandardOutput } = await import('./save.ts');
@@ -153,7 +156,9 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
   });
 }
 
-function checkSaveFlags(file: string, { every, keep, log }: SaveFlags): void {
+function checkSaveFlags(file: string, { every, keep, log, data, acceptLoss }: SaveFlags): void {
+  if (data === undefined && acceptLoss !== undefined)
+    throw new QuorateError('INVALID_ARGUMENT', '--accept-loss requires --data');
   if (every === undefined && log !== undefined)
     throw new QuorateError('INVALID_ARGUMENT', '--log requires --every');
   if (every === undefined && keep !== undefined)
@@ -190,9 +195,17 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
         'Copy each to its machine and run quorate start there. A damaged snapshot is refused, and existing files ' +
         'are never overwritten.',
     )
-    .argument('<FILE>', SOURCE_HELP)
+    .argument('[FILE]', SOURCE_HELP)
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')
-    .requiredOption('--dir <DIR>', 'parent folder: DIR/n1, DIR/n2, …', parseFolderPath)
+    .option('--dir <DIR>', 'parent folder: DIR/n1, DIR/n2, …', parseFolderPath)
+    .addOption(
+      flagWithoutEnv(
+        '--data <DIR>',
+        'instead of --dir: restore a single node in place. Without FILE, salvage its data',
+        parseFolderPath,
+      ).conflicts('dir'),
+    )
+    .addOption(flagWithoutEnv('--accept-loss', ACCEPT_LOSS_HELP).conflicts('dir'))
     .addOption(
       flagWithoutEnv(
         '--revision <N>',
@@ -231,21 +244,27 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     );
   addOutputFlag(restore)
     .addHelpText('after', RESTORE_HELP)
-    .action(async (file: string) => {
+    .action(async (file: string | undefined) => {
       applyEnvVariables(restore, io.env);
       const flags = restore.opts<RestoreFlags>();
+      const { data, revision, time, history } = flags;
+      if (file === undefined && (data === undefined || (revision ?? time ?? history) !== undefined))
+        restore.error("error: missing required argument 'FILE'");
+      if (data !== undefined && restore.getOptionValueSource('cluster') === 'default')
+        restore.error('error: --data requires --cluster, with the name that the node is started with');
       const { restoreSnapshot } = await import('./verify-restore.ts');
       const out = createOutput(io, flags.output);
       await interruptible((interrupt) => restoreSnapshot(out, io, file, flags, interrupt));
     });
 }
 
+const ACCEPT_LOSS_HELP = 'with --data: continue even if acknowledged writes may be lost';
 const SOURCE_HELP = 'a snapshot file, the folder of save --every, or - for standard input';
 
 const EXAMPLES = `
 Backup and restore in three commands:
-  quorate snapshot save monday.snapshot
-  quorate snapshot verify monday.snapshot
+  quorate snapshot save monday.snapshot &&
+  quorate snapshot verify monday.snapshot &&
   quorate snapshot restore monday.snapshot --dir restored \\
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401`;
 
@@ -253,7 +272,7 @@ const SAVE_HELP = `
 To encrypt, compress or upload a snapshot, write it to standard output. If the command fails, its exit code is not 0,
 and verify and restore refuse what it has written. A shell shows that code only with pipefail:
   set -o pipefail
-  quorate snapshot save - | gpg --encrypt --recipient ops >monday.snapshot.gpg
+  quorate snapshot save - | gpg --encrypt --recipient ops >monday.snapshot.gpg &&
   gpg --decrypt monday.snapshot.gpg | quorate snapshot verify -
 
 For scheduled backups, run the command as a service. It verifies each new snapshot before it deletes older scheduled
@@ -270,12 +289,12 @@ replaced, it saves a snapshot at once and reports the gap. Only one such job can
 
 After the loss of a majority, save with --local, and use quorate recover. If no node with data can be started any more,
 create a new cluster from the data directory of a stopped node:
-  quorate snapshot save rescued.snapshot --data /var/lib/quorate
+  quorate snapshot save rescued.snapshot --data /var/lib/quorate &&
   quorate snapshot restore rescued.snapshot …
 This snapshot contains every write that the node had, including writes that it did not yet know to be committed. Writes
 that the other nodes committed without it are missing. The command prints the last term and index: if several data
-directories remain, restore the one with the highest term, then the highest index. A damaged directory is refused with
-exit code 7.`;
+directories remain, restore the one with the highest term, then the highest index. From a corrupt directory, the command
+salvages the longest consistent prefix. If acknowledged writes may be lost, it exits with code 7 unless --accept-loss is given.`;
 
 const RESTORE_HELP = `
 From a folder, the newest state is restored unless --revision or --time is given. quorate snapshot verify lists what
@@ -295,10 +314,14 @@ A restore preserves every key with its value, revisions and version. These chang
   placement   is not restored, so every member votes. Set it again with quorate placement set
 The old and the new cluster reject each other's nodes and clients.
 
+With --data, the directory must be corrupt or empty, and may be a mount point. Its old files move to DIR/lost, and its
+access rules are preserved. If the command is interrupted, repeat it.
+
 For nodes from quorate certs --cluster, restore.sh in its folder runs this command and replaces the data of all nodes.
 
 Example:
   quorate snapshot restore monday.snapshot --dir restored --cluster prod \\
-    --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
-  scp -r restored/n1 10.0.0.1:/var/lib/quorate     # likewise for n2 and n3
+    --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401 &&
+  scp -r restored/n1/* 10.0.0.1:/var/lib/quorate     # an empty directory; likewise for n2 and n3
+Then, on each machine:
   quorate start --id n1 --data /var/lib/quorate --cluster prod --peers …`;

@@ -11,9 +11,7 @@ import { openLatestData } from '../../server/restore/inspection/offline-director
 import { salvageState } from '../../server/restore/inspection/salvage.ts';
 import type { SalvagedState } from '../../server/restore/inspection/salvage.ts';
 import { offlineStateOptions, withScratchFile } from '../../server/restore/inspection/offline-state.ts';
-import { QuorateError } from '../../wire/errors.ts';
-import type { ErrorCode } from '../../wire/errors.ts';
-import { withHint } from '../terminal/format-error.ts';
+import { describeLosses, requireNoLoss, toSalvageError } from './salvage-report.ts';
 import type { Output } from '../terminal/output.ts';
 import { showProgressIfSlow } from './save-progress.ts';
 import { invalidTargetError, saveAtomically } from './atomic-save.ts';
@@ -25,20 +23,23 @@ export interface OfflineSaveOptions {
   readonly file: string;
   /** The data directory. */
   readonly data: string;
+  /** Whether to save a state that may lack acknowledged writes. */
+  readonly acceptLoss: boolean;
   readonly interrupt: AbortSignal;
 }
 
 export async function saveFromDataDirectory(
   out: Output,
   stderr: Writable,
-  { file, data, interrupt }: OfflineSaveOptions,
+  { file, ...source }: OfflineSaveOptions,
 ): Promise<void> {
+  const { data, interrupt } = source;
   let description = '';
   await saveAtomically(out, file, async (beside) => {
     if (await isInsideFolder(data, beside))
       throw invalidTargetError(file, `it is in ${data}, which this command must not change`);
     return await withScratchFile(path.dirname(beside), async (options) => {
-      const copy = await salvageDataDirectory(data, options, interrupt, stderr);
+      const copy = await salvageDataDirectory(source, options, stderr);
       try {
         description = describeContents(copy);
         return await writeSnapshotFile(
@@ -57,11 +58,11 @@ export async function saveFromDataDirectory(
 export async function saveDataDirectoryToStandardOutput(
   output: SnapshotOutput,
   stderr: Writable,
-  { data, interrupt }: Omit<OfflineSaveOptions, 'file'>,
+  source: Omit<OfflineSaveOptions, 'file'>,
 ): Promise<void> {
-  const copy = await salvageDataDirectory(data, offlineStateOptions(tmpdir()), interrupt, stderr);
+  const copy = await salvageDataDirectory(source, offlineStateOptions(tmpdir()), stderr);
   try {
-    await output.write(stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), interrupt));
+    await output.write(stopOnAbort(encodeStateAsBackup(copy.machine, copy.origin), source.interrupt));
     stderr.write(describeContents(copy));
   } finally {
     copy.machine.close();
@@ -69,48 +70,32 @@ export async function saveDataDirectoryToStandardOutput(
 }
 
 async function salvageDataDirectory(
-  data: string,
+  { data, acceptLoss, interrupt }: Omit<OfflineSaveOptions, 'file'>,
   options: StateOptions,
-  interrupt: AbortSignal,
   stderr: Writable,
 ): Promise<SalvagedState> {
   using _ = showProgressIfSlow(stderr, () => `reading ${data}`);
   try {
     await using directory = await openLatestData(data);
-    return await salvageState(directory, options, interrupt);
+    const salvaged = await salvageState(directory, options, interrupt);
+    if (!acceptLoss) requireNoLoss(salvaged, 'repeat the command with --accept-loss');
+    return salvaged;
   } catch (error) {
-    const hint = QuorateError.is(error) ? hintForError(error.code, data) : null;
-    throw QuorateError.is(error) && hint !== null ? withHint(error, hint) : error;
+    throw toSalvageError(data, error);
   }
-}
-
-function hintForError(code: ErrorCode, data: string): string | null {
-  if (code === 'DATA_LOCKED') {
-    return 'stop the node that uses this directory; to back up a running cluster, use --endpoints instead';
-  }
-  if (code !== 'CORRUPT' && code !== 'REPAIRING') return null;
-  return (
-    `nothing was saved or changed. Save the directory of another node in the same way, or an older copy ` +
-    `of this one; or restore the last snapshot file. quorate inspect log ${data} shows what is damaged`
-  );
 }
 
 /**
  * Returns a text for the operator about what the snapshot contains and what may be missing. The snapshot file itself
  * does not record this.
  */
-function describeContents({
-  nodeId,
-  machine,
-  forkedAt,
-  origin,
-  committedIndex,
-  ignoredDamage,
-}: SalvagedState): string {
+function describeContents(salvaged: SalvagedState): string {
+  const { machine, forkedAt, origin, committedIndex, losses } = salvaged;
+  const nodeId = salvaged.nodeId ?? 'this node';
   const { last, membership } = origin;
-  const lines = ignoredDamage.map((damage) => `skipped damaged data: ${damage}`);
+  const lines = describeLosses(salvaged);
   lines.push(
-    `saved all data of ${nodeId}: up to revision ${machine.revision}, index ${last.index} of term ${last.term}`,
+    `saved ${losses.length === 0 ? 'all' : 'the salvageable'} data of ${nodeId}: up to revision ${machine.revision}, index ${last.index} of term ${last.term}`,
   );
   if (forkedAt !== null) {
     lines.push(

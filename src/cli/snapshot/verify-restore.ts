@@ -20,6 +20,7 @@ import { type NamedValues, printNamedValues } from '../terminal/named-values.ts'
 import { ProgressLine, SLOW_COMMAND_MS } from '../terminal/progress-line.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { archiveSource, verifyArchive, warnOfNewerWrites } from './archive-ranges.ts';
+import { restoreDataDirectory } from './restore-in-place.ts';
 import { standardInputSource } from './standard-streams.ts';
 
 async function isFolder(file: string): Promise<boolean> {
@@ -83,18 +84,18 @@ export function manifestFields({ last, membership, ...manifest }: SnapshotManife
 export async function restoreSnapshot(
   out: Output,
   io: Io,
-  file: string,
+  file: string | undefined,
   flags: RestoreFlags,
   interrupt: AbortSignal,
 ): Promise<void> {
-  const { peers: members, dir: output, cluster, bumpRevision, keepTimes: keepsTimes } = flags;
+  const { peers: members, data, dir: output = data, cluster, bumpRevision, keepTimes: keepsTimes } = flags;
+  if (output === undefined) throw new QuorateError('INVALID_ARGUMENT', '--dir or --data is required');
   const clusterName = parseFlagValue('--cluster', name, cluster);
   const parsedMembers = parseFlagValue('--peers', peers, members);
   const ids = parsedMembers.map(({ id }) => id);
   const line = new ProgressLine(io.stderr, SLOW_COMMAND_MS);
-  const backup = await restoreSourceOf(io, line, file, flags, interrupt);
+  const backup = file === undefined ? null : await restoreSourceOf(io, line, file, flags, interrupt);
   const options = {
-    backup,
     output,
     clusterName,
     members: parsedMembers,
@@ -103,9 +104,12 @@ export async function restoreSnapshot(
     interrupt,
     progress: (text: string) => line.progress(text),
   };
-  const made = await restoreNewCluster(options)
-    .catch(rethrowWithOutputHint)
-    .finally(() => line[Symbol.dispose]());
+  const restoring =
+    data === undefined && backup !== null
+      ? restoreNewCluster({ ...options, backup }).catch(rethrowWithOutputHint)
+      : restoreDataDirectory(io.stderr, { ...options, backup, acceptLoss: flags.acceptLoss === true });
+  const made = await restoring.finally(() => line[Symbol.dispose]());
+  if (made === null) return;
   const { genesis, start, directories, restored } = made;
   await out.printMany(
     ['NODE', 'DIRECTORY', 'CLUSTER', 'REVISION'],
@@ -124,6 +128,12 @@ export async function restoreSnapshot(
     `The new cluster has the state of revision ${restored.revision} (keys: ${restored.keyCount - made.due.keys}), and no later write.\n`,
   );
   io.stderr.write(describeAge(made, flags));
+  if (data !== undefined) {
+    io.stderr.write(
+      `Any old files are in ${data}/lost*; delete them after checking the data. Start the node, and restart its clients.\n`,
+    );
+    return;
+  }
   io.stderr.write(describeRestoredAccess(made));
   io.stderr.write(
     `Copy each directory to its machine, and start it there: quorate start --id ${ids[0]} --data DIRECTORY ` +
@@ -166,7 +176,9 @@ function rethrowWithOutputHint(error: unknown): never {
 
 export interface RestoreFlags {
   readonly peers: string;
-  readonly dir: string;
+  readonly dir?: string;
+  readonly data?: string;
+  readonly acceptLoss?: boolean;
   readonly cluster: string;
   readonly bumpRevision?: number;
   readonly revision?: number;

@@ -9,6 +9,7 @@ import type { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { withHint } from '../terminal/format-error.ts';
+import { rescueCommand } from '../terminal/rescue-command.ts';
 
 /**
  * Adds recovery commands as a hint to errors about lost data or missing certificates. Returns other errors unchanged.
@@ -19,7 +20,8 @@ export function withRecoveryHint(
   commandLine: string,
 ): QuorateError {
   const isLost = error.code === 'CORRUPT' || error.code === 'REPAIRING';
-  if (isLost) return withHint(error, dataRecoveryHint(settings, commandLine));
+  if (isLost || error.details.reason === 'pendingRestore')
+    return withHint(error, dataRecoveryHint(settings, commandLine));
   return error.details.hint === CERTS_HINT ? withHint(error, certsCommandHint(settings)) : error;
 }
 
@@ -43,15 +45,11 @@ function dataRecoveryHint(settings: NodeSettings, commandLine: string): string {
     standalone === true
       ? 'if this folder belongs to a cluster with other members, start it with its --peers instead: it then repairs itself.\nOtherwise '
       : '';
-  const away = `mv ${shellQuote(dataDir)} ${shellQuote(`${dataDir}.lost`)}`;
-  const members = peers.map((peer) => `${peer.id}=${formatEndpoint(peer.address)}`).join();
-  const restored = shellQuote(`${dataDir}.restored`);
+  const own = peers.filter((peer) => peer.id === id);
   return (
-    `${ifMember}no other node has this data. Save what is readable (the command reports what may be missing) and restore it:\n` +
-    `  quorate snapshot save rescued.snapshot --data ${shellQuote(dataDir)}\n` +
-    `  quorate snapshot restore rescued.snapshot --peers ${shellQuote(members)} --cluster ${shellQuote(clusterName)} --dir ${restored}\n` +
-    `  ${away} && mv ${restored}/${id} ${shellQuote(dataDir)} && ${commandLine}\n` +
-    `or put back a copy of ${dataDir}, or start with an empty store:\n  ${away} && ${commandLine}`
+    `${ifMember}no other node has this data. To salvage it, run this as the node's user. It keeps the old files, and stops if acknowledged writes may be lost:\n` +
+    `  ${rescueCommand(dataDir, clusterName, own)} && ${commandLine}\n` +
+    'To restore a backup instead, add its path after "restore".'
   );
 }
 

@@ -8,6 +8,7 @@ import { AccessState } from './access-state.ts';
 import { decodeChanges, encodeChanges } from './change-codec.ts';
 import type { AccessChange, ChangeRejection } from './changes.ts';
 import { applyChanges } from './rules-draft.ts';
+import { NO_RULES } from './rules.ts';
 import { pagesOfRules } from './difference.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';
 
@@ -81,6 +82,13 @@ export class AccessTable {
     const rules = changes === null ? null : applyChanges(this.#current.rules, changes, totals.onItem);
     invariant(rules !== null && !('reason' in rules), 'the access rules of a snapshot must be valid');
     this.#set(new AccessState(rules, row.revision, totals.bytes), totals);
+  }
+
+  /** Replaces all rules and their revision. */
+  replace({ rules, revision }: AccessState): void {
+    this.#set(new AccessState(NO_RULES, revision), new ItemTotals(null));
+    for (const page of pagesOfRules(rules))
+      this.restore({ type: 'access', revision, changes: encodeChanges(page) });
   }
 
   #set(state: AccessState, totals: ItemTotals): void {

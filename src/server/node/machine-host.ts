@@ -63,6 +63,7 @@ export const machineHost: NodeHost = {
       path: settings.dataDir,
       nodeId: settings.id,
       hasPeers: settings.peers.length > 1,
+      autoBootstraps: settings.standalone === true,
       randomBytes,
       schedule: systemClock.schedule,
     }),

@@ -13,7 +13,7 @@ import {
  * peers fetches its data again automatically (data-loss.ts).
  */
 const DATA_LOSS_HINT =
-  'No other node has this data, so keep this directory. Put back a copy of it, or restore a snapshot (quorate snapshot restore).';
+  'No other node has this data, so keep this directory. Put back a copy of it, or salvage it or restore a backup with quorate snapshot restore --data.';
 
 export function corruptError(message: string, cause?: unknown): QuorateError {
   return new QuorateError('CORRUPT', message, { details: { hint: DATA_LOSS_HINT }, cause });

@@ -19,7 +19,7 @@ import { IDENTITY_FILE } from './identity.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
 import { PEER_WRITE_COUNTS_FILE } from './peer-write-counts.ts';
-import { snapshotIdOfFile } from '../snapshots/manifest.ts';
+import { SNAPSHOT_FOLDER, snapshotIdOfFile } from '../snapshots/manifest.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 
 export const LOG_FOLDER = 'log';
@@ -29,6 +29,8 @@ export const LOST_FOLDER = 'lost';
 export const UNFINISHED_LOST_FOLDER = 'lost.partial';
 /** The name of a lost folder while it is deleted, so that a crash leaves no part that looks like damaged data. */
 export const DELETED_FOLDER = 'quorate.deleted';
+/** Holds the new files of an in-place restore until all are installed (server/restore/backups/in-place.ts). */
+export const PENDING_RESTORE_FOLDER = 'restore.pending';
 
 /** Returns the lost folders among `names`, the oldest first. */
 export function lostFoldersAmong(names: readonly string[]): readonly string[] {
@@ -73,6 +75,7 @@ export type FolderKind =
  */
 export function classifyDataFolder(folder: string, names: readonly string[] | null): FolderKind {
   if (names === null) return 'absent';
+  assertNoPendingRestore(folder, names);
   if (names.includes(IDENTITY_FILE)) return 'ours';
   if (names.includes(UNFINISHED_LOST_FOLDER)) return 'unfinished quarantine';
   if (hasSnapshots(names))
@@ -83,6 +86,30 @@ export function classifyDataFolder(folder: string, names: readonly string[] | nu
   const unknownFile = names.find((name) => !PARTIAL_CREATION_FILES.has(name));
   if (unknownFile !== undefined) throw notDataDirectoryError(folder, unknownFile);
   return 'fresh';
+}
+
+/** Throws DATA_DIR_UNUSABLE if the directory may hold a mix of old and restored files. */
+export function assertNoPendingRestore(folder: string, names: readonly string[]): void {
+  if (!names.includes(PENDING_RESTORE_FOLDER)) return;
+  const details = {
+    hint: 'Repeat quorate snapshot restore --data to complete it.',
+    reason: 'pendingRestore',
+  };
+  throw new QuorateError('DATA_DIR_UNUSABLE', `${folder} has an unfinished restore`, { details });
+}
+
+/** Returns one of `names` that an interrupted first start cannot leave behind, and so proves an earlier cluster. */
+export function findClusterEvidence(names: readonly string[]): string | undefined {
+  const evidence = [
+    ...[ACCESS_FILE, PEER_WRITE_COUNTS_FILE].flatMap((name) => [name, temporaryName(name)]),
+    SNAPSHOT_FOLDER,
+    DELETED_FOLDER,
+    UNFINISHED_LOST_FOLDER,
+    ...lostFoldersAmong(names),
+    // A first start writes this file after the identity, but before it bootstraps.
+    ...(names.includes(IDENTITY_FILE) ? [] : [RUNS_FILE]),
+  ];
+  return evidence.find((name) => names.includes(name));
 }
 
 export function hasSnapshots(names: readonly string[] | null): boolean {

@@ -165,6 +165,7 @@ class LocalDirectory implements DirectoryHandle {
     this.files.close();
     const names = ((await listFolder(this.path)) ?? []).filter(movesWithData);
     const before = (await listFolder(this.#lostFolder)) ?? [];
+    if (names.length === 0 && (await listFolder(this.#lostFolder)) === null) return;
     // An operator may have copied files back after an interrupted move. A rename would overwrite the originals.
     if (names.some((name) => before.includes(name))) await this.#finishLostFolder();
     await ensureFolderDurably(this.#lostFolder);

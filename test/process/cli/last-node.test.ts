@@ -1,5 +1,4 @@
 /** @module-tag long */
-import { execFileSync } from 'node:child_process';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -9,7 +8,7 @@ import { caughtUp } from '../../support/agreement.ts';
 import { startCluster, type LocalNode } from '../../support/cluster.ts';
 import { lostPuts, PutLoad } from '../../support/put-load.ts';
 import { differences, loadRecords, MIME_RECORDS } from '../../support/record-load.ts';
-import { quorate, type Ended } from './cli-process.ts';
+import { quorate } from './cli-process.ts';
 import { planRestored } from './restored-cluster.ts';
 
 const TTL_MS = 60_000;
@@ -71,49 +70,6 @@ test('if two of three disks are lost, the third one becomes a cluster with every
   await expect(other.put('jobs/state', 'no token')).rejects.toMatchObject({ code: 'FENCED' });
 });
 
-const DAMAGES = [
-  ['its log', path.join('log', 'CURRENT'), 'log/CURRENT'],
-  [
-    'its watermark',
-    'quorate.watermark',
-    'the watermark file, which shows whether the last writes are missing',
-  ],
-] as const;
-
-test.for(DAMAGES)(
-  'a single node that does not start without %s prints how to continue with its data, and that works',
-  async ([, file, missing]) => {
-    await using cluster = await startCluster({ nodes: 1 });
-    const [node] = cluster.nodes;
-    if (node === undefined) expect.unreachable('there is a node');
-    await (await cluster.connect()).put('only', 'here');
-    await node.kill9();
-    await rm(path.join(node.dataDir, file));
-    node.launch();
-    expect((await node.exit).code).toBe(7);
-
-    const said = node.log.map((line) => line.trim());
-    const first = said.indexOf(`quorate snapshot save rescued.snapshot --data ${node.dataDir}`);
-    const [save = '', restore = '', goOn = ''] = said.slice(first);
-    const typed = async (line: string): Promise<Ended> => {
-      const words = line.replace('rescued.snapshot', path.join(cluster.backend.folder, 'rescued.snapshot'));
-      return await quorate(words.split(' ').slice(1));
-    };
-    expect(await typed(save)).toMatchObject({
-      code: 0,
-      err: expect.stringMatching(
-        new RegExp(`^skipped damaged data: ${missing}.*\\nsaved all data of n1: .*\\n$`),
-      ),
-    });
-    expect(await typed(restore)).toMatchObject({ code: 0 });
-    const [moves = '', start] = goOn.split(' && quorate ');
-    expect(start).toBe(`start ${node.args.join(' ')}`);
-    execFileSync('sh', ['-c', moves]);
-    await node.start();
-    expect((await (await cluster.connect()).get('only'))?.text()).toBe('here');
-  },
-);
-
 test('a directory that is in use, damaged or invalid is refused with a specific error, and so is a file in it, and no files are left behind', async () => {
   await using cluster = await startCluster();
   const { folder } = cluster.backend;
@@ -137,8 +93,23 @@ test('a directory that is in use, damaged or invalid is refused with a specific 
 
   const logs = (await readdir(path.join(node.dataDir, 'log'))).filter((name) => name.endsWith('.log'));
   await Promise.all(logs.map((name) => rm(path.join(node.dataDir, 'log', name))));
-  expect(await saveStopped(file, node)).toMatchObject(
-    rejected(7, 'REPAIRING', `quorate inspect log ${node.dataDir}`),
+  expect(await saveStopped(file, node)).toMatchObject({
+    code: 7,
+    out: '',
+    err: expect.stringContaining('--accept-loss'),
+  });
+  const inPlace = [
+    'snapshot',
+    'restore',
+    '--data',
+    node.dataDir,
+    '--cluster',
+    'c',
+    '--peers',
+    'n1=127.0.0.1:1',
+  ];
+  expect(await quorate([...inPlace, '--accept-loss'])).toMatchObject(
+    rejected(2, 'INVALID_ARGUMENT', 'repairs itself'),
   );
   expect(await readdir(folder)).toEqual(before);
 });

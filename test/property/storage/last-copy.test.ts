@@ -4,39 +4,34 @@ import { expect, test } from 'vitest';
 import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
 import { salvageState } from '../../../src/server/restore/inspection/salvage.ts';
 import { offlineStateOptions } from '../../../src/server/restore/inspection/offline-state.ts';
-import { QuorateError } from '../../../src/wire/errors.ts';
-import { LAST, survivor } from '../../unit/server/restore/inspection/survivor.ts';
+import { createStateMachine } from '../../../src/kv/index.ts';
+import { applyEntry } from '../../../src/server/maintenance/snapshots/restore.ts';
+import { LAST, putAt, survivor } from '../../unit/server/restore/inspection/survivor.ts';
 import { DAMAGES, damagedCopies, fingerprint } from './damaged-files.ts';
 
-/** Returns the state, or the code of the rejection. */
-async function rescued(folder: string): Promise<string> {
-  try {
-    await using place = await openOfflineDirectory(folder);
-    const { machine, committedIndex } = await salvageState(
-      place,
-      offlineStateOptions(tmpdir()),
-      new AbortController().signal,
-    );
-    return `${machine.appliedIndex} ${machine.digest()}, ${committedIndex} committed`;
-  } catch (error) {
-    if (QuorateError.is(error)) return error.code;
-    throw error;
-  }
+function digestAt(index: number): unknown {
+  const machine = createStateMachine();
+  while (machine.appliedIndex < index) applyEntry(machine, putAt(machine.appliedIndex + 1));
+  return machine.digest();
 }
 
 for (const [name, damages] of Object.entries(DAMAGES)) {
-  test(`${name}: recovery from the last surviving directory returns all its data or is refused, and changes no byte`, async () => {
-    const folder = await survivor();
-    const whole = await rescued(folder);
-    expect(whole).toMatch(new RegExp(`^${LAST} .*, 0 committed$`));
-    const ends = new Map<string, string[]>();
-    for await (const { copy, file } of damagedCopies(folder, damages)) {
+  test(`${name}: salvage returns a prefix of the history, reports any loss, and changes no byte`, async () => {
+    for await (const { copy, file } of damagedCopies(await survivor(), damages)) {
       const before = await fingerprint(copy);
-      const end = await rescued(copy);
+      await using directory = await openOfflineDirectory(copy);
+      const { machine, losses } = await salvageState(
+        directory,
+        offlineStateOptions(tmpdir()),
+        new AbortController().signal,
+      );
+      const { appliedIndex } = machine;
       expect(await fingerprint(copy)).toEqual(before);
-      ends.set(end, [...(ends.get(end) ?? []), file]);
+      expect(machine.digest(), file).toEqual(digestAt(appliedIndex));
+      expect(appliedIndex === LAST || losses.length > 0, file).toBe(true);
+      // The table has the first half of the entries, and the write-ahead log the second.
+      const minIndex = { '.ldb': 0, '.log': LAST / 2 }[file.slice(-4)] ?? LAST;
+      expect(appliedIndex, file).toBeGreaterThanOrEqual(minIndex);
     }
-    const wrong = [...ends.keys()].filter((end) => end !== whole && !/^(?:CORRUPT|REPAIRING)$/.test(end));
-    expect(wrong).toEqual([]);
   });
 }

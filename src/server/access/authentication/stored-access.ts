@@ -96,11 +96,12 @@ export class StoredAccess {
 }
 
 /** Grows with every change. `requireTls` is the only change that keeps the revision, and is never undone. */
-function versionOf({ revision, rules }: AccessState): number {
+export function versionOf({ revision, rules }: AccessState): number {
   return revision + Number(rules.usesTls);
 }
 
-function decodeRules(file: Uint8Array): AppliedRules | null {
+/** Decodes the access file; null if it is corrupt. */
+export function decodeRules(file: Uint8Array): AppliedRules | null {
   const record = decodeAccessRecord(file);
   if (record === null) return null;
   let rules = NO_RULES;

@@ -62,14 +62,20 @@ export interface NewCluster extends RestoredCluster {
  * FORMAT_UNSUPPORTED, INVALID_ARGUMENT, DATA_DIR_UNUSABLE or IO_FAILED, and then leaves nothing behind.
  */
 export async function restoreNewCluster(options: NewClusterOptions): Promise<NewCluster> {
-  const { output, members, progress } = options;
+  const { output, members } = options;
   const ids = members.map(({ id }) => id);
   await StagingFolder.assertMissingOrEmpty(output, ids);
-  return await withScratchFile(output, (state) => restoreWithStateOptions(options, { ...state, progress }));
+  return await withScratchFile(output, (state) => restoreWithStateOptions(options, state, ids));
 }
 
-async function restoreWithStateOptions(options: NewClusterOptions, state: StateOptions): Promise<NewCluster> {
-  const { backup, output, members, interrupt } = options;
+/** Creates the directory of each member in `output`, under the corresponding name in `names`. */
+export async function restoreWithStateOptions(
+  options: NewClusterOptions,
+  stateOptions: StateOptions,
+  names: readonly string[],
+): Promise<NewCluster> {
+  const { backup, output, progress, interrupt } = options;
+  const state = { ...stateOptions, progress };
   await using staging = await StagingFolder.create(output);
   const loaded = await (typeof backup === 'string'
     ? loadBackupState(backup, state, interrupt)
@@ -77,15 +83,14 @@ async function restoreWithStateOptions(options: NewClusterOptions, state: StateO
   try {
     const { revision, keyCount } = loaded.machine;
     const restore = { ...options, ...loaded, randomBytes, timeOfDayMs: Date.now() };
-    const made = await restoreDataDirectories(staging.folder, restore);
+    const made = await restoreDataDirectories(staging.folder, names, restore);
     interrupt?.throwIfAborted();
-    const ids = members.map(({ id }) => id);
-    await staging.publish(ids);
+    await staging.publish(names);
     return {
       ...made,
       restored: { revision, keyCount },
       access: loaded.machine.access.rules,
-      directories: ids.map((id) => path.join(output, id)),
+      directories: names.map((name) => path.join(output, name)),
     };
   } finally {
     loaded.machine.close();
@@ -125,12 +130,16 @@ export async function decodeBackup(
   return { machine: state.finish(), manifest };
 }
 
-async function restoreDataDirectories(folder: string, restore: RestoreOptions): Promise<RestoredCluster> {
+async function restoreDataDirectories(
+  folder: string,
+  names: readonly string[],
+  restore: RestoreOptions,
+): Promise<RestoredCluster> {
   const directories: DataDirectory[] = [];
   try {
-    for (const { id: nodeId } of restore.members) {
+    for (const [index, { id: nodeId }] of restore.members.entries()) {
       const options = {
-        path: path.join(folder, nodeId),
+        path: path.join(folder, names[index] ?? nodeId),
         nodeId,
         randomBytes,
         schedule: systemClock.schedule,

@@ -8,6 +8,8 @@ import { deleteAtExit } from './delete-at-exit.ts';
 
 export { syncFolder };
 
+export const STAGING_PREFIX = '.restoring-';
+
 export class StagingFolder implements AsyncDisposable {
   /** The temporary folder. */
   readonly folder: string;
@@ -29,7 +31,7 @@ export class StagingFolder implements AsyncDisposable {
   static async create(output: string): Promise<StagingFolder> {
     const outermost = await mkdir(output, { recursive: true, mode: 0o700 }).catch(throwUnusable(output));
     const made = outermost === undefined ? [] : foldersUpTo(path.resolve(output), path.resolve(outermost));
-    const folder = await mkdtemp(path.join(output, '.restoring-')).catch(throwUnusable(output));
+    const folder = await mkdtemp(path.join(output, STAGING_PREFIX)).catch(throwUnusable(output));
     return new StagingFolder(output, folder, made);
   }
 

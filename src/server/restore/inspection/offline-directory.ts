@@ -9,6 +9,7 @@ import path from 'node:path';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import { assertKnownFormats } from '../../../storage/directory/format-check.ts';
+import { assertNoPendingRestore, findClusterEvidence } from '../../../storage/directory/folder-inspection.ts';
 import { readLostFolders } from '../../../storage/directory/lost-folders.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
 import {
@@ -50,16 +51,24 @@ export async function openOfflineDirectory(folder: string): Promise<OfflineDirec
 
 async function assertReadable(offline: OfflineDirectory, folder: string): Promise<void> {
   const names = (await offline.list()) ?? [];
-  // A damaged directory may lack some files, so any `quorate.*` file or the `log` folder is enough to identify it.
-  if (!names.some((name) => name.startsWith('quorate.') || name === 'log')) {
+  assertNoPendingRestore(folder, names);
+  // A corrupt directory may lack some files, so any one of them is enough to identify it.
+  if (
+    !names.some((name) => name.startsWith('quorate.') || name === 'log') &&
+    findClusterEvidence(names) === undefined
+  ) {
     rejectOtherDataDirectory(folder, existsSync);
     throw notADataDirectoryError(folder);
   }
   await assertKnownFormats(offline, names);
   // Checks the feature level. The other files can be examined even if the identity is damaged.
-  await readIdentity(offline).catch((error: unknown) => {
-    if (!isDataLoss(error)) throw error;
-  });
+  await readIdentity(offline).catch(nullIfDataLoss);
+}
+
+/** Returns null for missing or corrupt data, and rethrows any other error, such as an I/O error. */
+export function nullIfDataLoss(error: unknown): null {
+  if (isDataLoss(error)) return null;
+  throw error;
 }
 
 export const NOT_A_DATA_DIRECTORY_HINT = 'Name the folder that a node was started with (--data).';
@@ -79,8 +88,9 @@ export async function openLatestData(folder: string): Promise<OfflineDirectory> 
   const identity = await readIdentity(offline).catch(() => null);
   if ((identity?.replaces ?? null) === null) return offline;
   const folders = await readLostFolders(offline, await offline.list().catch(() => null));
+  // An unreadable identity must not cause a silent fallback to older data.
   const newest =
-    folders.findLast(({ former }) => former !== null && former.genesis !== null) ?? folders.at(-1);
+    folders.findLast(({ former }) => former === null || former.genesis !== null) ?? folders.at(-1);
   if (newest === undefined) return offline;
   await offline[Symbol.asyncDispose]();
   return await openOfflineDirectory(path.join(folder, newest.name));
@@ -110,7 +120,7 @@ export function dataLossError({ nodeId, replaces }: IdentityRecord): QuorateErro
 }
 
 /** The empty membership, used to open the log of a directory whose cluster was never founded. */
-const EMPTY_MEMBERSHIP: Membership = { voters: [], outgoing: [], learners: [] };
+export const EMPTY_MEMBERSHIP: Membership = { voters: [], outgoing: [], learners: [] };
 
 /** Runs the checks of a real start on the directory, and returns whether the node would start. */
 export async function checkNodeCanStart(offline: OfflineDirectory): Promise<StartCheck> {

@@ -79,7 +79,7 @@ export async function replay(
  * Returns true if the log conflicts with the snapshot: the log's entry at the snapshot's last index has a different
  * term. That entry and all later ones were never committed.
  */
-async function conflictsWithLog({ index, term }: LogPosition, log: KeyValueEngine): Promise<boolean> {
+export async function conflictsWithLog({ index, term }: LogPosition, log: KeyValueEngine): Promise<boolean> {
   for await (const piece of walkLog(log, index, index)) {
     if (piece.kind === 'entry') return piece.entry.term !== term;
   }
@@ -92,17 +92,10 @@ async function readStateRecord(engine: KeyValueEngine): Promise<StateRecord | nu
 }
 
 /**
- * Applies the log entries up to index `to`. Returns the reason if it had to stop before `to`, otherwise null. Rejects
- * when `interrupt` is aborted.
+ * Applies the log entries up to index `to`. Returns the reason if it had to stop before `to`, otherwise null.
  */
-export async function applyLog(
-  engine: KeyValueEngine,
-  machine: StateMachine,
-  to: number,
-  interrupt?: AbortSignal,
-): Promise<string | null> {
+async function applyLog(engine: KeyValueEngine, machine: StateMachine, to: number): Promise<string | null> {
   for await (const piece of walkLog(engine, machine.appliedIndex + 1, to)) {
-    interrupt?.throwIfAborted();
     if (piece.kind === 'damage') return `index ${piece.index}: ${piece.what}`;
     const { entry } = piece;
     if (entry.index !== machine.appliedIndex + 1) return `index ${machine.appliedIndex + 1} is missing`;

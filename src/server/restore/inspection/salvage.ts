@@ -1,38 +1,42 @@
 /**
- * Reads the snapshot and the whole log of a stopped node, to recover a cluster in which no other node has data left. It
- * runs the checks of a normal start, but ignores damage to the log's database if no entry was lost. So it can read a
- * log that the node rejected at startup and moved aside. Left alone, that node would wait forever for its peers to send
- * it new data.
+ * Salvages the longest consistent prefix of a stopped node's history: the newest intact snapshot, and the log after it
+ * up to the first missing or corrupt entry. Later entries are never applied, because their results depend on that entry.
  */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { StateMachine } from '../../../kv/index.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
+import { unsupportedFormatError } from '../../../storage/contract/errors.ts';
+import { chainStart } from '../../../storage/contract/hash-chain.ts';
+import { findClusterEvidence, lostFoldersAmong } from '../../../storage/directory/folder-inspection.ts';
+import { walkLog } from '../../../storage/offline/log-walk.ts';
 import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import {
   type IdentityRecord,
   type KeyValueEngine,
-  openLog,
   SNAPSHOT_CHUNK_BYTES,
   type SnapshotMetadata,
 } from '../../../storage/index.ts';
 import { readState } from '../../../storage/log/log-records.ts';
+import { STATE_VERSION, type StateRecord } from '../../../storage/log/state-record.ts';
 import { SnapshotFiles } from '../../../storage/snapshots/snapshot-files.ts';
-import {
-  encodeWatermarkFile,
-  decodeWatermarkFile,
-  WATERMARK_FILE,
-} from '../../../storage/log/watermark-slots.ts';
-import { systemClock } from '../../../transport/index.ts';
+import { decodeWatermarkFile, WATERMARK_FILE } from '../../../storage/log/watermark-slots.ts';
 import { QuorateError } from '../../../wire/errors.ts';
+import type { Genesis } from '../../../wire/messages/peer-protocol.ts';
 import { genesisMembership } from '../../cluster/members/genesis-members.ts';
-import { restoreState } from '../../maintenance/snapshots/restore.ts';
-import { dataLossError, readIdentity } from './offline-directory.ts';
-import { applyLog } from './replay.ts';
+import { applyEntry, restoreState } from '../../maintenance/snapshots/restore.ts';
+import { dataLossError, EMPTY_MEMBERSHIP, nullIfDataLoss, readIdentity } from './offline-directory.ts';
+import { conflictsWithLog } from './replay.ts';
+import { keepStoredRules } from './stored-rules.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 
+const UNKNOWN_CLUSTER_ID = '0'.repeat(32);
+const IDENTITY_LOST =
+  'the identity file is missing or corrupt, so the log was replayed without verifying its origin, and without any rules of init --access';
+
 export interface SalvagedState {
-  readonly nodeId: string;
+  /** Null if the identity file is lost. */
+  readonly nodeId: string | null;
   readonly machine: StateMachine;
   /** The index from which the node's history differs from its cluster's; null unless it has stopped for that reason. */
   readonly forkedAt: LogIndex | null;
@@ -45,102 +49,152 @@ export interface SalvagedState {
    * entries and acknowledged them to clients. So `machine` has the whole log applied, even beyond this index.
    */
   readonly committedIndex: LogIndex;
-  /**
-   * Describes damage that was ignored because no log entry appears to be lost. A loss is detected by comparing the
-   * log's metadata with the watermark file, which counts the durable writes to the log. That file may lag by a few
-   * writes, so a loss of the very last writes can go unnoticed.
-   */
+  /** Describes each corrupt file, whether or not it has caused a loss. */
   readonly ignoredDamage: readonly string[];
+  /**
+   * The reasons why `machine` may lack acknowledged writes. If there are any, using it requires the operator's consent.
+   * The watermark lags a few writes behind the log, so a clean truncation of only those writes is undetectable.
+   */
+  readonly losses: readonly string[];
+}
+
+/** A state, and the position and membership of the last entry that it contains. */
+interface Prefix extends Pick<SnapshotMetadata, 'clusterId' | 'last' | 'membership'> {
+  readonly machine: StateMachine;
 }
 
 /**
- * Rebuilds the state from the snapshot and the whole log. Rejects with CORRUPT, REPAIRING or FORMAT_UNSUPPORTED if
- * some of the node's data cannot be read, and with DATA_DIR_UNUSABLE if the node never had data.
+ * Rebuilds as much state as possible. Rejects with CORRUPT if the state or the access rules cannot be trusted, with
+ * REPAIRING or DATA_DIR_UNUSABLE if the node has not joined a cluster, and with FORMAT_UNSUPPORTED. An I/O error rejects
+ * too and never shortens the result, because the data may be intact.
  */
 export async function salvageState(
   directory: OfflineDirectory,
   options: StateOptions,
   interrupt: AbortSignal,
 ): Promise<SalvagedState> {
-  const identity = await readIdentity(directory);
-  try {
-    return await rebuildState(directory, identity, options, interrupt);
-  } catch (error) {
-    const isLost = QuorateError.is(error) && (error.code === 'CORRUPT' || error.code === 'REPAIRING');
-    throw (isLost ? dataLossError(identity) : null) ?? error;
-  }
-}
-
-async function rebuildState(
-  directory: OfflineDirectory,
-  identity: IdentityRecord,
-  options: StateOptions,
-  interrupt: AbortSignal,
-): Promise<SalvagedState> {
-  const { nodeId, incarnation, genesis, distrusted } = identity;
-  if (distrusted !== null)
-    throw new QuorateError('CORRUPT', `the state of ${nodeId} is wrong: ${distrusted}`);
-  if (genesis === null) throw noDataError(directory);
+  const identity = await readIdentity(directory).catch(nullIfDataLoss);
+  if (identity !== null && identity.distrusted !== null)
+    throw new QuorateError('CORRUPT', `the state of ${identity.nodeId} is wrong: ${identity.distrusted}`);
+  if (identity?.genesis === null && identity.replaces !== null) throw dataLossError(identity);
   const ignoredDamage = (await directory.findLogDamage()).map(
     ({ file, offset, what }) => `${file}, at byte ${offset}: ${what}`,
   );
-  const warn = (message: string): void => void ignoredDamage.push(message);
-  const { clusterId } = genesis;
-  const { membership: founders } = genesisMembership(genesis);
-  const engine = await directory.openDamagedLog();
-  if (await replaceLostWatermark(directory, engine)) {
-    ignoredDamage.push('the watermark file, which shows whether the last writes are missing');
+  const genesis = identity?.genesis ?? null;
+  const snapshot = await loadSnapshot(directory, { ...options, genesis }, (text) => ignoredDamage.push(text));
+  try {
+    const { prefix, state, losses } = await salvageLog(directory, identity, snapshot, interrupt);
+    const { machine, ...origin } = prefix;
+    if (origin.last.index === 0) losses.push(await describeEmptyResult(directory, losses));
+    if (genesis === null && snapshot.last.index < origin.last.index) losses.push(IDENTITY_LOST);
+    const access = await keepStoredRules(directory.path, machine, { isComplete: losses.length === 0 });
+    const written = await stat(join(directory.path, WATERMARK_FILE)).catch(() => null);
+    const stateAtMs = written === null ? undefined : Math.ceil(written.mtimeMs);
+    return {
+      nodeId: identity?.nodeId ?? null,
+      machine,
+      forkedAt: identity?.forked?.index ?? null,
+      origin: { ...origin, term: Math.max(origin.last.term, state?.hardState.term ?? 0), stateAtMs },
+      committedIndex: Math.max(snapshot.last.index, state?.commitHint ?? 0),
+      ignoredDamage,
+      losses: [...losses, ...access],
+    };
+  } catch (error) {
+    snapshot.machine.close();
+    throw error;
   }
+}
+
+/** Loads the newest intact snapshot, even if the log does not continue from it; the initial state if there is none. */
+async function loadSnapshot(
+  directory: OfflineDirectory,
+  options: StateOptions & { readonly genesis: Genesis | null },
+  warn: (message: string) => void,
+): Promise<Prefix> {
+  const { genesis } = options;
   const snapshots = new SnapshotFiles({
     directory,
     hadSnapshots: true,
-    clusterId: () => clusterId,
+    clusterId: () => genesis?.clusterId ?? null,
     chunkBytes: SNAPSHOT_CHUNK_BYTES,
     warn,
   });
-  const { recovered } = await openLog({
-    engine,
-    files: directory.files,
-    snapshots,
-    incarnation,
-    genesisMembership: founders,
-    schedule: systemClock.schedule,
-    warn,
-  });
-  const { base, last, hardState, commitHint, memberships } = recovered;
-  if (last.index === 0) throw dataLossError(identity) ?? noDataError(directory);
-  const { machine } = await restoreState(snapshots, base.index, { ...options, genesis }, warn);
-  const broken = await applyLog(engine, machine, last.index, interrupt);
-  if (broken !== null) throw new QuorateError('CORRUPT', broken);
-  const membership = memberships.at(-1)?.membership ?? founders;
-  const written = await stat(join(directory.path, WATERMARK_FILE)).catch(() => null);
-  const stateAtMs = written === null ? undefined : Math.ceil(written.mtimeMs);
-  const origin = { clusterId, last, term: hardState.term, membership, stateAtMs };
-  return {
-    nodeId,
-    machine,
-    forkedAt: identity.forked?.index ?? null,
-    origin,
-    committedIndex: commitHint,
-    ignoredDamage,
+  await snapshots.load(true);
+  const restored = await restoreState(snapshots, 0, options, warn);
+  const { clusterId, membership } = snapshots.manifests[0] ?? {
+    clusterId: genesis?.clusterId ?? UNKNOWN_CLUSTER_ID,
+    membership: genesis === null ? EMPTY_MEMBERSHIP : genesisMembership(genesis).membership,
   };
+  return { ...restored, clusterId, membership };
 }
 
-/**
- * Recreates a missing or damaged watermark file (the count of durable writes to the log) from the log's metadata. The
- * new file exists only in memory. Returns true if the file was recreated. The file is needed only to detect a truncated
- * log, so its loss should not prevent reading the last copy of the data.
- */
-async function replaceLostWatermark({ files }: OfflineDirectory, engine: KeyValueEngine): Promise<boolean> {
-  const file = await files.read(WATERMARK_FILE);
-  const slots = file === null ? null : decodeWatermarkFile(file);
-  if (slots !== null && (slots.newest !== null || slots.unsupported !== null)) return false;
+/** Applies the log to the snapshot, and compares the result with the records of how far the log was durable. */
+async function salvageLog(
+  directory: OfflineDirectory,
+  identity: IdentityRecord | null,
+  snapshot: Prefix,
+  interrupt: AbortSignal,
+): Promise<{ readonly prefix: Prefix; readonly state: StateRecord | null; readonly losses: string[] }> {
+  const engine = await directory.openDamagedLog();
   const found = await readState(engine);
-  if (found.kind !== 'valid') return false;
-  await files.replace(WATERMARK_FILE, encodeWatermarkFile(found.state));
-  return true;
+  if (found.kind === 'unsupported')
+    throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
+  const state = found.kind === 'valid' ? found.state : null;
+  if (
+    state !== null &&
+    identity !== null &&
+    Buffer.compare(state.origin, chainStart(identity.incarnation).hash) !== 0
+  )
+    return { prefix: snapshot, state: null, losses: ['the log belongs to another directory'] };
+
+  const file = await directory.files.read(WATERMARK_FILE);
+  const watermark = file === null ? null : decodeWatermarkFile(file).newest;
+  const losses: string[] = [];
+  if (watermark === null)
+    losses.push('the watermark file is missing or corrupt, so the end of the log is unknown');
+  else if ((state?.writes ?? 0) < watermark.writes) losses.push('the end of the log is missing');
+  if ((await directory.findLogDamage()).some((damage) => damage.file.endsWith('.log')))
+    losses.push('the write-ahead log, which holds the newest writes, has corrupt records');
+
+  // A snapshot from a peer supersedes a conflicting log, whose later entries were never committed.
+  const isSuperseded = await conflictsWithLog(snapshot.last, engine);
+  const prefix = isSuperseded ? snapshot : await applyIntactEntries(engine, snapshot, interrupt);
+  const endIndex = isSuperseded
+    ? (state?.commitHint ?? 0)
+    : Math.max(state?.end.index ?? 0, watermark?.end.index ?? 0);
+  if (prefix.last.index < endIndex)
+    losses.push(
+      `log entries ${prefix.last.index + 1} to ${endIndex}, and any later ones, cannot be recovered`,
+    );
+  return { prefix, state, losses };
 }
 
-function noDataError({ path }: OfflineDirectory): QuorateError {
-  return new QuorateError('DATA_DIR_UNUSABLE', `${path} has no data: its node has not joined a cluster yet`);
+async function applyIntactEntries(
+  engine: KeyValueEngine,
+  from: Prefix,
+  interrupt: AbortSignal,
+): Promise<Prefix> {
+  let { last, membership } = from;
+  for await (const item of walkLog(engine, last.index + 1)) {
+    interrupt.throwIfAborted();
+    if (item.kind === 'damage') break;
+    const { entry } = item;
+    if (entry.index !== last.index + 1 || entry.term < last.term) break;
+    applyEntry(from.machine, entry);
+    last = { index: entry.index, term: entry.term };
+    if (entry.kind === 'membership') membership = entry.membership;
+  }
+  return { ...from, last, membership };
+}
+
+/** Describes the loss of all data. Rejects with DATA_DIR_UNUSABLE if nothing indicates that there ever was any. */
+async function describeEmptyResult(directory: OfflineDirectory, losses: readonly string[]): Promise<string> {
+  const { path } = directory;
+  const names = (await directory.list()) ?? [];
+  if (losses.length === 0 && findClusterEvidence(names) === undefined)
+    throw new QuorateError('DATA_DIR_UNUSABLE', `${path} has no data: its node has not joined a cluster yet`);
+  const older = lostFoldersAmong(names).at(-1);
+  const alternative =
+    older === undefined ? '' : `; quorate snapshot save --data can read the older data in ${path}/${older}`;
+  return `no data can be recovered, so the store is empty${alternative}`;
 }

@@ -1,4 +1,4 @@
-import { readdir, rm, truncate } from 'node:fs/promises';
+import { cp, mkdir, readdir, rm, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -93,23 +93,46 @@ test('all entries of a damaged log are still recovered after a node start has se
   expect(ignoredDamage).toEqual([expect.stringContaining('log/CURRENT, at byte 0')]);
 });
 
-test('a log without its watermark is accepted with a warning', async () => {
+test('a log without its watermark is salvaged, and may have lost writes', async () => {
   const folder = await survivor();
   const before = await lastCopy(folder);
   await rm(path.join(folder, WATERMARK_FILE));
-  const { machine, ignoredDamage } = await lastCopy(folder);
+  const { machine, losses } = await lastCopy(folder);
   expect([machine.appliedIndex, machine.digest()]).toEqual([LAST, before.machine.digest()]);
-  expect(ignoredDamage).toEqual([expect.stringContaining('watermark')]);
+  expect(losses).toContainEqual(expect.stringContaining('watermark'));
   expect(await readdir(folder)).not.toContain(WATERMARK_FILE);
 });
 
-test('a log that has lost entries is refused as the last copy, even after a node start has set it aside', async () => {
+test('a log that has lost entries is salvaged up to the loss, even after a node start has set it aside', async () => {
   const folder = await survivor();
   const names = await readdir(path.join(folder, 'log'));
   for (const name of names) if (name.endsWith('.log')) await truncate(path.join(folder, 'log', name), 0);
-  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'REPAIRING' });
+  expect((await lastCopy(folder)).losses).toContainEqual(expect.stringContaining('entries 31 to 60'));
   await change(folder, (directory) => directory.replaceWithEmpty('its log is empty'));
-  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'REPAIRING' });
+  expect((await lastCopy(folder)).losses).toContainEqual(expect.stringContaining('entries 31 to 60'));
+});
+
+test('missing entries that a snapshot covers are no loss', async () => {
+  const folder = await survivor();
+  const [table = ''] = (await readdir(path.join(folder, 'log'))).filter((name) => name.endsWith('.ldb'));
+  await change(folder, (directory) => snapshotAt(directory, LAST - 15, 1));
+  await rm(path.join(folder, 'log', table));
+  expect(await lastCopy(folder)).toMatchObject({ origin: { last: { index: LAST } }, losses: [] });
+});
+
+test('the log of another directory is not applied to a snapshot', async () => {
+  const folder = await survivor();
+  await change(folder, (directory) => snapshotAt(directory, 10, 1));
+  await rm(path.join(folder, 'log'), { recursive: true });
+  await cp(path.join(await survivor(), 'log'), path.join(folder, 'log'), { recursive: true });
+  const { origin, losses } = await lastCopy(folder);
+  expect([origin.last.index, losses[0]]).toEqual([10, 'the log belongs to another directory']);
+});
+
+test('a read error fails the salvage instead of shortening it', async () => {
+  const folder = await survivor();
+  await mkdir(path.join(folder, 'log', '999999.log'));
+  await expect(lastCopy(folder)).rejects.toThrow('EISDIR');
 });
 
 test('a node with a wrong state is not accepted as the last copy', async () => {

@@ -11,7 +11,7 @@ import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
 export const LAST = 60;
 const BATCH = 10;
 
-function putAt(index: number): Entry {
+export function putAt(index: number): Entry {
   return putOf(index, put(`key ${index % 7}`, `value ${index}`));
 }
 

@@ -1,0 +1,54 @@
+/** `snapshot restore --data`: replaces the corrupt data of a single node with a backup, or with what can be salvaged. */
+import type { Writable } from 'node:stream';
+import { restoreInPlace } from '../../server/restore/backups/in-place.ts';
+import type {
+  BackupSource,
+  NewCluster,
+  NewClusterOptions,
+} from '../../server/restore/backups/new-cluster.ts';
+import { salvageState } from '../../server/restore/inspection/salvage.ts';
+import { keepStoredRules } from '../../server/restore/inspection/stored-rules.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { rescueCommand } from '../terminal/rescue-command.ts';
+import { describeLosses, requireNoLoss, toSalvageError } from './salvage-report.ts';
+
+interface InPlaceOptions extends Omit<NewClusterOptions, 'backup'> {
+  /** Null to salvage the directory's own data. */
+  readonly backup: BackupSource | null;
+  readonly acceptLoss: boolean;
+  readonly interrupt: AbortSignal;
+}
+
+/** Returns null if no new cluster was needed. */
+export async function restoreDataDirectory(
+  stderr: Writable,
+  options: InPlaceOptions,
+): Promise<NewCluster | null> {
+  const { output, backup, members, clusterName, interrupt } = options;
+  if (members.length !== 1)
+    throw new QuorateError('INVALID_ARGUMENT', '--data requires exactly one member in --peers');
+  let notices: readonly string[] = [];
+  const result = await restoreInPlace(options, (directory) => async (state) => {
+    if (backup !== null) {
+      const loaded = await backup(state);
+      notices = await keepStoredRules(directory.path, loaded.machine, { isComplete: false });
+      return loaded;
+    }
+    const salvaged = await salvageState(directory, state, interrupt);
+    const consent = `run this, and then start the node:\n  ${rescueCommand(output, clusterName, members)} --accept-loss`;
+    if (!options.acceptLoss) requireNoLoss(salvaged, consent);
+    notices = describeLosses(salvaged);
+    return { machine: salvaged.machine, manifest: salvaged.origin };
+  }).catch((error: unknown) => {
+    throw toSalvageError(output, error);
+  });
+  if (result === 'intact' && backup !== null) {
+    const details = { hint: 'start the node, or restore into a new directory with --dir' };
+    throw new QuorateError('DATA_DIR_UNUSABLE', `${output} is intact, and was not overwritten`, { details });
+  }
+  if (result === 'intact') notices = [`${output} is intact; nothing was changed`];
+  if (result === 'resumed')
+    notices = [`completed the interrupted restore of ${output}; no other source was read`];
+  for (const notice of notices) stderr.write(`${notice}\n`);
+  return typeof result === 'string' ? null : { ...result, directories: [output] };
+}

@@ -1,0 +1,93 @@
+/**
+ * Replaces the corrupt data of a single-node cluster. All files stay inside the data directory, which may be a mount point.
+ *
+ *   1  build the new data in a staging directory, and rename it to `restore.pending/`: the commit point
+ *   2  move the old data to `lost/`
+ *   3  move the new files into place, the identity first, and remove `restore.pending/`
+ *
+ * No node starts while `restore.pending/` exists. Repeating the restore resumes at step 2 or 3.
+ */
+import { rename, rmdir } from 'node:fs/promises';
+import path from 'node:path';
+import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
+import { PENDING_RESTORE_FOLDER } from '../../../storage/directory/folder-inspection.ts';
+import { IDENTITY_FILE } from '../../../storage/directory/identity.ts';
+import { listFolder } from '../../../storage/disk/local-disk.ts';
+import { isDataLoss, LOCAL_DISK } from '../../../storage/index.ts';
+import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import {
+  checkNodeCanStart,
+  nullIfDataLoss,
+  openOfflineDirectory,
+  readIdentity,
+} from '../inspection/offline-directory.ts';
+import { withScratchFile } from '../inspection/offline-state.ts';
+import { replay } from '../inspection/replay.ts';
+import {
+  type BackupSource,
+  type NewCluster,
+  type NewClusterOptions,
+  restoreWithStateOptions,
+} from './new-cluster.ts';
+import { STAGING_PREFIX, syncFolder } from './staging-folder.ts';
+
+/**
+ * Restores into the data directory `options.output`, for one member. Returns `intact` and changes nothing if a node can
+ * start from it, and `resumed` after completing an interrupted restore instead. Rejects as `restoreNewCluster` does, with
+ * DATA_LOCKED while a node runs, and with INVALID_ARGUMENT if the directory's cluster has other voters.
+ */
+export async function restoreInPlace(
+  options: Omit<NewClusterOptions, 'backup'>,
+  sourceOf: (directory: OfflineDirectory) => BackupSource,
+): Promise<NewCluster | 'intact' | 'resumed'> {
+  const { output } = options;
+  const names = (await listFolder(output)) ?? [];
+  let result: NewCluster | 'resumed' = 'resumed';
+  if (!names.includes(PENDING_RESTORE_FOLDER)) {
+    const isEmpty = names.every((name) => name.startsWith(STAGING_PREFIX));
+    await using directory = await (isEmpty ? OfflineDirectory.open(output) : openOfflineDirectory(output));
+    if (await isIntact(directory)) return 'intact';
+    const restore = { ...options, backup: sourceOf(directory) };
+    result = await withScratchFile(output, (state) =>
+      restoreWithStateOptions(restore, state, [PENDING_RESTORE_FOLDER]),
+    );
+  }
+  await installPendingRestore(output);
+  return result;
+}
+
+async function isIntact(directory: OfflineDirectory): Promise<boolean> {
+  const identity = await readIdentity(directory).catch(nullIfDataLoss);
+  if (identity === null) return false;
+  if (hasOtherVoters(identity, identity.replaces !== null)) {
+    const hint =
+      'start the node, which repairs itself from its peers. To restore the whole cluster, use --dir';
+    const message = `${directory.path} belongs to a cluster with other voters`;
+    throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+  }
+  const check = await checkNodeCanStart(directory);
+  if (check.verdict === 'rejected' && !isDataLoss(check.error)) throw check.error;
+  if (check.verdict === 'rejected' || identity.genesis === null) return false;
+  // The start check does not read the contents of snapshots.
+  const replayed = await replay(directory, false).catch(nullIfDataLoss);
+  replayed?.machine.close();
+  return replayed !== null;
+}
+
+async function installPendingRestore(folder: string): Promise<void> {
+  const pending = path.join(folder, PENDING_RESTORE_FOLDER);
+  const install = async (name: string): Promise<void> => {
+    await rename(path.join(pending, name), path.join(folder, name));
+    await syncFolder(folder);
+    await syncFolder(pending);
+  };
+  const names = (await listFolder(pending)) ?? [];
+  if (names.includes(IDENTITY_FILE)) {
+    await LOCAL_DISK.at(folder).quarantineData();
+    await install(IDENTITY_FILE);
+  }
+  for (const name of names) if (name !== IDENTITY_FILE) await install(name);
+  await rmdir(pending);
+  await syncFolder(folder);
+}

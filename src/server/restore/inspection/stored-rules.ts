@@ -1,0 +1,40 @@
+/** Carries the access rules of a data directory over to an older state, so that losing writes does not widen access. */
+import path from 'node:path';
+import { needsLogin } from '../../../kv/access/rules.ts';
+import type { StateMachine } from '../../../kv/index.ts';
+import { lostFoldersAmong } from '../../../storage/directory/folder-inspection.ts';
+import { ACCESS_FILE, readAccessFile } from '../../../storage/index.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { decodeRules, versionOf } from '../../access/authentication/stored-access.ts';
+
+/**
+ * Replaces the rules of `machine` if the directory's access file has newer ones, and returns notices for the operator.
+ * `isComplete` means that `machine` appears to have every write. Otherwise a corrupt file rejects with CORRUPT.
+ */
+export async function keepStoredRules(
+  dataDir: string,
+  machine: StateMachine,
+  { isComplete }: { readonly isComplete: boolean },
+): Promise<readonly string[]> {
+  const own = await readAccessFile(dataDir);
+  // When data moves to `lost/`, the access file stays in the parent, where a later cluster may update it.
+  const isQuarantined = own === null && lostFoldersAmong([path.basename(dataDir)]).length > 0;
+  if (isQuarantined && isComplete) return [];
+  const folder = isQuarantined ? path.dirname(dataDir) : dataDir;
+  const file = isQuarantined ? await readAccessFile(folder) : own;
+  const stored = file === null ? null : decodeRules(file);
+  if (stored !== null) {
+    // The backup of an unrelated cluster can have any version.
+    const disablesLogin = !isComplete && needsLogin(stored.state.rules) && !needsLogin(machine.access.rules);
+    if (versionOf(stored.state) <= versionOf(machine.access) && !disablesLogin) return [];
+    machine.replaceAccess(stored.state);
+    return [`the data lacks the current access rules, so they are taken from ${ACCESS_FILE}`];
+  }
+  if (isComplete) return [];
+  if (file === null)
+    return [`there is no ${ACCESS_FILE}: if the missing writes changed access rules, repeat those changes`];
+  const hint =
+    'to continue with older rules or none, block untrusted clients, delete that file and repeat the command. Then check the rules with quorate access';
+  const message = `${path.join(folder, ACCESS_FILE)} is corrupt, so the current access rules are unknown`;
+  throw new QuorateError('CORRUPT', message, { details: { hint } });
+}
