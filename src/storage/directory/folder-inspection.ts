@@ -24,6 +24,7 @@ import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 
 export const LOG_FOLDER = 'log';
 export const RUNS_FILE = 'quorate.runs';
+export const REPLAY_FOLDER = 'quorate.replay';
 export const LOST_FOLDER = 'lost';
 /** Collects the files that are given up. It gets the name of a lost folder when it has all of them. */
 export const UNFINISHED_LOST_FOLDER = 'lost.partial';
@@ -106,8 +107,8 @@ export function findClusterEvidence(names: readonly string[]): string | undefine
     DELETED_FOLDER,
     UNFINISHED_LOST_FOLDER,
     ...lostFoldersAmong(names),
-    // A first start writes this file after the identity, but before it bootstraps.
-    ...(names.includes(IDENTITY_FILE) ? [] : [RUNS_FILE]),
+    // A node creates these after its identity file, but possibly before it bootstraps.
+    ...(names.includes(IDENTITY_FILE) ? [] : [RUNS_FILE, REPLAY_FOLDER]),
   ];
   return evidence.find((name) => names.includes(name));
 }

@@ -12,6 +12,7 @@ import {
   LOG_FOLDER,
   DELETED_FOLDER,
   nextLostFolder,
+  REPLAY_FOLDER,
   UNFINISHED_LOST_FOLDER,
 } from '../directory/folder-inspection.ts';
 import { IDENTITY_FILE } from '../directory/identity.ts';
@@ -30,7 +31,6 @@ import { corruptError, lockedError } from '../contract/errors.ts';
 import { SNAPSHOT_FOLDER } from '../snapshots/manifest.ts';
 
 const PRIVATE_FOLDER_MODE = 0o700;
-const REPLAY_FOLDER = 'quorate.replay';
 /**
  * Folders that a file system keeps in the root of a volume: ext4, NetApp, Snapper and ZFS. They are ignored when a data
  * directory is listed.

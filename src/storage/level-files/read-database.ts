@@ -48,10 +48,11 @@ export interface DatabaseFiles {
 }
 
 export async function readDatabase(files: DatabaseFiles): Promise<DatabaseContents> {
-  const manifest = await findLiveFiles(files);
-  const isLive = manifest.live === null ? (): boolean => true : createLiveFileFilter(manifest.live);
-  const found = new KeyIndexBuilder(files, manifest.unusable);
-  for (const table of missingTables(files, manifest.live)) found.recordMissingTable(table);
+  const { live, unusable } = await findLiveFiles(files);
+  const damages = live === null ? [unusable] : missingFiles(files, live);
+  // If the MANIFEST cannot be trusted, any file may hold live data. Sequence numbers identify the newest versions.
+  const isLive = live === null || damages.length > 0 ? (): boolean => true : createLiveFileFilter(live);
+  const found = new KeyIndexBuilder(files, damages);
   for (const file of files.names.toSorted()) {
     const [, digits = '', kind = ''] = /^(\d+)\.(log|ldb|sst)$/u.exec(file) ?? [];
     const content = kind !== '' && isLive(Number(digits), kind) ? await files.read(file) : null;
@@ -71,14 +72,23 @@ export async function readDatabase(files: DatabaseFiles): Promise<DatabaseConten
 export async function findDatabaseDamage(files: DatabaseFiles): Promise<FileDamage | null> {
   const { live, unusable } = await findLiveFiles(files);
   if (live === null) return unusable;
-  const [missing] = missingTables(files, live);
-  if (missing !== undefined) return { file: missing, offset: 0, what: MISSING };
-  // A truncated MANIFEST still parses, but names a write-ahead log that a later one has replaced. LevelDB would delete
-  // the tables that the lost part of the MANIFEST listed.
+  return missingFiles(files, live)[0] ?? (await findDamagedTable(files, liveTables(files, live)));
+}
+
+/**
+ * Returns the files that the MANIFEST lists but that do not exist. A truncated MANIFEST still parses, but names files
+ * that later ones have replaced. LevelDB would delete the tables that the lost part of the MANIFEST listed.
+ */
+function missingFiles(files: DatabaseFiles, live: LiveFiles): readonly FileDamage[] {
+  const missing = missingTables(files, live).map((file) => ({ file, offset: 0, what: MISSING }));
   const logs = liveLogs(files, live);
   if (logs.length > 0 && !logs.includes(firstLogName(live)))
-    return { file: firstLogName(live), offset: 0, what: 'it is missing, or the MANIFEST is truncated' };
-  return await findDamagedTable(files, liveTables(files, live));
+    missing.push({
+      file: firstLogName(live),
+      offset: 0,
+      what: 'it is missing, or the MANIFEST is truncated',
+    });
+  return missing;
 }
 
 /**
@@ -169,11 +179,11 @@ export function isBloomFilterDamage({ what }: FileDamage): boolean {
   return what === FILTERS_DAMAGED;
 }
 
-function missingTables({ names }: DatabaseFiles, live: LiveFiles | null): readonly string[] {
+function missingTables({ names }: DatabaseFiles, live: LiveFiles): readonly string[] {
   const present = new Set(
     names.filter((name) => TABLE_NAME.test(name)).map((name) => Number.parseInt(name, 10)),
   );
-  const recordMissingTable = [...(live?.tables ?? [])].filter((table) => !present.has(table));
+  const recordMissingTable = [...live.tables].filter((table) => !present.has(table));
   return recordMissingTable.map((table) => `${String(table).padStart(6, '0')}.ldb`);
 }
 
@@ -223,10 +233,10 @@ class KeyIndexBuilder {
   readonly #damages: FileDamage[];
   #unusable: FileDamage | null;
 
-  constructor(files: DatabaseFiles, unusable: FileDamage | null) {
+  constructor(files: DatabaseFiles, unusable: readonly FileDamage[]) {
     this.#files = files;
-    this.#unusable = unusable;
-    this.#damages = unusable === null ? [] : [unusable];
+    this.#unusable = unusable[0] ?? null;
+    this.#damages = [...unusable];
   }
 
   /**
@@ -239,10 +249,6 @@ class KeyIndexBuilder {
       else if (LOG_NAME.test(file)) this.#damages.push({ file, offset: part.offset, what: part.what });
       else this.#markUnusable({ file, offset: part.offset, what: part.what });
     }
-  }
-
-  recordMissingTable(file: string): void {
-    this.#markUnusable({ file, offset: 0, what: MISSING });
   }
 
   #markUnusable(fileDamage: FileDamage): void {

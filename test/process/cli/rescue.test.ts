@@ -269,6 +269,7 @@ test.for([
   'quorate.access.new',
   'quorate.runs',
   'quorate.remembered',
+  'quorate.replay/',
   'snapshots/',
   'lost/',
   'lost.partial/',

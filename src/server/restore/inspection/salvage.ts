@@ -81,11 +81,15 @@ export async function salvageState(
     ({ file, offset, what }) => `${file}, at byte ${offset}: ${what}`,
   );
   const genesis = identity?.genesis ?? null;
-  const snapshot = await loadSnapshot(directory, { ...options, genesis }, (text) => ignoredDamage.push(text));
+  const { snapshot, readError } = await loadSnapshot(directory, { ...options, genesis }, (text) =>
+    ignoredDamage.push(text),
+  );
   try {
     const { prefix, state, losses } = await salvageLog(directory, identity, snapshot, interrupt);
     const { machine, ...origin } = prefix;
     if (origin.last.index === 0) losses.push(await describeEmptyResult(directory, losses));
+    // An unreadable snapshot may hold the missing writes.
+    if (readError !== null && losses.length > 0) throw readError;
     if (genesis === null && snapshot.last.index < origin.last.index) losses.push(IDENTITY_LOST);
     const access = await keepStoredRules(directory.path, machine, { isComplete: losses.length === 0 });
     const written = await stat(join(directory.path, WATERMARK_FILE)).catch(() => null);
@@ -110,7 +114,7 @@ async function loadSnapshot(
   directory: OfflineDirectory,
   options: StateOptions & { readonly genesis: Genesis | null },
   warn: (message: string) => void,
-): Promise<Prefix> {
+): Promise<{ readonly snapshot: Prefix; readonly readError: QuorateError | null }> {
   const { genesis } = options;
   const snapshots = new SnapshotFiles({
     directory,
@@ -125,7 +129,7 @@ async function loadSnapshot(
     clusterId: genesis?.clusterId ?? UNKNOWN_CLUSTER_ID,
     membership: genesis === null ? EMPTY_MEMBERSHIP : genesisMembership(genesis).membership,
   };
-  return { ...restored, clusterId, membership };
+  return { snapshot: { ...restored, clusterId, membership }, readError: snapshots.readError };
 }
 
 /** Applies the log to the snapshot, and compares the result with the records of how far the log was durable. */
@@ -154,7 +158,7 @@ async function salvageLog(
     losses.push('the watermark file is missing or corrupt, so the end of the log is unknown');
   else if ((state?.writes ?? 0) < watermark.writes) losses.push('the end of the log is missing');
   if ((await directory.findLogDamage()).some((damage) => damage.file.endsWith('.log')))
-    losses.push('the write-ahead log, which holds the newest writes, has corrupt records');
+    losses.push('the write-ahead log, which holds the newest writes, may be incomplete');
 
   // A snapshot from a peer supersedes a conflicting log, whose later entries were never committed.
   const isSuperseded = await conflictsWithLog(snapshot.last, engine);

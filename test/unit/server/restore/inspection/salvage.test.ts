@@ -1,6 +1,7 @@
-import { cp, mkdir, readdir, rm, truncate } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { Level } from 'level';
 import { expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../../../src/kv/index.ts';
@@ -133,6 +134,31 @@ test('a read error fails the salvage instead of shortening it', async () => {
   const folder = await survivor();
   await mkdir(path.join(folder, 'log', '999999.log'));
   await expect(lastCopy(folder)).rejects.toThrow('EISDIR');
+});
+
+test('an unreadable snapshot fails the salvage unless the log has its writes', async () => {
+  const folder = await survivor();
+  await change(folder, (directory) => snapshotAt(directory, 10, 1));
+  const file = path.join(folder, 'snapshots', idAt(10));
+  await rm(file);
+  await mkdir(file);
+  expect(await lastCopy(folder)).toMatchObject({ origin: { last: { index: LAST } }, losses: [] });
+  await rm(path.join(folder, 'log'), { recursive: true });
+  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'IO_FAILED' });
+});
+
+test('a truncated MANIFEST is reported, and the tables that it no longer lists are salvaged', async () => {
+  const folder = await survivor();
+  const level = new Level(path.join(folder, 'log'));
+  await level.open();
+  const manifest = path.join(level.location, (await readFile(`${level.location}/CURRENT`, 'utf8')).trim());
+  const { size } = await stat(manifest);
+  await level.compactRange('', '\u{10ffff}');
+  await level.close();
+  await truncate(manifest, size);
+  const { origin, ignoredDamage } = await lastCopy(folder);
+  expect(origin.last.index).toBe(LAST);
+  expect(ignoredDamage).toContainEqual(expect.stringContaining('MANIFEST is truncated'));
 });
 
 test('a node with a wrong state is not accepted as the last copy', async () => {
