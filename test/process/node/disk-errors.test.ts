@@ -71,14 +71,14 @@ test('a node restarts on a file system without symlinks', { tags: ['long'] }, as
   expect(await node.lostKeys()).toEqual([]);
 });
 
-describe('with two snapshots and a compacted log', { tags: ['long'] }, () => {
-  /** Returns the ids of the complete snapshots, oldest first. */
-  async function snapshotsOf(node: TracedNode): Promise<readonly string[]> {
-    const names = await readdir(path.join(node.dataDir, 'snapshots')).catch(() => []);
-    const ids = names.filter((name) => name.endsWith('.manifest')).map((name) => path.parse(name).name);
-    return ids.toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
-  }
+/** Returns the ids of the complete snapshots, oldest first. */
+async function snapshotsOf(node: TracedNode): Promise<readonly string[]> {
+  const names = await readdir(path.join(node.dataDir, 'snapshots')).catch(() => []);
+  const ids = names.filter((name) => name.endsWith('.manifest')).map((name) => path.parse(name).name);
+  return ids.toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
+}
 
+describe('with two snapshots and a compacted log', { tags: ['long'] }, () => {
   async function stoppedNode(): Promise<TracedNode> {
     const node = await TracedNode.create(group, library, killed);
     await node.start();
