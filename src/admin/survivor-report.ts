@@ -17,6 +17,8 @@ const logSchema = fields({
   completeUntilMs: v.nullable(v.number()),
   /** When the leader was lost; null if none was seen since the last start. */
   leaderLostAtMs: v.nullable(v.number()),
+  /** A lower bound of the time since then, measured by the node's monotonic clock; null if unknown. */
+  outageMs: v.nullable(v.number()),
 });
 
 const stateSchema = v.union([

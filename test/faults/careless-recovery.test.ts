@@ -57,7 +57,7 @@ test(
     await waitFor('n3 runs', async () => (await send(n3, { step: 'survey' }))?.clusterId ?? undefined);
 
     // The node refuses by itself, even if a command has not seen the majority.
-    const outlook = { isLossless: false, completeUntilMs: null, leaderLostAtMs: null };
+    const outlook = { isLossless: false, completeUntilMs: null, leaderLostAtMs: null, outageMs: null };
     const found = send(n3, { step: 'found', clusterId, invited: [], bumpRevision: null, ...outlook });
     await expect(found).rejects.toMatchObject({ code: 'RECOVERY_REJECTED' });
     expect(await run([n3], 'recover', '--accept-loss')).toMatchObject(NOT_NEEDED);

@@ -40,12 +40,19 @@ export async function printAssessment(
   await printLines(out, [...describeLoss(assessment, nowMs), ...advice, ...describeEffects(assessment)]);
 }
 
-function describeEffects({ empty }: Assessment): readonly string[] {
+function describeEffects({ empty, outageMs }: Assessment): readonly string[] {
   const joining = empty.map(({ id }) => id).join(', ');
   return [
     ...(joining === '' ? [] : [`Leave ${joining} running, to join the successor.`]),
     'A recovery ends all locks, leases, sessions and watches, and refuses the fencing tokens from before.',
+    describeOutage(outageMs),
   ];
+}
+
+function describeOutage(outageMs: number | null): string {
+  return outageMs === null
+    ? 'The duration of the outage is unknown because the survivors with the newest log restarted during it. Nothing is subtracted from TTLs and job delays.'
+    : `The outage lasted at least ${formatDuration(outageMs)}. This time is subtracted from TTLs and job delays, but not from leases.`;
 }
 
 function cellsOf(answer: Answer, assessment: Assessment): readonly string[] {
@@ -111,7 +118,7 @@ export async function printResult(
       `It continues from index ${succession.lastIndex} and revision ${succession.revision} of its predecessor.`,
     ...(outlook === null
       ? ['quorate report shows whether writes may be lost.']
-      : describeLoss(outlook, nowMs).slice(0, 1)),
+      : [...describeLoss(outlook, nowMs).slice(0, 1), describeOutage(outlook.outageMs)]),
     'An old node that returns with further writes keeps them in lost/, and quorate doctor shows how to import them.',
     `${members.length < 3 ? 'It tolerates no failure yet. ' : ''}quorate member add ID adds an old or a new node.`,
   ]);
@@ -125,7 +132,11 @@ function flagsFor({ isLossless, otherHalf, missingFounders, absences }: Assessme
 
 function toJson(result: RecoveryResult, before: Assessment | null): object {
   const outlook = result.kind === 'possible' ? before : result.outlook;
-  const loss = { isLossless: outlook?.isLossless ?? null, completeUntilMs: outlook?.completeUntilMs ?? null };
+  const loss = {
+    isLossless: outlook?.isLossless ?? null,
+    completeUntilMs: outlook?.completeUntilMs ?? null,
+    outageMs: outlook?.outageMs ?? null,
+  };
   if (result.kind === 'recovered') {
     const { clusterId, members, succession } = result;
     const { predecessors, lastIndex, revision } = succession;

@@ -74,6 +74,8 @@ export interface SurvivorRecord {
   readonly completeUntilMs: number | null;
   /** When the node lost its leader; null if it had seen none since it started. */
   readonly leaderLostAtMs: number | null;
+  /** How long the node had been without a leader when it retired; absent if unknown. */
+  readonly outageMs?: number;
   /** Set when the node returns to its old cluster, if the leader's log has all of its entries. */
   readonly isLogCovered?: true;
 }
@@ -118,6 +120,7 @@ const retirementSchema = v.variant('kind', [
     founder: v.nullable(memberSchema),
     completeUntilMs: v.nullable(v.number()),
     leaderLostAtMs: v.nullable(v.number()),
+    outageMs: v.exactOptional(count),
     isLogCovered: v.exactOptional(v.literal(true)),
   }),
   v.object({

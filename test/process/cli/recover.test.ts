@@ -4,6 +4,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
+import { askNode } from '../../../src/cli/recover/recover.ts';
 import { endpointsOf } from '../../support/harness/cluster.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
@@ -53,6 +54,55 @@ test('one survivor of three becomes a cluster, which a running client follows', 
   expect((await db.get('before'))?.text()).toBe('the loss');
 });
 
+test.for(['uninterrupted', 'resumed after a crash'])(
+  'a recovery subtracts the outage from TTLs and job delays, but not from leases: %s',
+  { tags: ['long'] },
+  async (variant) => {
+    const [shortMs, hourMs] = [4_000, 3_600_000];
+    await using cluster = await startCluster();
+    const db = await cluster.connect();
+    const n3 = cluster.node('n3');
+    const startedAt = performance.now();
+    await db.put('long', '', { ttlMs: hourMs });
+    const job = await db.queue('mails').push('', { delayMs: hourMs });
+    const lease = await db.lease({ ttlMs: 600_000 });
+    await db.put('short', '', { ttlMs: shortMs });
+    await caughtUp(cluster);
+    await killAll(nodesOf(cluster, 'n1', 'n2'));
+    await waitFor('the outage exceeds the short TTL', async () =>
+      (await n3.status()).leaderlessMs > shortMs + 1 ? true : undefined,
+    );
+    if (variant !== 'uninterrupted') {
+      // The first command runs on a machine whose clock is a day behind.
+      const clusterId = (await n3.status()).clusterId ?? '';
+      const retire = {
+        step: 'retire',
+        clusterId,
+        clients: [],
+        timeOfDayMs: Date.now() - 24 * hourMs,
+      } as const;
+      await askNode({ endpoints: n3.client }, n3.client, retire, 10_000);
+      await n3.kill9();
+      n3.launch();
+      await reachesPhase(n3, 'retired');
+    }
+
+    const recoveredAt = performance.now();
+    const { outageMs } = JSON.parse((await run([n3], 'recover', '--accept-loss', '-o', 'json')).out);
+    expect(await db.get('short', { timeoutMs: 30_000 })).toBeUndefined();
+    expect(outageMs).toBeGreaterThan(shortMs);
+    for (const leftMs of [
+      (await db.get('long'))?.remainingMs,
+      (await db.queue('mails').get(job.id))?.startsInMs,
+    ]) {
+      expect(leftMs).toBeLessThanOrEqual(hourMs - outageMs + 1);
+      expect(leftMs).toBeGreaterThan(hourMs - (performance.now() - startedAt));
+    }
+    const inherited = await db.leases.get(lease.id);
+    expect(inherited?.remainingMs).toBeGreaterThan(600_000 - (performance.now() - recoveredAt));
+  },
+);
+
 test('two survivors of five: refusals, what clients see, the lost writes, and the way back', {
   tags: ['long'],
 }, async () => {
@@ -77,7 +127,7 @@ test('two survivors of five: refusals, what clients see, the lost writes, and th
   const dryRun = await run(survivors, 'recover', '--dry-run');
   expect(dryRun).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/the age of their data is not known.*ends all locks/su),
+    out: expect.stringMatching(/the age of their data is not known.*ends all locks.*Nothing is subtracted/su),
   });
   expect(await run(survivors, 'recover', '--without', 'n9')).toMatchObject({ code: 2 });
   expect(await n4.status()).toMatchObject({ phase: 'serving' });

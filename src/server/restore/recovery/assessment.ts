@@ -163,14 +163,17 @@ function newestClusterOf(answers: readonly Answer[]): string | null {
  */
 function outlookOf(chosen: LogHolder | null, survivors: readonly LogHolder[]): Outlook {
   const leaderLostAtMs = latest(survivors.map(({ state }) => state.log.leaderLostAtMs));
-  if (chosen === null) return { isLossless: false, completeUntilMs: null, leaderLostAtMs };
+  if (chosen === null) return { isLossless: false, completeUntilMs: null, leaderLostAtMs, outageMs: null };
   const { last, voterLists } = chosen.state.log;
   const covered = survivors.filter(({ state }) => compareLogs(state.log.last, last) <= 0);
   const members = covered.map(({ member }) => member);
+  // A lagging survivor may have lost its leader long before the chosen log ends, so its outage would expire keys early.
+  const upToDate = covered.filter(({ state }) => compareLogs(state.log.last, last) === 0);
   return {
     isLossless: voterLists.flat().every((voters) => 2 * countIn(voters, members) >= voters.length),
     completeUntilMs: latest(covered.map(({ state }) => state.log.completeUntilMs)),
     leaderLostAtMs,
+    outageMs: latest(upToDate.map(({ state }) => state.log.outageMs)),
   };
 }
 

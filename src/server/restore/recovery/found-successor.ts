@@ -120,7 +120,11 @@ async function storeSuccessor(
   const genesis = { clusterId, clusterName: predecessor.clusterName, voters, succession };
   const membership = firstMembership(founding, invited, memberships.at(-1)?.membership);
   const clock = { timeOfDayMs: founding.timeOfDayMs(), bumpRevision: step.bumpRevision ?? undefined };
-  machine.beginNewCluster({ revision: firstRevision(machine.revision, clock), clusterId });
+  machine.beginNewCluster({
+    revision: firstRevision(machine.revision, clock),
+    clusterId,
+    ageMs: step.outageMs ?? undefined,
+  });
   const term = Math.max(1, last.term);
   recordRecovery(machine, founding, term);
   const source = { machine, randomBytes: (count: number) => host.randomBytes(count), interrupt };

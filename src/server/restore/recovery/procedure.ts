@@ -191,7 +191,7 @@ class Recovery {
 
   /** Returns false if a node has not taken the step. The next survey then shows why. */
   async #takeStep(assessment: Assessment, chosen: LogHolder, clusterId: string): Promise<boolean> {
-    const { survivors, empty, isLossless, completeUntilMs, leaderLostAtMs } = assessment;
+    const { survivors, empty, isLossless, completeUntilMs, leaderLostAtMs, outageMs } = assessment;
     const running = survivors.filter(({ state }) => state.kind === 'running');
     if (running.length > 0) {
       this.#report(`retiring ${namesOf(running)}`);
@@ -213,7 +213,12 @@ class Recovery {
       return await this.#askAll(earlier.length > 0 ? earlier : undecided, choose);
     }
     this.#report(`founding the successor on ${chosen.id}`);
-    const outlook = { isLossless: isLossless && !this.#hasDroppedFounder, completeUntilMs, leaderLostAtMs };
+    const outlook = {
+      isLossless: isLossless && !this.#hasDroppedFounder,
+      completeUntilMs,
+      leaderLostAtMs,
+      outageMs,
+    };
     this.#founding = { predecessor: clusterId, outlook };
     const invited = [...survivors, ...empty].flatMap(({ id, zone }) =>
       id === chosen.id ? [] : { id, zone },

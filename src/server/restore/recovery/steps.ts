@@ -1,5 +1,6 @@
 /** The requests that `quorate recover` sends to a node. admin/survivor-report.ts has its answer. */
 import * as v from 'valibot';
+import { MAX_TTL_MS } from '../../../wire/defaults.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { isAddress } from '../../cluster/members/peer-address.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
@@ -32,6 +33,8 @@ const outlookSchema = v.object({
   completeUntilMs: v.nullable(time),
   /** When the leader was lost; null if none was seen since the last start. */
   leaderLostAtMs: v.nullable(time),
+  /** A lower bound of the outage, which is subtracted from TTLs and job delays; null if unknown. */
+  outageMs: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_TTL_MS))),
 });
 
 /** A node refuses a step unless it belongs to the cluster `clusterId`. */

@@ -9,7 +9,7 @@
  * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
  */
 import type { Membership, MembershipAt } from '../../../raft/contract/membership.ts';
-import type { LogIndex, LogPosition } from '../../../raft/contract/types.ts';
+import type { LogIndex, LogPosition, Millis } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import {
   type IdentityRecord,
@@ -66,9 +66,12 @@ export class Survivor {
   readonly #stopping = new AbortController();
   /** The log of a retired node as it is on disk, or why it cannot be opened. */
   #retiredLog: LogShape | string = 'its log has not been read';
+  /** The monotonic time at which the node retired, or at which this process started if that is later. */
+  #retiredSince: Millis;
 
   constructor(node: SurvivorNode) {
     this.#node = node;
+    this.#retiredSince = node.host.clock.now();
   }
 
   /** Continues after the start of a retired node. */
@@ -130,14 +133,16 @@ export class Survivor {
     const state = this.#stateOf(directory.identity, timeOfDayMs);
     if (state.kind !== 'running' || state.leader !== null)
       throw new QuorateError('CONFLICT', `${this.#node.settings().id} has a leader, or its log is not open`);
-    const { completeUntilMs, leaderLostAtMs } = state.log;
+    const { completeUntilMs, leaderLostAtMs, outageMs } = state.log;
     const record: SurvivorRecord = {
       kind: 'survivor',
       clients,
       founder: null,
       completeUntilMs,
       leaderLostAtMs,
+      ...(outageMs === null ? {} : { outageMs }),
     };
+    this.#retiredSince = this.#node.host.clock.now();
     await this.#node.restart(async () => {
       await directory.retire(record);
       await this.#readRetiredLog(directory, genesis);
@@ -211,7 +216,9 @@ export class Survivor {
     if (retired?.kind === 'survivor') {
       if (typeof this.#retiredLog === 'string') return { kind: 'unusable', reason: this.#retiredLog };
       const { completeUntilMs, leaderLostAtMs, founder } = retired;
-      const log = { ...this.#retiredLog, revision: 0, isTrusted, completeUntilMs, leaderLostAtMs };
+      const retiredMs = Math.floor(this.#node.host.clock.now() - this.#retiredSince);
+      const outageMs = retired.outageMs === undefined ? null : retired.outageMs + retiredMs;
+      const log = { ...this.#retiredLog, revision: 0, isTrusted, completeUntilMs, leaderLostAtMs, outageMs };
       return { kind: 'retired', log, founder: founder?.id ?? null };
     }
     if (forked !== null)
@@ -235,6 +242,7 @@ export class Survivor {
       isTrusted,
       completeUntilMs: stateAgeMs === null ? null : timeOfDayMs - stateAgeMs,
       leaderLostAtMs: leaderChanges.length === 0 ? null : timeOfDayMs - leaderlessMs,
+      outageMs: leaderChanges.length === 0 ? null : Math.floor(leaderlessMs),
     };
     const leader = view.hasReachableLeader && view.leader !== null ? nodeNameOf(view.leader) : null;
     return { kind: 'running', log, leader, isSettled: committed >= membershipIndex && isSettled(membership) };

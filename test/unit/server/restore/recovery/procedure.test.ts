@@ -14,7 +14,7 @@ function survivor(id: string, voters: string, last = '9@1', changes: Partial<Log
   const [index = 0, term = 0] = last.split('@').map(Number);
   const voterLists = voters.split(' ').map((each) => each.split('+').map((half) => half.split('')));
   const names = [...new Set(voterLists.flat(2))];
-  const times = { completeUntilMs: null, leaderLostAtMs: null };
+  const times = { completeUntilMs: null, leaderLostAtMs: null, outageMs: null };
   const log = {
     last: { index, term },
     committedIndex: 1,
@@ -68,6 +68,14 @@ test('the newest log is that of the highest term, then the longest, then that of
   expect(assess(Object.entries(logs).map(([id, last]) => survivor(id, 'abcdefgh', last))).chosen?.id).toBe(
     'c',
   );
+});
+
+test('only survivors with the chosen log determine the outage', () => {
+  const restarted = survivor('a', 'abcdefg');
+  const lagging = survivor('b', 'abcdefg', '8@1', { outageMs: 60_000 });
+  const upToDate = survivor('c', 'abcdefg', '9@1', { outageMs: 2_000 });
+  expect(assess([restarted, lagging]).outageMs).toBeNull();
+  expect(assess([restarted, lagging, upToDate]).outageMs).toBe(2_000);
 });
 
 const judge = (last: string) =>
