@@ -64,7 +64,12 @@ export const failoverSchema = v.object({
   servedMs: v.nullable(v.number()),
   /** Present if `quorate recover` has ended the outage. `from` is then the id of the cluster that was replaced. */
   recovery: v.optional(
-    v.object({ isStartKnown: v.boolean(), isLossless: v.boolean(), completeUntilMs: v.nullable(v.number()) }),
+    v.object({
+      isStartKnown: v.boolean(),
+      isLossless: v.boolean(),
+      completeUntilMs: v.nullable(v.number()),
+      firstRevision: v.optional(v.number()),
+    }),
   ),
 });
 

@@ -65,8 +65,9 @@ export function addImportKeysCommand(parent: Command, io: Io, run: RunWithClient
 }
 
 const LOST_HELP = `
-With --lost, the node may be running. Keys that the cluster has changed or deleted too go to FILE.conflicts instead of
-FILE. Lost deletions are only listed, because an import deletes nothing. Neither file may exist yet.`;
+With --lost, revisions that share a key form a group, including deletes and jobs. FILE gets all groups. Those that
+cannot be re-applied are also listed in FILE.conflicts, and the exit code is then 4. Neither file may exist yet.
+The node may be running.`;
 
 const EXPORT_EXAMPLES = `
 Examples:
@@ -76,6 +77,9 @@ Examples:
 
 const IMPORT_EXAMPLES = `
 Each line is {"key": K, "value": V}, with "remainingMs": N if the key expires. K and V are strings or {"b64": "…"}.
+
+A file from export --lost has groups of puts, deletes and jobs. Each group is applied atomically, and only if its keys
+are unchanged. FILE.conflicts is replaced with the other groups; if there are any, the exit code is 4.
 
 Examples:
   quorate import config.jsonl

@@ -4,76 +4,139 @@ import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { shellQuote } from '../../wire/bytes/printable.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { parseWaitQueue } from '../../wire/keys/wait-queue-keys.ts';
-import { readLostState } from '../../server/restore/inspection/lost-state.ts';
+import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
+import { type LostState, readLostState } from '../../server/restore/inspection/lost-state.ts';
 import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
 import type { CommandContext } from '../command/context.ts';
-import { bytesToJson, toPrintableJson } from '../terminal/bytes-text.ts';
+import { readLogbook } from '../drill/logbook.ts';
 import { replaceFile } from '../terminal/files.ts';
-import { formatFirstLine, formatKeyLine, LAST_LINE } from './key-lines.ts';
-import { compareKeys, type Difference } from './lost-keys.ts';
+import { applyGroups, requireNoConflicts } from './apply-groups.ts';
+import { formatFirstLine, formatGroupLine, type GroupLine, LAST_LINE } from './key-lines.ts';
+import { groupRevisions, isReapplied, type LostGroup, reconstruct } from './lost-groups.ts';
+import { compareKeys } from './lost-keys.ts';
 
-/** Rejects with CORRUPT if the folder is damaged, after it has written what can be read. */
+/** The highest value of the setting `maxTxnOps`. The cluster enforces its own. */
+const MAX_GROUP_WRITES = 10_000;
+
+const DIFFERENCES = {
+  lost: 'the cluster lacks this write',
+  deleted: 'the cluster lacks this delete',
+  conflict: 'the cluster may have changed this key too',
+} as const;
+
+/** Writes the export and the conflict report. Then rejects with CORRUPT if the directory is corrupt, or with CONFLICT. */
 export async function exportLostKeys(
-  { db, out, printNotice, interrupt }: CommandContext,
+  context: CommandContext,
   file: string,
   { lost: folder, prefix = '' }: { readonly lost: string; readonly prefix?: string },
 ): Promise<void> {
+  const { db, out, printNotice, interrupt } = context;
   if (file !== '-') for (const name of [file, `${file}.conflicts`]) requireNewFile(name);
   // The client learns the id of the cluster with its first request.
   await db.txn({ do: [] });
   using state = await readLostState(folder, db.status().clusterId).catch((error: unknown) =>
     rethrowWithFolderHint(folder, error),
   );
-  const atRevision = (await db.txn({ do: [] })).revision;
-  const counts = { lost: 0, conflict: 0, deleted: 0, coordination: 0 };
-  async function* lines(wanted: 'lost' | 'conflict'): AsyncGenerator<string> {
+  const sinceRevision = await findSinceRevision(context, state);
+  const maxBytes = (db.status().limits ?? DEFAULT_LIMITS).maxRequestBytes;
+  async function* groups(): AsyncGenerator<GroupLine> {
+    const revisions = state.lostRevisions();
+    if (revisions === null) return yield* compareStates(context, state, prefix);
+    for (const group of groupRevisions(revisions, state.clusterTimeMs))
+      yield* linesOf(state, group, { prefix, sinceRevision, maxBytes });
+  }
+  async function* lines(): AsyncGenerator<string> {
     yield formatFirstLine(state.revision);
-    const current = db.scan({ prefix, includeInternal: true }, { atRevision });
-    for await (const each of compareKeys(state.records(Buffer.from(prefix)), current, state)) {
+    for await (const group of groups()) {
       interrupt?.throwIfAborted();
-      const kind = parseWaitQueue(Buffer.from(each.key).toString()) === null ? each.kind : 'coordination';
-      if (wanted === 'lost') note(kind, each);
-      if (kind === wanted && each.kind !== 'deleted')
-        yield formatKeyLine({ remainingMs: undefined, ...each.record });
+      yield formatGroupLine(group);
     }
     yield LAST_LINE;
   }
-  function note(kind: keyof typeof counts, { key }: Difference): void {
-    counts[kind] += 1;
-    if (kind === 'deleted') printNotice(`deleted only in the folder: ${toPrintableJson(bytesToJson(key))}`);
-  }
-  if (file === '-') for await (const line of lines('lost')) await out.write(line);
-  else await replaceFile(file, lines('lost'));
-  const { lost: exported, conflict: conflicts, deleted, coordination } = counts;
-  if (deleted > 0)
-    printNotice('an import deletes nothing: remove the keys above with quorate delete, if they should go');
-  if (conflicts > 0) {
-    if (file !== '-') await replaceFile(`${file}.conflicts`, lines('conflict'));
-    const where =
-      file === '-'
-        ? 'Name a FILE to get their values'
-        : `${file}.conflicts has their values; importing it overwrites what the cluster has`;
-    const verb = state.sharedRevision === null ? 'may have' : 'has';
-    printNotice(
-      `keys that were left out because the cluster ${verb} changed or deleted them too: ${conflicts}. ${where}`,
-    );
-  }
-  if (coordination > 0)
-    printNotice(
-      `keys of locks and queues that were left out: ${coordination}; quorate snapshot save FILE --data ${shellQuote(folder)} saves everything`,
-    );
-  if (state.sharedRevision === null)
-    printNotice(
-      'it is not known where the folder and the cluster parted, so all keys were compared. Check the result: the cluster may have deleted or added a key later',
-    );
-  if (exported > 0)
-    printNotice('import soon: quorate import overwrites what clients write to these keys after this export');
-  const sentence = `exported ${exported} ${exported === 1 ? 'key' : 'keys'} that the cluster lacks or has in an older version`;
+  if (file === '-') for await (const line of lines()) await out.write(line);
+  else await replaceFile(file, lines());
+  printNotice(
+    `locks, job attempts and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(folder)} saves everything`,
+  );
+  const report = file === '-' ? null : `${file}.conflicts`;
+  const counts = await applyGroups(context, groups(), { report, isDryRun: true });
+  const { applied: applicable, skipped, conflicts } = counts;
+  const sentence = `exported the lost writes through revision ${state.revision}; groups: ${applicable} applicable, ${skipped} already applied, ${conflicts} conflicting`;
   if (file === '-') printNotice(sentence);
   else
-    await out.printOne({ json: { exported, conflicts, deleted }, raw: String(exported), cells: [sentence] });
+    await out.printOne({
+      json: { applicable, skipped, conflicts },
+      raw: String(applicable),
+      cells: [sentence],
+    });
   if (state.damage.length > 0) throw damageError(folder, state.damage);
+  requireNoConflicts(counts, report);
+}
+
+/** Returns the revision after which the cluster's own writes begin. A recovery skips the revisions before its first. */
+async function findSinceRevision(context: CommandContext, state: LostState): Promise<number> {
+  const failovers = state.takenRevision === null ? [] : (await readLogbook(context)).failovers;
+  const recovery = failovers.find(({ from }) => from === state.clusterId)?.recovery;
+  return recovery?.firstRevision ?? state.sharedRevision ?? 0;
+}
+
+function linesOf(
+  state: LostState,
+  { id, keys }: LostGroup,
+  {
+    prefix,
+    sinceRevision,
+    maxBytes,
+  }: { readonly prefix: string; readonly sinceRevision: number; readonly maxBytes: number },
+): readonly GroupLine[] {
+  const latin1Prefix = Buffer.from(prefix).toString('latin1');
+  const selected = keys.filter(({ text }) => text.startsWith(latin1Prefix));
+  if (selected.length === 0) return [];
+  const { writes, expected, conflict } = reconstruct(state, keys);
+  if (writes.length === 0) return [];
+  const group = `${state.clusterId}/${id}`;
+  const bytes = writes
+    .flatMap((write) => Object.values(write))
+    .reduce<number>((sum, field) => sum + (field instanceof Uint8Array ? field.length : 0), 0);
+  if (bytes > maxBytes || writes.length > MAX_GROUP_WRITES)
+    return writes.map((write, at) => ({
+      group: `${group}#${at}`,
+      conflict: 'the group is too large for one transaction',
+      writes: [write],
+    }));
+  const line = { group, conflict, writes, ifUnchanged: { sinceRevision, keys: expected } };
+  if (state.damage.length > 0)
+    return [{ ...line, conflict: 'the directory is corrupt, so the group may be incomplete' }];
+  return [
+    selected.length < keys.length ? { ...line, conflict: 'the group has keys outside --prefix' } : line,
+  ];
+}
+
+/** Yields all differences as one conflicting group, because it is unknown which of them were written together. */
+async function* compareStates(
+  { db }: CommandContext,
+  state: LostState,
+  prefix: string,
+): AsyncGenerator<GroupLine> {
+  const cause =
+    state.sharedRevision === null
+      ? 'it is unknown where the histories diverged'
+      : 'the lost revisions were compacted';
+  const atRevision = (await db.txn({ do: [] })).revision;
+  const current = db.scan({ prefix, includeInternal: true }, { atRevision });
+  let part = 0;
+  for await (const { key, kind } of compareKeys(state.records(Buffer.from(prefix)), current, state)) {
+    const text = Buffer.from(key).toString('latin1');
+    if (!isReapplied(text)) continue;
+    const { writes, conflict = DIFFERENCES[kind] } =
+      kind === 'deleted' ? { writes: [{ delete: key }] } : reconstruct(state, [{ text, modRevision: 0 }]);
+    yield {
+      group: `${state.clusterId}/all#${part}`,
+      conflict: `the groups cannot be reconstructed because ${cause}; ${conflict}`,
+      writes,
+    };
+    part += 1;
+  }
 }
 
 /** An earlier export may be the last copy of the writes of a folder that was removed. */

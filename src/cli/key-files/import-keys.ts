@@ -4,7 +4,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { inputName, withInputFile } from '../terminal/files.ts';
 import type { Io } from '../terminal/io.ts';
-import { type KeyLine, readKeyLines } from './key-lines.ts';
+import { applyGroups, requireNoConflicts } from './apply-groups.ts';
+import { type GroupLine, type KeyLine, readKeyLines } from './key-lines.ts';
 
 export interface ImportFlags {
   readonly ifAbsent?: boolean;
@@ -20,16 +21,23 @@ const STEP_BYTES = 64;
 const PUT_BYTES = 96;
 
 export async function importKeys(
-  { db, out, printNotice, interrupt }: CommandContext,
+  context: CommandContext,
   io: Io,
   name: string,
   flags: ImportFlags,
 ): Promise<void> {
+  const { db, out, printNotice, interrupt } = context;
   // The client learns the limits of the nodes with its first request.
   await db.txn({ do: [] });
   const { limits } = db.status();
-  const check = ({ key, value }: KeyLine): void => {
-    if (limits === null) return;
+  let hasGroups: boolean | undefined;
+  const check = (line: KeyLine | GroupLine): void => {
+    const isGroup = 'group' in line;
+    hasGroups ??= isGroup;
+    if (isGroup !== hasGroups) throw new Error('keys and groups of lost writes must be imported separately');
+    if (isGroup && flags.ifAbsent === true) throw new Error('--if-absent would split a group of lost writes');
+    if (isGroup || limits === null) return;
+    const { key, value } = line;
     checkSize('the key', key.length, limits.maxKeyBytes);
     checkSize('the value', value.length, limits.maxValueBytes);
     checkSize('the put', key.length + value.length + PUT_BYTES, limits.maxRequestBytes);
@@ -44,13 +52,15 @@ export async function importKeys(
       return await out.printOne({
         json: { valid: total },
         raw: String(total),
-        cells: [`the input is valid; keys: ${total}`],
+        cells: [`the input is valid; ${hasGroups === true ? 'groups' : 'keys'}: ${total}`],
       });
+    const lines = readKeyLines(file, check, inputName(name));
+    if (hasGroups === true)
+      return await importGroups(context, lines, file === name ? `${name}.conflicts` : null);
     let imported = 0;
     try {
       const maxBytes = Math.min(MAX_BATCH_BYTES, limits?.maxRequestBytes ?? MAX_BATCH_BYTES) - PUT_BYTES;
-      for await (const batch of toBatches(readKeyLines(file, check, inputName(name)), maxBytes))
-        imported += await putBatch(db, batch, flags);
+      for await (const batch of toBatches(lines, maxBytes)) imported += await putBatch(db, batch, flags);
     } catch (error) {
       printNotice(`the import stopped after ${imported} of ${total} keys; it is safe to run it again`);
       throw error;
@@ -61,17 +71,36 @@ export async function importKeys(
   });
 }
 
+async function importGroups(
+  context: CommandContext,
+  lines: AsyncIterable<KeyLine | GroupLine>,
+  report: string | null,
+): Promise<void> {
+  async function* groups(): AsyncGenerator<GroupLine> {
+    for await (const line of lines) if ('group' in line) yield line;
+  }
+  const counts = await applyGroups(context, groups(), { report, isDryRun: false }).catch((error: unknown) => {
+    context.printNotice('the import stopped; it is safe to run it again');
+    throw error;
+  });
+  const { applied, skipped, conflicts } = counts;
+  const sentence = `groups of lost writes: ${applied} applied, ${skipped} already applied, ${conflicts} conflicting`;
+  await context.out.printOne({ json: counts, raw: String(applied), cells: [sentence] });
+  requireNoConflicts(counts, report);
+}
+
 function checkSize(what: string, bytes: number, limit: number): void {
   if (bytes > limit) throw new Error(`${what} has ${bytes} bytes; the limit of this cluster is ${limit}`);
 }
 
 async function* toBatches(
-  lines: AsyncIterable<KeyLine>,
+  lines: AsyncIterable<KeyLine | GroupLine>,
   maxBytes: number,
 ): AsyncGenerator<readonly KeyLine[]> {
   const batch = new Map<string, KeyLine>();
   let bytes = 0;
   for await (const line of lines) {
+    if ('group' in line) continue;
     // With `--if-absent`, a step has its key twice.
     const size = 2 * line.key.length + line.value.length + STEP_BYTES;
     const key = Buffer.from(line.key).toString('latin1');

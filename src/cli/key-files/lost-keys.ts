@@ -1,6 +1,6 @@
 /**
- * Compares the keys of a lost folder with those of the cluster. It compares states and not logs, so it also works after
- * the log or the history was compacted.
+ * Compares the keys of a lost folder with those of the cluster. The conflict report uses this comparison when the lost
+ * revisions cannot be reconstructed.
  *
  *   in the folder, since the two parted    in the cluster, since then    result
  *   put                                    unchanged                     lost
@@ -12,9 +12,10 @@ import type { Divergence, LostRecord } from '../../server/restore/inspection/los
 
 export type CurrentKey = Pick<Entry, 'keyBytes' | 'value' | 'modRevision' | 'remainingMs'>;
 
-export type Difference =
-  | { readonly kind: 'lost' | 'conflict'; readonly key: Uint8Array; readonly record: LostRecord }
-  | { readonly kind: 'deleted'; readonly key: Uint8Array };
+export interface Difference {
+  readonly kind: 'lost' | 'conflict' | 'deleted';
+  readonly key: Uint8Array;
+}
 
 /** Both sequences must be in key order. `revision` is that of the folder. */
 export async function* compareKeys(
@@ -49,9 +50,9 @@ function compareRecord(
   const { key, modRevision, createRevision } = record;
   const base = baseOf(point);
   if (modRevision <= (point.sharedRevision ?? 0)) return [];
-  if (current === null) return [{ kind: createRevision > base ? 'lost' : 'conflict', key, record }];
+  if (current === null) return [{ kind: createRevision > base ? 'lost' : 'conflict', key }];
   const isNewer = current.modRevision <= base && modRevision > base;
   const mayChangeExpiry = isNewer && (record.remainingMs ?? current.remainingMs) !== undefined;
   if (Buffer.compare(record.value, current.value) === 0 && !mayChangeExpiry) return [];
-  return [{ kind: isNewer ? 'lost' : 'conflict', key, record }];
+  return [{ kind: isNewer ? 'lost' : 'conflict', key }];
 }

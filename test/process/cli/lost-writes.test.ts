@@ -64,13 +64,14 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   );
   const file = path.join(cluster.backend.folder, 'lost.jsonl');
   const exported = await run(n3, 'export', file, '--lost', lost, '-o', 'json');
-  expect(exported).toMatchObject({ code: 0, err: expect.stringContaining('only in the folder: "deleted"') });
-  expect(JSON.parse(exported.out)).toEqual({ exported: 52, conflicts: 1, deleted: 1 });
+  expect(exported).toMatchObject({ code: 4, err: expect.stringContaining(`${file}.conflicts`) });
+  expect(JSON.parse(exported.out)).toEqual({ applicable: 53, skipped: 0, conflicts: 1 });
   expect(await readFile(`${file}.conflicts`, 'utf8')).toContain('{"key":"both","value":"lost"}');
   expect((await run(n3, 'export', file, '--lost', lost)).err).toContain('exists already');
   for (const wrong of [n1.dataDir, `${lost}t`])
     expect((await run(n3, 'export', '--lost', wrong)).err).toContain('DIR/lost');
-  expect(await run(n3, 'import', file)).toMatchObject({ code: 0 });
+  expect(await run(n3, 'import', file)).toMatchObject({ code: 4 });
+  expect(await db.get('deleted')).toBeUndefined();
   const entries = await db.getMany(['both', 'changed', 'new/49']);
   expect(entries.map((entry) => entry?.text())).toEqual(['newer', 'lost', 'lost']);
   expect(entries[2]?.remainingMs).toBeGreaterThan(0);

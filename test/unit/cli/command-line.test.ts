@@ -162,6 +162,8 @@ describe('export and import', () => {
     ['unknown field "ttl"', '{"key":"a","value":"","ttl":1}'],
     ['remainingMs must be', '{"key":"a","value":"","remainingMs":-1}'],
     ['cannot be empty', '{"key":"","value":""}'],
+    ['imported separately', '{"group":"g","writes":[{"delete":"a"}]}'],
+    ['field at writes.0', '{"group":"g","writes":[{"push":"q","value":"","delay":1}]}'],
     ['is cut off', '{"format":"quorate-keys-1"}\n{"key":"a","value":""}'],
     ['the limit of this cluster', `{"key":"a","value":"${'x'.repeat(2 ** 21)}"}`],
   ])('an import that fails with "%s" writes nothing', async (message, last) => {

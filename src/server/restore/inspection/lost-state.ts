@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { StateMachine } from '../../../kv/index.ts';
+import type { Change } from '../../../kv/records/change-log.ts';
 import type { KvRecord, Revision } from '../../../ops/records.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
@@ -25,11 +26,18 @@ export interface Divergence {
 }
 
 export interface LostState extends Divergence, Disposable {
+  /** The ID of the original cluster, or `unknown`. */
+  readonly clusterId: string;
   readonly revision: Revision;
+  readonly clusterTimeMs: number;
   /** Describes each reason for which the state may be incomplete or wrong. */
   readonly damage: readonly string[];
   /** Yields the records in key order. One with a lease has the time that the lease had left. */
   records(prefix: Uint8Array): Generator<LostRecord, undefined>;
+  /** Returns one of those records by its key, given as a latin1 string. */
+  get(text: string): LostRecord | null;
+  /** Returns the changes of each revision after `sharedRevision`; null if that is unknown, or some were compacted. */
+  lostRevisions(): Iterable<readonly Change[]> | null;
 }
 
 /** Applies the whole log, because any entry may have been acknowledged. Rejects as `replay` and `openLatestData` do. */
@@ -44,7 +52,9 @@ export async function readLostState(folder: string, clusterId: string | null): P
   return {
     sharedRevision,
     takenRevision: taken?.revision ?? null,
+    clusterId: former?.genesis?.clusterId ?? 'unknown',
     revision: machine.revision,
+    clusterTimeMs: machine.clusterTimeMs,
     damage: [
       ...damage,
       ...(isShort ? [`the log ends at index ${machine.appliedIndex} instead of ${lastIndex}`] : []),
@@ -52,6 +62,8 @@ export async function readLostState(folder: string, clusterId: string | null): P
       ...[former?.distrusted ?? []].flat(),
     ],
     records: (prefix) => recordsOf(machine, prefix),
+    get: (text) => recordOf(machine, Buffer.from(text, 'latin1')),
+    lostRevisions: () => (sharedRevision === null ? null : revisionsAfter(machine, sharedRevision)),
     [Symbol.dispose]: () => machine.close(),
   };
 }
@@ -95,6 +107,31 @@ async function revisionAt(directory: OfflineDirectory, index: LogIndex | null): 
   }
 }
 
+function revisionsAfter(
+  { changes, revision: last }: StateMachine,
+  shared: Revision,
+): Iterable<readonly Change[]> | null {
+  function changesAt(revision: Revision): readonly Change[] {
+    const [start, end] = [changes.positionOf(revision), changes.positionOf(revision + 1)];
+    return changes.read(
+      Array.from({ length: end - start }, (_, at) => start + at),
+      end,
+    );
+  }
+  function* revisions(): Generator<readonly Change[]> {
+    for (let revision = shared + 1; revision <= last; revision += 1) yield changesAt(revision);
+  }
+  // A replay frees no history, so only a compaction before the snapshot has removed changes.
+  return shared < last && changesAt(shared + 1).length === 0 ? null : revisions();
+}
+
+function recordOf(machine: StateMachine, key: Uint8Array): LostRecord | null {
+  const result = machine.query({ type: 'get', keys: [key] }, PAGE);
+  if (result.type !== 'get') throw new Error(`a get has returned ${result.type}`);
+  const [record = null] = result.records;
+  return record && withLeaseTime(machine, record);
+}
+
 function* recordsOf(machine: StateMachine, prefix: Uint8Array): Generator<LostRecord, undefined> {
   const scan = { type: 'scan', limit: 0, reverse: false, keysOnly: false, countOnly: false } as const;
   for (let start = prefix; ; ) {
@@ -102,14 +139,16 @@ function* recordsOf(machine: StateMachine, prefix: Uint8Array): Generator<LostRe
     if (page.type !== 'scan') throw new Error(`a scan has returned ${page.type}`);
     for (const record of page.records) {
       if (Buffer.compare(record.key.subarray(0, prefix.length), prefix) !== 0) return;
-      yield record.lease === 0n ? record : { ...record, remainingMs: remainingMsOf(machine, record.lease) };
+      yield withLeaseTime(machine, record);
       start = Buffer.concat([record.key, Uint8Array.of(0)]);
     }
     if (!page.more) return;
   }
 }
 
-function remainingMsOf(machine: StateMachine, id: bigint): number {
+function withLeaseTime(machine: StateMachine, record: KvRecord): LostRecord {
+  const id = record.lease;
+  if (id === 0n) return record;
   const result = machine.query({ type: 'leaseInspect', id, after: null }, { ...PAGE, maxPageRecords: 1 });
-  return result.type === 'leaseInspect' ? (result.lease?.remainingMs ?? 0) : 0;
+  return { ...record, remainingMs: result.type === 'leaseInspect' ? (result.lease?.remainingMs ?? 0) : 0 };
 }

@@ -207,7 +207,12 @@ function recordRecovery(machine: StateMachine, founding: Founding, term: number)
     noticedMs: 0,
     electedMs: now - since,
     servedMs: now - since,
-    recovery: { isStartKnown: leaderLostAtMs !== null, isLossless, completeUntilMs },
+    recovery: {
+      isStartKnown: leaderLostAtMs !== null,
+      isLossless,
+      completeUntilMs,
+      firstRevision: machine.revision,
+    },
   };
   const operation = logbookWriteOf({ kind: 'failover', atMs: since, details });
   const request = { session: 0n, sequence: 0, acknowledgedThrough: 0, principal: 'node', operation } as const;

@@ -54,6 +54,8 @@ export interface RecoveryRecord {
   readonly isLossless: boolean;
   /** Every write that was acknowledged before this time, in milliseconds since 1970, was kept; null if unknown. */
   readonly completeUntilMs: number | null;
+  /** The revision at which the recovered cluster began. */
+  readonly firstRevision: number;
 }
 
 export interface ObservedCore {
