@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import type { Db, TxnCompare, TxnStep } from '../../client/index.ts';
+import { ageOfBackup } from '../../server/restore/backups/restored-directories.ts';
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type JobStatus, parseQueueKey } from '../../wire/keys/queue-keys.ts';
 import type { CommandContext } from '../command/context.ts';
@@ -81,7 +82,8 @@ function toConflict(error: unknown): Outcome {
 async function applyGroup(db: Db, group: GroupLine): Promise<Outcome> {
   const checked = await checkGroup(db, group);
   if (checked !== 'applied') return checked;
-  const steps = group.writes.flatMap((write) => stepsOf(db, write));
+  const ageMs = ageOfBackup(group.stateAtMs, Date.now()) ?? 0;
+  const steps = group.writes.flatMap((write) => stepsOf(db, subtractAge(write, ageMs)));
   steps.push({ put: markerOf(group), value: digestOf(group), ttlMs: MARKER_TTL_MS });
   if ((await db.txn({ when: comparesOf(group), do: steps })).succeeded) return 'applied';
   const rechecked = await checkGroup(db, group);
@@ -107,13 +109,18 @@ async function checkGroup(db: Db, group: GroupLine): Promise<Outcome> {
 
 async function findConflict(db: Db, group: GroupLine): Promise<string | null> {
   if (group.ifUnchanged === undefined) return null;
-  const { sinceRevision, keys } = group.ifUnchanged;
+  const { sinceRevision = Infinity, keys } = group.ifUnchanged;
   const { succeeded } = await db.txn({ when: comparesOf(group), do: [] });
-  for (const expected of [...keys, { key: markerOf(group), modRevision: 0 }]) {
+  for (const expected of keys) {
     const change =
       succeeded && expected.modRevision > 0 ? null : await findChange(db, expected, sinceRevision);
     if (change !== null) return `${bytesToPrintableText(expected.key)} ${change}`;
   }
+  // A group of only jobs has no other evidence of an earlier import.
+  const mayHaveExpired = (ageOfBackup(group.stateAtMs, Date.now()) ?? Infinity) >= MARKER_TTL_MS;
+  const marker = { key: markerOf(group), modRevision: 0 };
+  const change = await findChange(db, marker, mayHaveExpired ? sinceRevision : Infinity);
+  if (change !== null) return `the group may have been imported before: its marker key ${change}`;
   return succeeded ? null : 'a job that the group completes is running';
 }
 
@@ -128,7 +135,9 @@ async function findChange(
   if ((last?.entry?.modRevision ?? 0) !== modRevision || (last?.revision ?? 0) > sinceRevision)
     return 'has changed in the cluster';
   const isUnknown = modRevision === 0 && compactRevision > sinceRevision + 1;
-  return isUnknown ? 'is absent, but may have been created and deleted in compacted history' : null;
+  return isUnknown
+    ? 'is absent, but may have been created and deleted in compacted history; remove sinceRevision to accept that'
+    : null;
 }
 
 function comparesOf(group: GroupLine): readonly TxnCompare[] {
@@ -136,6 +145,14 @@ function comparesOf(group: GroupLine): readonly TxnCompare[] {
   const { keys } = group.ifUnchanged;
   const absent = [markerOf(group), ...keys.flatMap(({ key }) => jobKeysOf(key, ['running']))];
   return [...keys, ...absent.map((key) => ({ key, version: 0 }))];
+}
+
+/** Reduces a TTL or delay, as a restore does. The put of a key that has expired becomes a delete. */
+function subtractAge(write: GroupWrite, ageMs: number): GroupWrite {
+  if ('push' in write) return { ...write, delayMs: Math.max(0, (write.delayMs ?? 0) - ageMs) };
+  if ('delete' in write || write.remainingMs === undefined) return write;
+  const remainingMs = write.remainingMs - ageMs;
+  return remainingMs > 0 ? { ...write, remainingMs } : { delete: write.key };
 }
 
 function stepsOf(db: Db, write: GroupWrite): readonly TxnStep[] {

@@ -43,7 +43,8 @@ export async function exportLostKeys(
     const revisions = state.lostRevisions();
     if (revisions === null) return yield* compareStates(context, state, prefix);
     for (const group of groupRevisions(revisions, state.clusterTimeMs))
-      yield* linesOf(state, group, { prefix, sinceRevision, maxBytes });
+      for (const line of linesOf(state, group, { prefix, sinceRevision, maxBytes }))
+        yield { ...line, stateAtMs: state.stateAtMs };
   }
   async function* lines(): AsyncGenerator<string> {
     yield formatFirstLine(state.revision);
@@ -134,6 +135,7 @@ async function* compareStates(
       group: `${state.clusterId}/all#${part}`,
       conflict: `the groups cannot be reconstructed because ${cause}; ${conflict}`,
       writes,
+      stateAtMs: state.stateAtMs,
     };
     part += 1;
   }

@@ -46,10 +46,12 @@ const groupSchema = v.strictObject({
   /** Why the group must not be applied. */
   conflict: v.optional(v.string()),
   writes: v.array(v.union([pushSchema, v.strictObject({ delete: bytesSchema }), putSchema])),
+  /** The Unix time from which TTLs and delays count. By default, they count from the import. */
+  stateAtMs: v.optional(count),
   /** Each key must have its `modRevision` (0 if absent), and no change after `sinceRevision`. */
   ifUnchanged: v.optional(
     v.strictObject({
-      sinceRevision: count,
+      sinceRevision: v.optional(count),
       keys: v.array(v.strictObject({ key: bytesSchema, modRevision: count })),
     }),
   ),
@@ -90,9 +92,9 @@ export function formatKeyLine({ key, value, remainingMs }: KeyLine): string {
   return `${toPrintableJson({ key: bytesToJson(key), value: bytesToJson(value), remainingMs })}\n`;
 }
 
-export function formatGroupLine({ group, conflict, writes, ifUnchanged }: GroupLine): string {
+export function formatGroupLine({ group, conflict, writes, stateAtMs, ifUnchanged }: GroupLine): string {
   const precondition = ifUnchanged && { ...ifUnchanged, keys: ifUnchanged.keys.map(withJsonBytes) };
-  return `${toPrintableJson({ group, conflict, writes: writes.map(withJsonBytes), ifUnchanged: precondition })}\n`;
+  return `${toPrintableJson({ group, conflict, writes: writes.map(withJsonBytes), stateAtMs, ifUnchanged: precondition })}\n`;
 }
 
 function withJsonBytes(fields: object): object {

@@ -2,7 +2,7 @@
  * `export --lost` and `import` re-apply lost revisions in atomic groups.
  * @module-tag long
  */
-import { readFile } from 'node:fs/promises';
+import { readFile, utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 
@@ -200,6 +200,27 @@ test('a group is a conflict if --prefix splits it, or if compaction hides whethe
     null,
   ]);
   expect(await report()).toMatch(/--prefix.*out\/split.*\n.*compacted/u);
+
+  await writeFile(file, (await readFile(file, 'utf8')).replaceAll(/"sinceRevision":\d+,/gu, ''));
+  expect(JSON.parse((await run('import', file)).out)).toEqual({ applied: 1, skipped: 1, conflicts: 1 });
+});
+
+test('the age of the lost writes is subtracted from their TTLs and job delays', async () => {
+  await using cluster = await startCluster();
+  const db = await cluster.connect();
+  await db.put('expired', 'old');
+  const { file, run, exportLost } = await loseWrites(cluster, db, async () => {
+    await db.put('expired', '', { ttlMs: HOUR_MS });
+    await db.put('valid', '', { ttlMs: 3 * HOUR_MS });
+    for (const hours of [1, 3]) await db.queue('mails').push('', { delayMs: hours * HOUR_MS });
+  });
+  const writtenAt = new Date(Date.now() - 2 * HOUR_MS);
+  await utimes(path.join(cluster.node('n1').dataDir, 'lost', 'quorate.watermark'), writtenAt, writtenAt);
+  await exportLost();
+  expect(await run('import', file)).toMatchObject({ code: 0 });
+  expect(await db.get('expired')).toBeUndefined();
+  expect((await db.get('valid'))?.remainingMs).toBeLessThanOrEqual(HOUR_MS);
+  expect(await db.queue('mails').counts()).toMatchObject({ waiting: 1, delayed: 1 });
 });
 
 test('lost revisions that were compacted are reported, and applied only after the operator edits them', async () => {

@@ -77,7 +77,7 @@ export async function restoreIntoDirectories(
     // Quorate, which may not understand the restored data.
     ...(level === undefined ? {} : { level }),
   };
-  const ageMs = ageOfBackup(restore);
+  const ageMs = ageOfBackup(restore.manifest.stateAtMs, restore.timeOfDayMs);
   const due = machine.beginNewCluster({
     ageMs: restore.keepsTimes === true ? undefined : ageMs,
     revision: firstRevision(Math.max(machine.revision, restore.issuedRevision ?? 0), restore),
@@ -86,7 +86,8 @@ export async function restoreIntoDirectories(
   return { genesis, ageMs, due, start: await writeDirectories(directories, genesis, membership, restore) };
 }
 
-function ageOfBackup({ manifest: { stateAtMs }, timeOfDayMs }: RestoreOptions): number | undefined {
+/** Returns the milliseconds between two Unix times, at least 0; undefined if either is unknown or implausible. */
+export function ageOfBackup(stateAtMs: number | undefined, timeOfDayMs: number): number | undefined {
   // A time before 2026, or too late for a revision, comes from a wrong clock. It would end every key.
   if (
     stateAtMs === undefined ||

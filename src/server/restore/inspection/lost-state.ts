@@ -1,10 +1,11 @@
 /** Rebuilds the state of a lost folder, and finds the revision from which it differs from a running cluster. */
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { StateMachine } from '../../../kv/index.ts';
 import type { Change } from '../../../kv/records/change-log.ts';
 import type { KvRecord, Revision } from '../../../ops/records.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
+import { WATERMARK_FILE } from '../../../storage/log/watermark-slots.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
 import { lastSharedIndex, takenOverFrom } from '../../../storage/directory/lost-folders.ts';
 import { type IdentityRecord, isDataLoss } from '../../../storage/index.ts';
@@ -30,6 +31,8 @@ export interface LostState extends Divergence, Disposable {
   readonly clusterId: string;
   readonly revision: Revision;
   readonly clusterTimeMs: number;
+  /** The Unix time at which the node last wrote its log; undefined if unknown. */
+  readonly stateAtMs: number | undefined;
   /** Describes each reason for which the state may be incomplete or wrong. */
   readonly damage: readonly string[];
   /** Yields the records in key order. One with a lease has the time that the lease had left. */
@@ -49,12 +52,14 @@ export async function readLostState(folder: string, clusterId: string | null): P
   const sharedRevision = shared === taken?.lastIndex ? taken.revision : await revisionAt(directory, shared);
   const { machine, damage, lastIndex } = await replay(directory, true);
   const isShort = damage.length === 0 && machine.appliedIndex < lastIndex;
+  const written = await stat(path.join(directory.path, WATERMARK_FILE)).catch(() => null);
   return {
     sharedRevision,
     takenRevision: taken?.revision ?? null,
     clusterId: former?.genesis?.clusterId ?? 'unknown',
     revision: machine.revision,
     clusterTimeMs: machine.clusterTimeMs,
+    stateAtMs: written === null ? undefined : Math.ceil(written.mtimeMs),
     damage: [
       ...damage,
       ...(isShort ? [`the log ends at index ${machine.appliedIndex} instead of ${lastIndex}`] : []),
