@@ -137,7 +137,8 @@ test('jobs keep their options, completed jobs stay completed, and an interrupted
   await mails.push('retried', { dedupId: 'retried' });
   await exportLost();
   {
-    await using _killed = new Running(['import', file, '--endpoints', cluster.node('n3').client]);
+    // The import is killed at the end of this block.
+    await using _ = new Running(['import', file, '--endpoints', cluster.node('n3').client]);
     await (await db.queue('bulk').take(PATIENT)).done();
   }
   for (const { out } of await Promise.all([run('import', file), run('import', file)]))
