@@ -199,3 +199,20 @@ test('behind a proxy, the trail has the address of each client that uses a token
     addresses.map((address) => ({ principal: 'user:app', address })),
   );
 });
+
+async function grantAs(user: 'app' | 'writer'): Promise<bigint> {
+  return BigInt(JSON.parse((await node.http(user, '/v3/lease/grant', { TTL: 120 })).text).ID);
+}
+
+/** Attaches a key to the lease, and returns the HTTP status. */
+async function attachAs(user: 'app' | 'writer', lease: bigint): Promise<number | undefined> {
+  const request = { key: base64(`${user}/leased`), lease: String(lease) };
+  return (await node.http(user, '/v3/kv/put', request)).status;
+}
+
+test('a user cannot derive the ID of a new lease from the IDs of its own leases', async () => {
+  const [first, second, target] = [await grantAs('writer'), await grantAs('writer'), await grantAs('app')];
+  const guess = BigInt.asIntN(64, second + (second - first));
+  expect([await attachAs('writer', guess), await attachAs('app', target)]).toEqual([404, 200]);
+  for (const id of [first, second, target]) expect(id >> 62n).toBe(1n);
+});

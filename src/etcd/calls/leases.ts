@@ -24,17 +24,32 @@ const MAX_QUORATE_TTL = Math.floor(2 ** 40 / 1_000);
 const KEY_BYTES = 128;
 
 export async function grantLease(
-  { TTL: ttl, ID: id }: MessageOf<typeof schema.LeaseGrantRequest>,
+  { TTL: ttl, ID: requestedId }: MessageOf<typeof schema.LeaseGrantRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.LeaseGrantResponse>>> {
   if (ttl > MAX_TTL) throw etcdError('leaseTtlTooLarge');
   const ttlMs = 1_000 * Math.min(Math.max(ttl, MIN_TTL), MAX_QUORATE_TTL);
-  const response = await executeWrite('leaseGrant', { type: 'leaseGrant', id, ttlMs, shared: true }, call);
-  return {
-    header: responseHeader(call, response),
-    ID: response.lease,
-    TTL: Math.ceil(response.ttlMs / 1_000),
-  };
+  for (;;) {
+    const id = requestedId === 0n ? randomLeaseId(call) : requestedId;
+    try {
+      const response = await executeWrite(
+        'leaseGrant',
+        { type: 'leaseGrant', id, ttlMs, shared: true },
+        call,
+      );
+      return { header: responseHeader(call, response), ID: id, TTL: ttlMs / 1_000 };
+    } catch (error) {
+      if (requestedId !== 0n || !QuorateError.is(error) || error.code !== 'LEASE_EXISTS') throw error;
+    }
+  }
+}
+
+/**
+ * Returns a random ID from 2^62 to 2^63 - 1. It must be unpredictable, because any writer who knows the ID of an empty
+ * shared lease can revoke it, or attach a key that locks its owner out.
+ */
+function randomLeaseId({ node }: CallContext): bigint {
+  return (1n << 62n) | BigInt.asUintN(62, Buffer.from(node.randomBytes(8)).readBigUInt64BE());
 }
 
 export async function revokeLease(

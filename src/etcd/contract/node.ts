@@ -31,6 +31,8 @@ export interface EtcdNode {
   readonly watchProgressMs: number;
   readonly leader: LeaderPresence;
   readonly clock: Clock;
+  /** Returns `count` cryptographically secure random bytes. */
+  readonly randomBytes: (count: number) => Uint8Array;
   /** Whether clients need a login. */
   readonly needsCredentials: boolean;
 }

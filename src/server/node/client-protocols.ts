@@ -70,6 +70,7 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     admin,
     authenticator,
     clock: host.clock,
+    randomBytes: (count) => host.randomBytes(count),
     io: clients.scheduler.io,
     memory: clients.memory,
     isSecure: access.hasTls,

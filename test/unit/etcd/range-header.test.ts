@@ -40,6 +40,7 @@ test('the header of a range has the revision of its records, although keys chang
     cluster: unused,
     term: unused,
     revision: unused,
+    randomBytes: unused,
     watchProgressMs: 0,
     leader: new LeaderPresence(),
     clock: systemClock,

@@ -52,6 +52,7 @@ function callOver(link: NodeLink): CallContext {
     cluster: unused,
     term: unused,
     revision: unused,
+    randomBytes: unused,
     watchProgressMs: 0,
     leader: new LeaderPresence(),
     clock: systemClock,

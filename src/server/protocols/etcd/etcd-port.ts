@@ -45,6 +45,7 @@ export interface EtcdPortDeps {
   readonly authenticator: Authenticator;
   readonly limits: EtcdNode['limits'];
   readonly clock: HostClock;
+  readonly randomBytes: EtcdNode['randomBytes'];
   /** Whether the ports use TLS. */
   readonly isSecure: boolean;
   readonly io: IoLane;
@@ -64,6 +65,7 @@ const GRPC_CODES_BY_STATUS: ReadonlyMap<number, EtcdError['code']> = new Map([
 export class EtcdPort implements EtcdNode {
   readonly leader = new LeaderPresence();
   readonly clock: EtcdNode['clock'];
+  readonly randomBytes: EtcdNode['randomBytes'];
   readonly #deps: EtcdPortDeps;
   readonly #waiting: WaitingConnections;
   readonly #methods = new Map(
@@ -80,6 +82,7 @@ export class EtcdPort implements EtcdNode {
   constructor(owner: EtcdPortDeps) {
     this.#deps = owner;
     this.clock = owner.clock;
+    this.randomBytes = owner.randomBytes;
     this.#waiting = new WaitingConnections(owner.clock);
   }
 

@@ -280,6 +280,7 @@ function createCallContext({
       watchProgressMs: 0,
       leader: new LeaderPresence(),
       clock: { now: throwUnsupported, schedule: throwUnsupported },
+      randomBytes: throwUnsupported,
       needsCredentials: false,
     },
   };
