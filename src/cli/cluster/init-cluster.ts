@@ -79,7 +79,7 @@ async function tryInit(
   if (others.length > 0)
     return new QuorateError(
       'WRONG_CLUSTER',
-      `nothing was changed: the endpoints belong to different clusters (${[clusterId, ...others].join(', ')})`,
+      `the endpoints belong to different clusters (${[clusterId, ...others].join(', ')})`,
     );
   if (clusterId !== undefined && options.access === undefined) return { clusterId, isNew: false };
   // A member tells whether its cluster was founded with these rules.
@@ -123,7 +123,7 @@ function chooseInitEndpoint(
   const difference = describePeerMismatch(open.map(({ status }) => status));
   if (difference !== null) {
     const details = { hint: 'start all nodes with the same --peers, and repeat init' };
-    return new QuorateError('NOT_FOUNDED', `no cluster was founded: ${difference}`, { details });
+    return new QuorateError('NOT_FOUNDED', `cannot bootstrap a cluster: ${difference}`, { details });
   }
   // More endpoints than peers suggest that the cluster has grown since `--peers` was written.
   if (
@@ -131,7 +131,7 @@ function chooseInitEndpoint(
     silent.length > 0 &&
     responses.length > first.status.members.length
   ) {
-    const message = `no cluster was founded: ${first.status.id} has only the peers ${formatMemberIds(first.status)}, and further endpoints do not answer (${tried})`;
+    const message = `cannot bootstrap a cluster: ${first.status.id} has only the peers ${formatMemberIds(first.status)}, and further endpoints do not answer (${tried})`;
     const hint =
       'if they are members of its cluster, start them and do not run init; otherwise leave them out of --endpoints';
     return new QuorateError('UNAVAILABLE', message, { details: { hint } });

@@ -47,7 +47,7 @@ It waits until every node has run for ${INIT_MIN_UPTIME_MS / 1_000} s, so that t
 needs the client certificate root, or the certificate of a node.
 
 Exit codes: 0 founded now or before, 4 an empty node knows of an existing cluster, or the cluster was not founded with
-the rules of --access (INIT_REJECTED), 5 a node is missing or has other settings (NOT_FOUNDED, UNAVAILABLE), 6 interrupted: repeat it.
+the rules of --access (INIT_REJECTED), 5 a node is missing or has other settings (NOT_FOUNDED, UNAVAILABLE), 6 outcome unknown: repeat it.
 
 Examples:
   quorate init

@@ -89,7 +89,7 @@ test('init names a node that is missing or has another list of peers, and founds
   expect(await at([n2], 'init', '--timeout', '1s')).toMatchObject({
     code: 5,
     err: expect.stringMatching(
-      /^error\[NOT_FOUNDED\]: no cluster was founded: n2 is not connected to n3\nhint: start/,
+      /^error\[NOT_FOUNDED\]: cannot bootstrap a cluster: n2 is not connected to n3\nhint: start/,
     ),
   });
 
@@ -219,3 +219,51 @@ test.for([
     expect(await clusterIds(cluster)).toEqual([expect.any(String)]);
   },
 );
+
+/** Starts three empty nodes. n1 creates the genesis record, and each of its fsyncs takes `syncMs`. */
+async function launchWithSlowDisk(cluster: Cluster, syncMs: number): Promise<void> {
+  for (const node of cluster.nodes) node.launch();
+  await waiting(cluster.nodes);
+  await cluster.stallSync(cluster.node('n1'), syncMs);
+}
+
+test('init waits for a slow disk on another node', { tags: ['cc'] }, async () => {
+  await using cluster = await planCluster(withFaults({ nodes: 3 }));
+  await launchWithSlowDisk(cluster, 800);
+  expect(await at([cluster.node('n2')], 'init')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^founded cluster/u),
+  });
+});
+
+test('an init that times out on a slow disk can be retried on any node', { tags: ['cc'] }, async () => {
+  await using cluster = await planCluster(withFaults({ nodes: 3 }));
+  await launchWithSlowDisk(cluster, 1_500);
+  const error = await waitFor('n1 writes the genesis record', async () => {
+    const body: unknown = await (await initAtOnce(cluster.node('n2'), 500)).json();
+    return (await cluster.node('n1').status()).awaitsInit ? undefined : body;
+  });
+  expect(error).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
+  const retries = await Promise.all(cluster.nodes.map(async (node) => await (await initAtOnce(node)).json()));
+  const { clusterId } = await cluster.node('n1').status();
+  expect(retries).toMatchObject([{ clusterId }, { clusterId }, { clusterId }]);
+});
+
+test('the outcome of init is unknown if another node crashes while storing the cluster ID', {
+  tags: ['cc'],
+}, async () => {
+  await using cluster = await planCluster(withFaults({ nodes: 3 }));
+  const [n1, n2] = [cluster.node('n1'), cluster.node('n2')];
+  await launchWithSlowDisk(cluster, 2_000);
+  await using init = new Running(['init', '--timeout', '8s', '--endpoints', n2.client]);
+  await waitFor('n1 writes the genesis record', async () => !(await n1.status()).awaitsInit || undefined);
+  await n1.kill9();
+  expect(await init.ended).toMatchObject({
+    code: 6,
+    err: expect.stringMatching(/n2 is not connected to n1.*\nit is unknown whether/u),
+  });
+  await cluster.stallSync(n1, 0);
+  n1.launch();
+  expect(await at([n2], 'init')).toMatchObject({ code: 0 });
+  await cluster.wholeAgain();
+});

@@ -52,6 +52,7 @@ export class BootstrapRunner {
   #state: BootstrapState = NOT_STARTED;
   /** The latest objection to the running `init`. */
   #obstacle: InitFailureReason | null = null;
+  #hasSentAgreement = false;
 
   constructor({ self, links, newClusterId, clock, effects }: BootstrapRunnerParts) {
     this.#clock = clock;
@@ -86,6 +87,11 @@ export class BootstrapRunner {
   /** True while this node has neither created nor received a genesis record (cluster id and first voters). */
   get isFresh(): boolean {
     return this.#state.phase === 'fresh';
+  }
+
+  /** True once this process has asked another node to create the genesis record. That request cannot be canceled. */
+  get hasSentAgreement(): boolean {
+    return this.#hasSentAgreement;
   }
 
   start(stored: Genesis | null): void {
@@ -171,7 +177,10 @@ export class BootstrapRunner {
         break;
       case 'sendInit':
         // From now on the cluster may be founded, so an earlier objection must not be reported as the result.
-        if (action.message.type === 'initAgreed') this.#obstacle = null;
+        if (action.message.type === 'initAgreed') {
+          this.#obstacle = null;
+          this.#hasSentAgreement = true;
+        }
         this.#links.send(action.peer, action.message);
         break;
       case 'objected':

@@ -242,6 +242,10 @@ function onInitMessage(
 ): BootstrapStep {
   switch (message.type) {
     case 'initPoll': {
+      // The sender receives the genesis record once it is durable. An objection would fail an `init` that is succeeding.
+      const incarnation = state.linked.get(from)?.incarnation;
+      if (state.phase === 'storing' && state.genesis.voters.some((each) => each.incarnation === incarnation))
+        return { state, actions: [] };
       const objection = initObjectionOf(self, state, message.minUptimeMs - uptimeMs);
       const response = { type: 'initResponse', round: message.round, objection } as const;
       return { state, actions: [{ type: 'sendInit', peer: from, message: response }] };

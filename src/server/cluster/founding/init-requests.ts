@@ -41,7 +41,7 @@ export interface InitResult {
 /** What the requests need of the node. `identity` and `founding` are null while it opens its data directory. */
 export interface InitNode {
   identity(): IdentityRecord | null;
-  founding(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit'> | null;
+  founding(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit' | 'hasSentAgreement'> | null;
   /** Returns the text of a rules file as `Genesis.firstRules`. Throws if a cluster cannot begin with these rules. */
   encodeFirstRules(text: string): string;
 }
@@ -144,8 +144,11 @@ export class InitRequests {
     request.wasEmpty ||= identity !== null;
     const obstacle = this.#owner.founding()?.attemptInit(request.minUptimeMs, request.firstRules) ?? null;
     const now = this.#clock.now();
-    if (obstacle?.isFinal === true) request.rejectedAt ??= now;
-    const isRejected = obstacle?.isFinal === true && now - (request.rejectedAt ?? now) >= GENESIS_GRACE_MS;
+    // After the agreement, an objection proves nothing: the genesis record may already be on another node's disk.
+    if (obstacle === null || this.#owner.founding()?.hasSentAgreement === true)
+      return now >= request.deadline ? timeoutError(obstacle) : null;
+    if (obstacle.isFinal) request.rejectedAt ??= now;
+    const isRejected = obstacle.isFinal && now - (request.rejectedAt ?? now) >= GENESIS_GRACE_MS;
     return isRejected || now >= request.deadline ? initError(obstacle) : null;
   }
 
@@ -159,15 +162,17 @@ export class InitRequests {
   }
 }
 
-function initError(obstacle: InitFailureReason | null): QuorateError {
-  if (obstacle === null) {
-    const details = { hint: 'repeat init: it finishes what has begun' };
-    return new QuorateError('TIMEOUT', 'init has not finished in time', { details });
-  }
+function timeoutError(obstacle: InitFailureReason | null): QuorateError {
+  const reason = obstacle === null ? '' : `: ${obstacle.message}`;
+  const hint = obstacle?.isFinal === true ? REJECTED_HINT : 'repeat init: it finishes what has begun';
+  return new QuorateError('TIMEOUT', `init has not finished in time${reason}`, { details: { hint } });
+}
+
+function initError(obstacle: InitFailureReason): QuorateError {
   const [code, hint] = obstacle.isFinal
     ? (['INIT_REJECTED', REJECTED_HINT] as const)
     : (['NOT_FOUNDED', NOT_FOUNDED_HINT] as const);
-  return new QuorateError(code, `no cluster was founded: ${obstacle.message}`, { details: { hint } });
+  return new QuorateError(code, `cannot bootstrap a cluster: ${obstacle.message}`, { details: { hint } });
 }
 
 function otherRulesError(clusterId: string): QuorateError {
