@@ -42,7 +42,7 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = 
     if (to !== null && !ids.includes(to))
       throw invalidArgumentError(`unknown node "${to}"; the nodes are ${ids.join(', ')}`);
     const outcome = await admin.transfer(to);
-    if (!outcome.ok) throw new QuorateError('TRANSFER_REJECTED', outcome.reason);
+    if (!outcome.ok) throw new QuorateError(outcome.code, outcome.reason);
     const { leader, term, leaderlessMs } = outcome;
     return { leader, previous, term, leaderlessMs };
   },

@@ -1,5 +1,5 @@
 /** @module-tag long */
-import { expect } from 'vitest';
+import { expect, test } from 'vitest';
 
 import { NO_SPONTANEOUS_ELECTION, startCluster } from '../../support/cluster.ts';
 import { PutLoad } from '../../support/put-load.ts';
@@ -72,3 +72,17 @@ testOverTrials(
     bound(() => expect(id).toBe(leader.id));
   },
 );
+
+test('a transfer that times out has an unknown outcome, because its target can still take over', async () => {
+  await using cluster = await startCluster({ args: NO_SPONTANEOUS_ELECTION });
+  const leader = await cluster.leader();
+  const [target = expect.unreachable()] = await cluster.followers();
+  await cluster.wholeAgain();
+  target.pause();
+  const response = await fetch(`http://${leader.client}/v1/transfer?to=${target.id}`, {
+    method: 'POST',
+    headers: { 'quorate-request': '1' },
+  });
+  target.resume();
+  expect(await response.json()).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
+});

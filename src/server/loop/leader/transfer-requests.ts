@@ -67,7 +67,8 @@ export class TransferRequests {
 
   begin(request: TransferRequest, now: Millis): void {
     const { self, leader, term } = this.#view;
-    const reject = (reason: string): void => request.respond({ ok: false, reason });
+    const reject = (reason: string): void =>
+      request.respond({ ok: false, code: 'TRANSFER_REJECTED', reason });
     if (!this.#view.isLeader)
       return reject(
         leader === null
@@ -198,6 +199,7 @@ export class TransferRequests {
       else
         respond({
           ok: false,
+          code: 'TIMEOUT',
           reason: `${nodeNameOf(target)} did not take over within ${now - since} ms; the leader is ${nodeNameOf(leader)}`,
         });
     }

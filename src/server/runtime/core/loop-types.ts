@@ -193,7 +193,8 @@ export type TransferOutcome =
       /** How long the cluster had no leader during the transfer, as the old leader measured it. */
       readonly leaderlessMs: Millis;
     }
-  | { readonly ok: false; readonly reason: string };
+  /** After TIMEOUT the target may still take over, because a `timeoutNow` message cannot be canceled. */
+  | { readonly ok: false; readonly code: 'TRANSFER_REJECTED' | 'TIMEOUT'; readonly reason: string };
 
 /** The identity of this node and its cluster, which is known when the consensus core starts. */
 export interface NodeIdentity {

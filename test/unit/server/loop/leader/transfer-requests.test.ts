@@ -58,7 +58,9 @@ describe('a leader that is asked to transfer its leadership', () => {
     const bench = leader();
     const told = ask(bench, 'n2', 610);
     for (let now = 650; now <= 1_250; now += HEARTBEAT_MS) bench.acknowledge(1, now);
-    expect(told).toEqual([{ ok: false, reason: 'n2 did not take over within 640 ms; the leader is n1' }]);
+    expect(told).toEqual([
+      { ok: false, code: 'TIMEOUT', reason: 'n2 did not take over within 640 ms; the leader is n1' },
+    ]);
   });
 
   test('reports the new leader only after the election, even if the election outlasts the transfer timeout', () => {
