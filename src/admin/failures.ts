@@ -75,3 +75,26 @@ export function withOutcome(error: QuorateError, outcome: Outcome, hint?: string
   const details: ErrorDetails = hint === undefined ? error.details : { ...error.details, hint };
   return new QuorateError(error.code, error.message, { outcome, details, cause: error.cause });
 }
+
+/** Tracks a command that makes several changes, because the outcome of its last request is not that of the command. */
+export class ChangeTracker {
+  #mayHaveApplied = false;
+
+  /** Like `Promise.all`, but waits for every change before it rejects. */
+  async all<T>(changes: readonly Promise<T>[]): Promise<T[]> {
+    const results = await Promise.allSettled(changes);
+    this.#mayHaveApplied ||= results.some(
+      (each) => each.status === 'fulfilled' || !isNotApplied(each.reason),
+    );
+    return await Promise.all(changes);
+  }
+
+  /** Returns the error of the whole command. Its outcome is `not-applied` only if no change can have taken effect. */
+  errorFor(error: unknown): unknown {
+    return this.#mayHaveApplied && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
+  }
+}
+
+export function isNotApplied(error: unknown): error is QuorateError & { readonly outcome: 'not-applied' } {
+  return QuorateError.is(error) && error.outcome === 'not-applied';
+}

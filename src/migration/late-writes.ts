@@ -40,5 +40,5 @@ export async function failOnLateWrites(
   if (keys.size === 0) return;
   const message = `the copy is complete up to revision ${revision}, but lacks later writes to the source, such as those of ${[...keys].join(', ')}`;
   const hint = `a writer is still running. Stop it, and copy again into an empty cluster; etcdctl watch "" --prefix --rev ${revision + 1} shows the writes`;
-  throw new QuorateError('IMPORT_REJECTED', message, { details: { hint } });
+  throw new QuorateError('IMPORT_REJECTED', message, { outcome: 'applied', details: { hint } });
 }

@@ -7,6 +7,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
+import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { unhealthyReason } from '../../health/diagnose.ts';
 import { fetchClusterReport, fetchNodeStatus } from '../cluster/fetch-status.ts';
@@ -72,12 +73,14 @@ async function injectAndMeasure(
   { report, leader }: DrillTarget,
 ): Promise<DrillResult> {
   const probe = await ProbeClient.start(db);
+  let hasInjected = false;
   try {
     await sleepUnlessInterrupted(BASELINE_MS, interrupt, 'not-applied');
     const { atMs, ...facts } = await nodeClient(connection).call('drill', faultRequest, {
       node: leader.client,
     });
     if (atMs === null) throw new Error('only a dry run has no record');
+    hasInjected = true;
     const faultAt = performance.now();
     const end = new AbortController();
     const watching = measureElection(connection, report, faultAt, end.signal);
@@ -95,6 +98,8 @@ async function injectAndMeasure(
     const measured = await collectMeasurements(probe, faultAt, await watching);
     await storeMeasurements({ connection, timeoutMs: STORE_TIMEOUT_MS }, atMs, measured);
     return { record: { at: new Date(atMs).toISOString(), ...facts, measured }, problem };
+  } catch (error) {
+    throw hasInjected && isNotApplied(error) ? withOutcome(error, 'applied') : error;
   } finally {
     await probe.stopAndDeleteKeys();
   }

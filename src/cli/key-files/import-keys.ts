@@ -1,4 +1,5 @@
 /** The action of `import keys`. It reads its input twice: first to check all of it, then to write. */
+import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import type { Db } from '../../client/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
@@ -63,7 +64,7 @@ export async function importKeys(
       for await (const batch of toBatches(lines, maxBytes)) imported += await putBatch(db, batch, flags);
     } catch (error) {
       printNotice(`the import stopped after ${imported} of ${total} keys; it is safe to run it again`);
-      throw error;
+      throw imported > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
     }
     const kept = total - imported;
     const sentence = `imported ${imported} ${imported === 1 ? 'key' : 'keys'}${kept === 0 ? '' : `; ${kept} existed already`}`;

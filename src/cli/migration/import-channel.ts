@@ -15,7 +15,7 @@ const NOT_NEW_HINT =
   'an import needs a new cluster, and deleting the keys is not enough. Check --endpoints, or start nodes with empty data directories and run quorate init';
 
 export class ImportChannel {
-  /** True from when the cluster may have begun the import until it has finished it. */
+  /** True from when the cluster may have begun the import until it may have finished it. */
   isOpen = false;
   readonly #context: MigrationContext;
   readonly #admin: AdminClient;
@@ -40,8 +40,9 @@ export class ImportChannel {
       // The end of an import switches on the imported rules, which then refuse a repetition.
       const isLockedOut = error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED';
       if (type === 'importFinish' && mayBeApplied && isLockedOut) return { type };
+      const mayHaveFinished = type === 'importFinish' && mayBeApplied && error.retryable;
       // The advice for an unfinished import would discard the one that has replaced it.
-      this.isOpen = (this.isOpen || mayBeApplied) && error.details.reason !== NOT_RUNNING;
+      this.isOpen = (this.isOpen || mayBeApplied) && !mayHaveFinished && error.details.reason !== NOT_RUNNING;
       throw error;
     });
     this.isOpen = type === 'importBegin' || type === 'importBatch';

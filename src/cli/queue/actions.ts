@@ -1,4 +1,5 @@
 /** The actions of `queue …`. */
+import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { CommandContext } from '../command/context.ts';
 import { allPages } from '../command/pages.ts';
@@ -35,8 +36,12 @@ export async function changeDeadJobs(
 ): Promise<void> {
   const queue = db.queue(name);
   let count = 0;
-  for await (const { id } of target === 'all' ? queue.deadJobs() : [target])
-    if (await queue[verb](id)) count += 1;
+  try {
+    for await (const { id } of target === 'all' ? queue.deadJobs() : [target])
+      if (await queue[verb](id)) count += 1;
+  } catch (error) {
+    throw count > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
+  }
   if (count === 0 && target !== 'all')
     throw new QuorateError('NOT_FOUND', `queue "${name}" has no dead job ${target.id}`);
   const done = verb === 'retry' ? 'retried' : 'removed';

@@ -57,25 +57,11 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   ABORTED: EXIT.interrupted,
 };
 
-/**
- * Errors after which a write may or may not have been applied. If the error's outcome is `unknown`, the command exits
- * with `EXIT.unknown`, so that a script knows to check the result before it retries.
- */
-const MAY_HAVE_APPLIED: ReadonlySet<ErrorCode> = new Set([
-  'TIMEOUT',
-  'UNAVAILABLE',
-  'NO_QUORUM',
-  'SHUTTING_DOWN',
-  'FRAME_INVALID',
-  'WRONG_CLUSTER',
-  'HISTORY_FORKED',
-  // With these three errors, the cluster can no longer tell whether the write took effect.
-  'SESSION_EXPIRED',
-  'SESSION_NOT_OWNED',
-  'SEQUENCE_ACKNOWLEDGED',
-]);
+/** Errors that keep their own exit code if the outcome is unknown. None of them implies that nothing was changed. */
+const KEEPS_EXIT_CODE: ReadonlySet<ErrorCode> = new Set(['ABORTED', 'LOCK_LOST', 'IO_FAILED', 'INTERNAL']);
 
+/** Returns the exit code for an error. `EXIT.unknown` tells a script to check the result before it retries. */
 export function exitCodeOf(error: QuorateError): ExitCode {
-  if (error.outcome === 'unknown' && MAY_HAVE_APPLIED.has(error.code)) return EXIT.unknown;
+  if (error.outcome === 'unknown' && !KEEPS_EXIT_CODE.has(error.code)) return EXIT.unknown;
   return BY_CODE[error.code] ?? EXIT.failed;
 }

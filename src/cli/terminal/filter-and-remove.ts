@@ -1,4 +1,5 @@
 /** Helpers to select and remove all sessions, leases or fences of one principal. It may own thousands. */
+import { ChangeTracker } from '../../admin/failures.ts';
 
 /** Yields the rows that belong to `principal`, or all rows if `principal` is undefined. */
 export async function* filterByPrincipal<Row extends { readonly principal: string }>(
@@ -17,13 +18,18 @@ export async function removeInBatches<Row>(
   rows: AsyncIterable<Row>,
   end: (row: Row) => Promise<boolean>,
 ): Promise<number> {
+  const changes = new ChangeTracker();
   let ended = 0;
   let batch: Row[] = [];
   const flush = async (): Promise<void> => {
-    ended += (await Promise.all(batch.map(end))).filter(Boolean).length;
+    ended += (await changes.all(batch.map(end))).filter(Boolean).length;
     batch = [];
   };
-  for await (const row of rows) if (batch.push(row) === BATCH_SIZE) await flush();
-  await flush();
+  try {
+    for await (const row of rows) if (batch.push(row) === BATCH_SIZE) await flush();
+    await flush();
+  } catch (error) {
+    throw changes.errorFor(error);
+  }
   return ended;
 }

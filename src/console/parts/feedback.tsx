@@ -18,12 +18,11 @@ export function Problem({ error }: { readonly error: unknown }): VNode | null {
 function describe(error: unknown): string {
   const message = error instanceof Error ? error.message : 'unknown error';
   if (!QuorateError.is(error)) return `This failed: ${message}`;
+  if (error.outcome === 'unknown') return `It is unknown whether this took effect: ${message}`;
   if (error.code === 'CONFLICT')
     return 'Nothing was written, because another client has changed or created the key meanwhile.';
   if (error.code === 'PERMISSION_DENIED') return `Your login may not do this: ${message}`;
-  return error.outcome === 'unknown'
-    ? `It is unknown whether this took effect: ${message}`
-    : `This failed: ${message}`;
+  return `This failed: ${message}`;
 }
 
 /** Renders the value once it is loaded. If a later load fails, the old value stays below the error. */

@@ -1,6 +1,8 @@
+import { Readable } from 'node:stream';
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import { bytesToPrintableText, bytesToJson } from '../../../src/cli/terminal/bytes-text.ts';
+import { removeInBatches } from '../../../src/cli/terminal/filter-and-remove.ts';
 import { EXIT, exitCodeOf } from '../../../src/cli/terminal/exit-codes.ts';
 import { formatError } from '../../../src/cli/terminal/format-error.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
@@ -153,6 +155,10 @@ describe('a failure', () => {
     ['TIMEOUT', 'not-applied', EXIT.unavailable],
     ['TIMEOUT', 'unknown', EXIT.unknown],
     ['UNAVAILABLE', 'unknown', EXIT.unknown],
+    ['NOT_FOUNDED', 'unknown', EXIT.unknown],
+    ['CONFLICT', 'unknown', EXIT.unknown],
+    ['UNAUTHENTICATED', 'unknown', EXIT.unknown],
+    ['LOCK_LOST', 'unknown', EXIT.lockLost],
     ['ABORTED', 'unknown', EXIT.interrupted],
     ['IO_FAILED', 'unknown', EXIT.unhealthy],
     ['ADDRESS_IN_USE', 'not-applied', EXIT.failed],
@@ -170,3 +176,17 @@ describe('a failure', () => {
 function isCode(name: string): name is ErrorCode {
   return Object.hasOwn(ERROR_CODES, name);
 }
+
+test.for([
+  { removable: [], outcome: 'not-applied' },
+  { removable: [2], outcome: 'unknown' },
+])(
+  'a bulk removal that fails after removing $removable has the outcome $outcome',
+  async ({ removable, outcome }) => {
+    const remove = (id: number): Promise<boolean> =>
+      new Set<number>(removable).has(id)
+        ? Promise.resolve(true)
+        : Promise.reject(new QuorateError('NO_QUORUM', 'no leader'));
+    await expect(removeInBatches(Readable.from([1, 2]), remove)).rejects.toMatchObject({ outcome });
+  },
+);

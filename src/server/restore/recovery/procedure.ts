@@ -11,6 +11,7 @@
  * each: the command asks every member at its last known address, and every node that answers asks its peers.
  * The caller supplies network and clocks, so the simulator runs this code.
  */
+import { ChangeTracker } from '../../../admin/failures.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Succession } from '../../../wire/messages/peer-protocol.ts';
@@ -65,10 +66,14 @@ export type RecoveryResult =
 
 /** Rejects with RECOVERY_REJECTED, WRONG_CLUSTER, UNAVAILABLE, TIMEOUT, or the error of a node. */
 export async function recover(options: RecoveryOptions, ports: RecoveryPorts): Promise<RecoveryResult> {
-  return await new Recovery(options, ports).run();
+  const recovery = new Recovery(options, ports);
+  return await recovery.run().catch((error: unknown) => {
+    throw recovery.changes.errorFor(error);
+  });
 }
 
 class Recovery {
+  readonly changes = new ChangeTracker();
   readonly #options: RecoveryOptions;
   readonly #ports: RecoveryPorts;
   readonly #deadline: Millis;
@@ -234,7 +239,7 @@ class Recovery {
   }
 
   async #askAll(nodes: readonly LogHolder[], stepFor: (node: LogHolder) => RecoveryStep): Promise<boolean> {
-    const reports = await Promise.all(nodes.map((node) => this.#ask(node.client, stepFor(node))));
+    const reports = await this.changes.all(nodes.map((node) => this.#ask(node.client, stepFor(node))));
     return !reports.includes(null);
   }
 

@@ -5,6 +5,7 @@ import { type Answer, assess } from '../../../../../src/server/restore/recovery/
 import { recover, type RecoveryOptions } from '../../../../../src/server/restore/recovery/procedure.ts';
 import { parseRecoveryRequest } from '../../../../../src/server/restore/recovery/steps.ts';
 import type { LogSummary } from '../../../../../src/admin/survivor-report.ts';
+import { QuorateError } from '../../../../../src/wire/errors.ts';
 
 const CLUSTER = 'c'.repeat(32);
 const NOW_MS = Date.UTC(2026, 6, 1);
@@ -261,3 +262,37 @@ test.for([
 ] as const)('a node refuses the step %s with %s', ([step, json]) => {
   expect(() => parseRecoveryRequest(step, json)).toThrow('not a valid step');
 });
+
+test.for([
+  { lostResponses: 0, outcome: 'not-applied' },
+  { lostResponses: 1, outcome: 'unknown' },
+])(
+  'a rejection after $lostResponses lost responses has the outcome $outcome',
+  async ({ lostResponses, outcome }) => {
+    let stepCount = 0;
+    const recovery = recover(
+      {
+        endpoints: ['a'],
+        isDryRun: false,
+        acceptsLoss: true,
+        without: [],
+        bumpRevision: null,
+        timeoutMs: 5_000,
+      },
+      {
+        ask: (_, { step }) => {
+          if (step === 'survey') return Promise.resolve(survivor('a', 'abc'));
+          stepCount += 1;
+          if (stepCount <= lostResponses) return Promise.resolve(null);
+          return Promise.reject(new QuorateError('OVERLOADED', 'too many requests'));
+        },
+        sleep: () => Promise.resolve(),
+        now: () => 0,
+        timeOfDayMs: () => NOW_MS,
+        assessed: () => {},
+        progress: () => {},
+      },
+    );
+    await expect(recovery).rejects.toMatchObject({ code: 'OVERLOADED', outcome });
+  },
+);
