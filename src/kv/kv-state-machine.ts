@@ -1,6 +1,5 @@
-import { declaredKeyAccessesOf, rangeOf } from '../ops/touched-keys.ts';
 import type { RevisionPeriod } from './history/revision-times.ts';
-import { isWrite } from '../ops/index.ts';
+import type { OperationOf } from '../ops/index.ts';
 import type { AccessState } from './access/access-state.ts';
 import { runRead } from './records/reads.ts';
 import { invariant } from './contract/assert.ts';
@@ -11,7 +10,7 @@ import { ChangeLog, type ChangePosition } from './records/change-log.ts';
 import { ALL_IN_MEMORY, type MemoryOptions } from './rows/memory-options.ts';
 import type { HistoryInfo } from './history/compaction.ts';
 import { runFenceQuery } from './fences/fence-operations.ts';
-import { keyToLatin1, toLatin1Range } from './tables/key-text.ts';
+import { keyToLatin1 } from './tables/key-text.ts';
 import { runLeaseQuery } from './leases/lease-operations.ts';
 import { type DueCounts, type NewClusterIdentity, resetStateForNewCluster } from './state/new-cluster.ts';
 import type { Principal, Sender } from './contract/principal.ts';
@@ -20,7 +19,6 @@ import type {
   AnyQueryResult,
   FenceQuery,
   FenceResult,
-  KeyRange,
   LeaseQuery,
   LeaseResult,
   Operation,
@@ -30,7 +28,6 @@ import type {
   Revision,
   SessionQuery,
   SessionResult,
-  TxnStep,
 } from './contract/operation-and-query-types.ts';
 import { executeEntryRequests } from './operations/execute-operations.ts';
 import { runKeyHistoryQuery } from './records/key-history.ts';
@@ -41,7 +38,10 @@ import type { Logbook } from './logbook/logbook-table.ts';
 import { runSessionQuery } from './sessions/session-operations.ts';
 import type { StateMachine, TableOccupancies } from './state-machine.ts';
 import { KvState } from './state/state.ts';
-import { runReadTxn, TXN_PAGE_LIMITS } from './operations/txn.ts';
+import { estimateKeyCount, estimateReplayKeyCount } from './operations/estimate.ts';
+import { restrictTake } from './operations/queue-operations.ts';
+import { DrainReserve } from './queues/drain-reserve.ts';
+import { runReadTxn } from './operations/txn.ts';
 import { runToCompletion, type Resumable } from './entry/unfinished-entry.ts';
 import type { ValueStorageStats } from './rows/value-blocks.ts';
 import { Tally } from './cost/meter.ts';
@@ -57,8 +57,6 @@ const NO_TERM = 0;
  * values for defragmentation. With this ratio, both jobs take about equally long.
  */
 const DEFRAG_COST_PER_EVENT = 10;
-/** `estimateKeyCount` stops counting after this much work. An operation that needs more has many large ranges. */
-const MAX_ESTIMATE_US = 100;
 
 /**
  * Creates an empty state machine. Only tests should override `stateLimits`, because all nodes must use the same
@@ -185,28 +183,21 @@ class KvStateMachine implements StateMachine {
   }
 
   estimateKeyCount(operation: Operation, max: number): number {
-    const untilUs = this.workUs + MAX_ESTIMATE_US;
-    const within = (range: KeyRange): number => {
-      if (range.end === null) return 0;
-      const { records } = this.#state.tables;
-      return this.workUs < untilUs && records.order.isSorted ? records.count(toLatin1Range(range)) : max;
-    };
-    return Math.min(max, this.#countKeys(operation, within));
+    return estimateKeyCount(this.#state, operation, max);
   }
 
-  #countKeys(operation: Operation | TxnStep, within: (range: KeyRange) => number): number {
-    const { leases } = this.#state.tables;
-    if (operation.type === 'txn') {
-      const ofSteps = (steps: readonly TxnStep[]): number =>
-        sum(steps.map((step) => this.#countKeys(step, within)));
-      const compared = sum(operation.when.map(({ target }) => within(target)));
-      return compared + Math.max(ofSteps(operation.do), ofSteps(operation.otherwise));
-    }
-    if (isWrite(operation))
-      return sum(declaredKeyAccessesOf(operation).map((access) => within(rangeOf(access))));
-    if (operation.type === 'leaseRevoke') return leases.find(operation.id)?.keys.size ?? 0;
-    if (operation.type !== 'scan' || operation.countOnly) return 0;
-    return Math.min(within(operation.range), TXN_PAGE_LIMITS.maxPageRecords);
+  estimateReplayKeyCount(session: bigint, sequence: number): number {
+    return estimateReplayKeyCount(this.#state, session, sequence);
+  }
+
+  setSpace(space: 'full' | 'available'): void {
+    const { leases, records } = this.#state.tables;
+    if (space === 'available') this.#state.drainReserve = null;
+    else this.#state.drainReserve ??= new DrainReserve(() => leases.weight + records.expiring.weight);
+  }
+
+  restrictTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null {
+    return restrictTake(this.#state, take, principal);
   }
 
   get tableOccupancies(): TableOccupancies {
@@ -379,8 +370,4 @@ class KvStateMachine implements StateMachine {
     this.#state.unfinished.finish();
     return resetStateForNewCluster(this.#state, beginning);
   }
-}
-
-function sum(counts: readonly number[]): number {
-  return counts.reduce((all, count) => all + count, 0);
 }

@@ -1,3 +1,4 @@
+import type { OperationOf } from '../ops/index.ts';
 import type { AccessState } from './access/access-state.ts';
 import type { RevisionPeriod } from './history/revision-times.ts';
 import type { Logbook } from './logbook/logbook-table.ts';
@@ -112,11 +113,23 @@ export interface StateMachine {
   readonly putCount: number;
 
   /**
-   * Predicts how many keys an operation would delete, compare or scan if it ran now, but at most `max`.
-   * Counts only the keys in ranges and the keys of a revoked lease; single keys count as 0. For a transaction, counts
-   * the branch with more keys. Unlike most reads, this method leaves a partly executed log entry unfinished.
+   * Estimates the work of an operation that its encoded size does not show, in keys and at most `max`: the keys of
+   * ranges and revoked leases, the jobs of a take, and one key per KiB of stored data that it reads. For a transaction,
+   * counts the more expensive branch. Unlike most reads, this method leaves a partly executed log entry unfinished.
    */
   estimateKeyCount(operation: Operation, max: number): number;
+
+  /** Estimates the work of resending the response that a session has stored, in the same unit; 0 if there is none. */
+  estimateReplayKeyCount(session: bigint, sequence: number): number;
+
+  /** Starts or stops counting what workers add to a full store (queues/drain-reserve.ts). Affects no response. */
+  setSpace(space: 'full' | 'available'): void;
+
+  /**
+   * Returns the take as it may enter the log of a full store: with truncated texts, and with `maxJobs` 0 if the
+   * principal has used up its share of the reserve. In that case, returns null for the first take of a new worker.
+   */
+  restrictTake(take: OperationOf<'queueTake'>, principal: Principal): OperationOf<'queueTake'> | null;
 
   /** Whether the key exists. During a partly executed entry, which it does not finish, the answer is provisional. */
   hasKey(key: Uint8Array): boolean;

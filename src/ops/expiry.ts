@@ -12,7 +12,7 @@ export const MAX_TTL_MS: number = 2 ** 40;
  * Deletes records whose deadline has passed, in one revision and without regard to fences. If more than `limit` are
  * due, it takes those with the earliest deadlines, and among equal deadlines the smallest keys. The request names no
  * key, so it cannot delete a key that was put again after the leader proposed it. Delayed jobs begin to wait for a worker
- * in the same revision (queues.ts).
+ * in the same revision. An expensive key counts as several (`expiryWeight` in queues.ts).
  */
 export const keyExpire = defineOp({
   tag: 23,

@@ -1,3 +1,5 @@
+import { parseQueueKey } from './queue-records.ts';
+import type { Bytes } from './records.ts';
 import { defineWrite } from './spec.ts';
 
 /** Writes a value. Every successful put creates a revision, even if the value is unchanged, as in etcd. */
@@ -28,9 +30,20 @@ export const put = defineWrite({
     ttlMs: 'keyTtlMsOrKeep',
   },
   response: { previous: 'record' },
-  check: ({ lease, ttlMs }) =>
-    lease === undefined || ttlMs === undefined || (lease === 'keep' && ttlMs === 'keep')
-      ? null
-      : 'a key can have a lease or a time to live, but not both',
+  check: ({ key, lease, ttlMs }) => {
+    if (lease === undefined) return null;
+    if (ttlMs !== undefined && !(lease === 'keep' && ttlMs === 'keep'))
+      return 'a key can have a lease or a time to live, but not both';
+    return triggersQueueWork(key)
+      ? 'a put cannot attach a lease to a running/, delayed/ or woken/ key of a queue'
+      : null;
+  },
   touches: ({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }],
 });
+
+/** Whether the key's expiry moves a job or wakes workers. Attaching such keys to a lease would bypass `MAX_CLAIMS`. */
+function triggersQueueWork(key: Bytes): boolean {
+  if (key[0] !== '~'.charCodeAt(0)) return false;
+  const folder = parseQueueKey(Reflect.apply(String.fromCharCode, null, key))?.folder;
+  return folder === 'running' || folder === 'delayed' || folder === 'woken';
+}

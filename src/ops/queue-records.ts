@@ -24,8 +24,9 @@ export type QueueFolder = JobStatus | 'item' | 'dedup' | 'worker' | 'idle' | 'wo
 
 /** The most that a key adds to the prefix of its queue, except in `dedup/`. */
 export const QUEUE_SUFFIX_BYTES = 30;
-/** A larger state is damaged, and is not read. */
-export const MAX_STATE_BYTES = 32_768;
+/** The size limits of stored states. A larger state was written by a put, and is ignored. */
+export const MAX_STATE_BYTES = 4_096;
+export const MAX_WORKER_STATE_BYTES = 8_192;
 /** About 17 years. */
 export const MAX_DELAY_MS: number = 2 ** 39;
 /** The longest texts in a state, in characters. */
@@ -36,6 +37,8 @@ export const ABANDONED_ERROR = 'the worker stopped, or lost its connection, befo
 const MAX_DATE_MS = 8.64e15;
 const QUEUE_PREFIX = /^~queue\/[^#]{1,4096}#/u;
 const JOB_ID = /^(\d{16})-(\d{5})$/u;
+/** Matches an object of at most 16 scalar fields. Nested or wide JSON takes many times longer to parse per byte. */
+const FLAT_OBJECT = /^\{(?:\s*"\w{1,32}"\s*:\s*(?:"[^"\\]*(?:\\.[^"\\]*)*"|[\w.+-]{1,32})\s*[,}]){1,16}\s*$/u;
 
 export interface RetrySettings {
   readonly maxAttempts?: number | undefined;
@@ -71,6 +74,8 @@ export interface WorkerState extends RetrySettings {
   /** The worker's time of day, and the cluster time, at its last request. */
   readonly wallMs?: number | undefined;
   readonly clusterMs: number;
+  /** The space-separated IDs of the jobs that the last request claimed. A duplicate of that request returns them. */
+  readonly claimed?: string | undefined;
 }
 
 export function isQueuePrefix(text: string): boolean {
@@ -127,6 +132,7 @@ export function parseWorkerState(json: string): WorkerState {
     who: textOf(fields, 'who'),
     wallMs: countOf(fields['wallMs']),
     clusterMs: countOf(fields['clusterMs']) ?? 0,
+    claimed: typeof fields['claimed'] === 'string' ? fields['claimed'] : undefined,
     ...retrySettingsOf(fields),
   };
 }
@@ -139,7 +145,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 function parseFields(json: string): Fields {
   try {
-    return json.startsWith('{') ? JSON.parse(json) : {};
+    return FLAT_OBJECT.test(json) ? JSON.parse(json) : {};
   } catch {
     return {};
   }

@@ -4,17 +4,28 @@
  *
  * Each job that begins to wait wakes one idle worker: that with the newest lease, which is the most likely to be alive.
  */
-import type { Bytes } from './records.ts';
+import { parseQueueKey, QUEUE_SUFFIX_BYTES } from './queue-records.ts';
+import { type Bytes, keyWeight } from './records.ts';
 import { defineOp, defineWrite, type KeyAccess } from './spec.ts';
 
 /** The most jobs that one `queueTake` ends, and the most that it claims. */
 export const MAX_JOBS_PER_TAKE = 128;
 /** The most bytes of payloads and states that one `queueTake` claims. Its first job may be larger. */
 export const MAX_BYTES_PER_TAKE: number = 1 << 20;
-/** The most jobs that one worker may hold. A repeated `queueTake` searches only so many for those that it has claimed. */
+/** The most jobs that one worker may hold. All other writes wait while they are requeued after its lease expires. */
 export const MAX_CLAIMS = 10_000;
 /** If a woken worker sends no request within this time, up to `MAX_JOBS_PER_TAKE` others are woken. */
 export const WAKE_TIMEOUT_MS = 500;
+
+/** Returns the claim limit per worker for the queue with this key prefix. A long queue name lowers the limit. */
+export function maxClaimsOf(prefix: Bytes): number {
+  return Math.floor(MAX_CLAIMS / keyWeight(prefix.length + QUEUE_SUFFIX_BYTES));
+}
+
+/** Returns how much a key counts toward the `limit` of a `keyExpire`, including the workers that its expiry wakes. */
+export function expiryWeight(key: string): number {
+  return keyWeight(key.length) * (parseQueueKey(key)?.folder === 'woken' ? MAX_JOBS_PER_TAKE : 1);
+}
 
 const DEDUP_FOLDER = Array.from('dedup/', (letter) => letter.charCodeAt(0));
 
@@ -52,7 +63,7 @@ export const queuePush = defineWrite({
  *
  * It needs no session, so no node stores or hashes the payloads of its response. `number` counts the worker's requests
  * from 1. A copy of the last request changes nothing, and returns the same jobs. Any other number fails with FENCED, and
- * so does a first request whose lease has keys: a lease serves one worker, which bounds the records of workers.
+ * so does a request whose lease has keys outside the queue: a lease serves one worker, which bounds its claims.
  */
 export const queueTake = defineOp({
   tag: 26,
@@ -79,7 +90,7 @@ export const queueTake = defineOp({
     /** The positions of the `ends` whose jobs the worker does not hold. A copy of a request reports none. */
     refused: 'counts',
     isIdle: 'bool',
-    /** Whether the next job must run alone, and the worker has got none for that reason. */
+    /** Whether the worker got no job because it has no room for one, or because the next job must run alone. */
     isBlocked: 'bool',
   },
   check: ({ ends }) =>
@@ -98,7 +109,7 @@ export const queueRetry = defineOp({
   uses: movesJobs,
 });
 
-/** A move replaces one small record by another. It counts as a deletion, so that workers can empty a full store. */
+/** Declares a deletion, so that workers can drain a full store. kv/queues/drain-reserve.ts bounds what they add. */
 function movesJobs({ key }: { readonly key: Bytes }): readonly KeyAccess[] {
   const end = key.map((byte, at) => (at === key.length - 1 ? byte + 1 : byte));
   return [

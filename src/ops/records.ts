@@ -70,3 +70,8 @@ export type Operand =
   | { readonly type: 'value'; readonly value: Bytes }
   | { readonly type: 'version' | 'createRevision' | 'modRevision'; readonly number: number }
   | { readonly type: 'lease'; readonly lease: bigint };
+
+/** Returns how many ordinary keys take about as much CPU time and heap memory as one key of this length. */
+export function keyWeight(keyBytes: number): number {
+  return Math.ceil(keyBytes / 256);
+}

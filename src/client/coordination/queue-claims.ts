@@ -3,7 +3,6 @@ import { encoder, lenientDecoder } from '../../wire/bytes/text-coders.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import {
   type JobEnd,
-  MAX_CLAIMS,
   MAX_JOBS_PER_TAKE,
   maxAttemptsOf,
   parseJobState,
@@ -23,7 +22,7 @@ import { namedError } from './named-errors.ts';
 import { Claim } from './queue-claim.ts';
 import type { QueueStore } from './queue-store.ts';
 
-/** How long a worker waits before it asks again, after an error or while it makes room for a job that runs alone. */
+/** How long a worker waits before it asks again, after an error or a blocked take. */
 export const PAUSE_MS = 1_000;
 /** What an end takes in a request, at most, besides its failure. */
 const END_BYTES = 40;
@@ -87,11 +86,12 @@ export class QueueClaims<Out> {
       number: (this.#number += 1),
       worker: encoder.encode(JSON.stringify(worker)),
       ends: sent.map(({ end }) => end),
-      maxJobs: Math.min(wanted, MAX_CLAIMS - this.held.size + sent.length),
+      maxJobs: wanted,
       mayRunAlone,
     });
     const response = writeResponseOf('queueTake', await this.#owner.send(operation));
-    const { revision, token, items, states, refused, isIdle, isBlocked } = response;
+    const { revision, token, items, states, refused, isIdle } = response;
+    const isBlocked = response.isBlocked && wanted > 0;
     for (const [at, { claim }] of sent.entries()) {
       this.held.delete(claim);
       claim.settle(refused.includes(at) ? new QuorateError('FENCED', 'its claim was deleted') : null);

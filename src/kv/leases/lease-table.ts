@@ -10,7 +10,7 @@ import { DeadlineHeap } from '../tables/deadline-heap.ts';
 import { IdMap } from '../tables/id-map.ts';
 import { OrderedKeys, type ReadonlyOrderedKeys } from '../tables/ordered-keys.ts';
 import { DEFAULT_MAX_LEASES } from '../../ops/leases.ts';
-import { NO_LEASE } from '../../ops/records.ts';
+import { keyWeight, NO_LEASE } from '../../ops/records.ts';
 import type { Hash128 } from '../digest/murmur128.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SetDigest } from '../digest/set-digest.ts';
@@ -32,6 +32,8 @@ export interface StoredLease {
   /** The identity and quota usage of the client that the lease was granted to. */
   readonly owner: Readonly<QuotaUsage>;
   readonly keys: ReadonlyOrderedKeys;
+  /** The total `keyWeight` of `keys`. */
+  readonly weight: number;
 }
 
 interface LeaseRow extends StoredLease, CopyOnWriteRow {
@@ -41,6 +43,7 @@ interface LeaseRow extends StoredLease, CopyOnWriteRow {
   readonly owner: QuotaUsage;
   hash: Hash128;
   readonly keys: OrderedKeys;
+  weight: number;
 }
 
 export class LeaseTable {
@@ -56,12 +59,14 @@ export class LeaseTable {
   readonly #deadlines = new DeadlineHeap();
   readonly #hasher = new LeaseHasher();
   /** The most recently removed lease. Its keys are deleted after its removal, and `detach` still needs its key set. */
-  #lastRemoved: Pick<LeaseRow, 'id' | 'keys'>;
+  #lastRemoved: Pick<LeaseRow, 'id' | 'keys' | 'weight'>;
+  /** The total weight of all leases. */
+  weight = 0;
 
   constructor(meter: Meter) {
     this.#meter = meter;
     this.#order = new OrderedIds(meter);
-    this.#lastRemoved = { id: NO_LEASE, keys: new OrderedKeys(meter) };
+    this.#lastRemoved = { id: NO_LEASE, keys: new OrderedKeys(meter), weight: 0 };
   }
 
   get size(): number {
@@ -80,7 +85,18 @@ export class LeaseTable {
     const hash = this.#hashOf(lease, owner);
     const { capture } = this.captured;
     const keys = new OrderedKeys(this.#meter);
-    this.#rows.set(id, { id, ttlMs, deadlineMs, isInherited, isShared, owner, hash, keys, capture });
+    this.#rows.set(id, {
+      id,
+      ttlMs,
+      deadlineMs,
+      isInherited,
+      isShared,
+      owner,
+      hash,
+      keys,
+      weight: 0,
+      capture,
+    });
     this.#order.insert(id);
     this.#deadlines.set(id, deadlineMs);
     this.digest.add(hash);
@@ -130,28 +146,31 @@ export class LeaseTable {
   }
 
   attach(id: bigint, text: string): void {
-    if (id !== NO_LEASE) this.#keysOf(id).insert(text);
+    if (id !== NO_LEASE) this.#addWeight(id, keyWeight(text.length)).insert(text);
   }
 
   detach(id: bigint, text: string): void {
-    if (id !== NO_LEASE) this.#keysOf(id).remove(text);
+    if (id !== NO_LEASE) this.#addWeight(id, -keyWeight(text.length)).remove(text);
   }
 
-  #keysOf(id: bigint): OrderedKeys {
+  /** Returns the key set of the lease, which the caller must update to match. */
+  #addWeight(id: bigint, weight: number): OrderedKeys {
     const lease = this.#rows.get(id) ?? this.#lastRemoved;
     invariant(lease.id === id, 'the lease of a key must exist, or be the one that was just removed');
+    lease.weight += weight;
+    this.weight += weight;
     return lease.keys;
   }
 
   /**
-   * Returns leases whose deadline has passed, earliest first. The returned leases and their keys together number at
+   * Returns leases whose deadline has passed, earliest first. The returned leases and their keys together weigh at
    * most `max`. The first due lease is always returned, even if it has too many keys.
    */
   expiredIds(clusterTimeMs: number, max: number): bigint[] {
     let weight = 0;
     return this.#deadlines.expiredIds(clusterTimeMs, (id) => {
       const isFirst = weight === 0;
-      weight += 1 + this.#requireRow(id).keys.size;
+      weight += 1 + this.#requireRow(id).weight;
       return isFirst || weight <= max;
     });
   }

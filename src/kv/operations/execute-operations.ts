@@ -17,6 +17,7 @@ import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
 import { IMPORT_HANDLERS } from '../imports/import-operations.ts';
 import { keyToLatin1, latin1ToBytes, toLatin1Range, type TextRange } from '../tables/key-text.ts';
 import { withRemainingMs } from '../../ops/expiry.ts';
+import { expiryWeight } from '../../ops/queues.ts';
 import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
 import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
 import { executeLogbookWrite } from '../logbook/logbook-table.ts';
@@ -250,7 +251,13 @@ function lifetimeOf(lease: bigint, deadlineMs: number | undefined): Lifetime {
 
 function expireKeys(state: KvState, { limit }: OperationOf<'keyExpire'>): HandlerResult<'keyExpire'> {
   const { records } = state.tables;
-  const due = records.expiring.dueKeys(state.clusterTimeMs, limit);
+  const due: string[] = [];
+  let weight = 0;
+  for (const key of records.expiring.dueKeys(state.clusterTimeMs, limit)) {
+    if (weight >= limit) break;
+    weight += expiryWeight(key);
+    due.push(key);
+  }
   if (due.length > 0) endKeys(state, due);
   return { type: 'keyExpire', revision: state.revision, deleted: due.length };
 }

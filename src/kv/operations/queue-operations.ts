@@ -9,20 +9,24 @@ import {
   workerIdOf,
   type WorkerState,
 } from '../../ops/queue-records.ts';
-import { MAX_BYTES_PER_TAKE, MAX_CLAIMS, MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
+import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsOf } from '../../ops/queues.ts';
 import { type Bytes, type KvRecord, NO_LEASE } from '../../ops/records.ts';
 import type { JobEnd } from '../../ops/spec.ts';
+import type { Principal } from '../contract/principal.ts';
 import { findRenewableLease } from '../leases/lease-operations.ts';
 import type { StoredLease } from '../leases/lease-table.ts';
-import { encodeState, FOR_EVER, NO_VALUE, StoredQueue } from '../queues/stored-queue.ts';
+import { encodeJson, encodeState, FOR_EVER, NO_VALUE, StoredQueue } from '../queues/stored-queue.ts';
 import type { RowNumber } from '../rows/record-rows.ts';
 import type { KvState } from '../state/state.ts';
 import { keyToLatin1, latin1ToBytes, prefixTextRange } from '../tables/key-text.ts';
-import { COST_US, MAX_UNPAUSED_US } from '../cost/meter.ts';
+import { MAX_UNPAUSED_US } from '../cost/meter.ts';
 import { withRemainingMs } from '../../ops/expiry.ts';
 
 type Take = OperationOf<'queueTake'>;
 type TakeResponse = ResponseOf<'queueTake'>;
+
+/** The length to which errors and worker names are truncated while the store is full. */
+const MAX_TEXT_LENGTH_WHEN_FULL = 100;
 
 export const QUEUE_HANDLERS: OperationHandlers<KvState, QueueName> = {
   queuePush: push,
@@ -74,17 +78,50 @@ function take(state: KvState, request: Take): FailureResponse | Generator<unknow
   const queue = new StoredQueue(state, keyToLatin1(request.key));
   const row = queue.find('worker', workerIdOf(lease.id));
   const last = row === undefined ? null : state.tables.records.read(row, NO_VALUE, 'nothing');
-  if (request.number === last?.version) return repeatTake(state, queue, lease, last.modRevision);
-  const isNext = request.number === (last?.version ?? 0) + 1 && (last !== null || lease.keys.size === 0);
-  if (!isNext) return { type: 'failure', revision, failure: { code: 'FENCED', current: null } };
-  return endAndClaim(state, queue, request);
+  const fenced = { type: 'failure', revision, failure: { code: 'FENCED', current: null } } as const;
+  if (request.number === last?.version) {
+    const ids = queue.worker(lease.id).claimed?.split(' ', MAX_JOBS_PER_TAKE) ?? [];
+    // The leader estimates the cost of a take from `maxJobs`, so a duplicate must not return more.
+    return ids.length > request.maxJobs ? fenced : repeatTake(state, queue, lease, last.modRevision, ids);
+  }
+  const keysInQueue = last === null ? 0 : lease.keys.count(prefixTextRange(keyToLatin1(request.key)));
+  if (request.number !== (last?.version ?? 0) + 1 || lease.keys.size > keysInQueue) return fenced;
+  const claimCount = lease.keys.count(prefixTextRange(queue.key('running', '')));
+  const work = endAndClaim(state, queue, request, claimCount);
+  return state.drainReserve?.charge(state.principal, work) ?? work;
 }
 
-function* endAndClaim(state: KvState, queue: StoredQueue, request: Take): Generator<unknown, TakeResponse> {
-  const { lease, maxJobs } = request;
+/** See `StateMachine.restrictTake`. */
+export function restrictTake(state: KvState, request: Take, principal: Principal): Take | null {
+  const { records } = state.tables;
+  const queue = new StoredQueue(state, keyToLatin1(request.key));
+  // Idle workers get only half of the reserve, so that they cannot lock out workers that have jobs to drain.
+  const fraction = !records.order.isSorted || queue.hasWaitingJobs ? 1 : 1 / 2;
+  const hasRoom = state.drainReserve?.hasRoom(principal, fraction) ?? true;
+  if (!hasRoom && request.number === 1) return null;
+  const row = queue.find('worker', workerIdOf(request.lease));
+  const isDuplicate = row !== undefined && records.read(row, NO_VALUE, 'nothing').version === request.number;
+  const { who, ...settings } = parseWorkerState(queue.decode(request.worker));
+  return {
+    ...request,
+    worker: encodeJson({ ...settings, who: who?.slice(0, MAX_TEXT_LENGTH_WHEN_FULL), claimed: undefined }),
+    ends: request.ends.map((end) => {
+      const { error } = parseJobState(queue.decode(end.failure));
+      return { ...end, failure: encodeJson({ error: error?.slice(0, MAX_TEXT_LENGTH_WHEN_FULL) }) };
+    }),
+    maxJobs: hasRoom || isDuplicate ? request.maxJobs : 0,
+  };
+}
+
+function* endAndClaim(
+  state: KvState,
+  queue: StoredQueue,
+  request: Take,
+  claimCount: number,
+): Generator<unknown, TakeResponse> {
+  const { lease } = request;
   const self = workerIdOf(lease);
   const worker = { ...parseWorkerState(queue.decode(request.worker)), clusterMs: state.clusterTimeMs };
-  queue.put('worker', self, encodeState(worker), { lease });
   const ends = new Map<string, JobEnd>();
   const refused: number[] = [];
   for (const [at, end] of request.ends.entries()) {
@@ -95,7 +132,10 @@ function* endAndClaim(state: KvState, queue: StoredQueue, request: Take): Genera
   }
   // The claims come first. A job that ends and waits again must not be claimed in the same revision.
   const batch = new JobBatch(state, queue);
-  const isBlocked = yield* claimJobs(state, queue, batch, request, ends);
+  const maxJobs = Math.min(request.maxJobs, maxClaimsOf(request.key) - claimCount + ends.size);
+  const isBlocked = maxJobs <= 0 || (yield* claimJobs(state, queue, batch, { ...request, maxJobs }, ends));
+  const claimed = batch.ids.join(' ') || undefined;
+  queue.put('worker', self, encodeJson({ ...worker, claimed }), { lease });
   for (const [id, end] of ends) {
     if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
     endAttempt(queue, id, end, worker);
@@ -148,21 +188,21 @@ function endAttempt(queue: StoredQueue, id: string, end: JobEnd, worker: WorkerS
   queue.remove('running', id);
 }
 
-/** Returns the jobs that the worker has claimed at the revision `token`. */
+/** Returns the jobs among `ids` that the worker claimed at the revision `token` and still holds. */
 function* repeatTake(
   state: KvState,
   queue: StoredQueue,
   lease: StoredLease,
   token: number,
+  ids: readonly string[],
 ): Generator<unknown, TakeResponse> {
   const { records } = state.tables;
   const batch = new JobBatch(state, queue);
-  const folder = queue.key('running', '');
-  for (const text of lease.keys.keys(prefixTextRange(folder), MAX_CLAIMS)) {
+  for (const id of ids) {
     if (state.meter.stepUs >= MAX_UNPAUSED_US) yield;
-    state.meter.charge(COST_US.row);
-    if (records.createRevision(records.rowOf(text)) !== token) continue;
-    const id = text.slice(folder.length);
+    const claim = queue.find('running', id);
+    if (claim === undefined || records.lease(claim) !== lease.id || records.createRevision(claim) !== token)
+      continue;
     const item = queue.find('item', id);
     if (item !== undefined && !batch.add(id, item, encodeState(queue.job('running', id)))) break;
   }
@@ -174,6 +214,7 @@ function* repeatTake(
 
 /** The jobs of one response. */
 class JobBatch {
+  readonly ids: string[] = [];
   readonly items: KvRecord[] = [];
   readonly states: Bytes[] = [];
   /** Whether it has a job that runs alone. */
@@ -192,8 +233,10 @@ class JobBatch {
     const { tables, valueMode, clusterTimeMs } = this.#state;
     const { length } = this.items;
     this.#bytes += tables.records.valueBytes(item) + jobState.length;
-    if (length === MAX_JOBS_PER_TAKE || (length > 0 && this.#bytes > MAX_BYTES_PER_TAKE)) return false;
+    if (length > 0 && this.#bytes > MAX_BYTES_PER_TAKE) return false;
     const record = tables.records.read(item, latin1ToBytes(this.#queue.key('item', id)), valueMode);
+    this.#state.largestTakeBytes = Math.max(this.#state.largestTakeBytes, this.#bytes);
+    this.ids.push(id);
     this.items.push(withRemainingMs(record, clusterTimeMs));
     this.states.push(jobState);
     return true;

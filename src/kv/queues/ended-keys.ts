@@ -1,11 +1,5 @@
 /** Deletes keys whose lease or time has ended. If they belong to a queue, its jobs move on in the same revision. */
-import {
-  ABANDONED_ERROR,
-  parseQueueKey,
-  parseStoredJobId,
-  parseWorkerState,
-  workerIdOf,
-} from '../../ops/queue-records.ts';
+import { ABANDONED_ERROR, parseQueueKey, parseStoredJobId } from '../../ops/queue-records.ts';
 import { MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
 import type { StateWithTables } from '../entry/apply-progress.ts';
 import { type QueueTables, StoredQueue } from './stored-queue.ts';
@@ -37,8 +31,8 @@ function* moveJobsAndRemove(
     if (parseStoredJobId(id) === null || queue.find('item', id) === undefined) continue;
     if (folder === 'delayed') queue.enqueue(id, queue.job(folder, id));
     if (folder === 'running') {
-      const worker = queue.text('worker', workerIdOf(records.lease(records.rowOf(text))));
-      queue.fail(id, 'abandoned', { error: ABANDONED_ERROR }, parseWorkerState(worker));
+      const worker = queue.worker(records.lease(records.rowOf(text)));
+      queue.fail(id, 'abandoned', { error: ABANDONED_ERROR }, worker);
     }
   }
   yield* removal;

@@ -4,9 +4,12 @@ import {
   type JobState,
   MAX_DELAY_MS,
   MAX_STATE_BYTES,
+  MAX_WORKER_STATE_BYTES,
   maxAttemptsOf,
   parseJobState,
+  parseWorkerState,
   type QueueFolder,
+  workerIdOf,
   type WorkerState,
 } from '../../ops/queue-records.ts';
 import { WAKE_TIMEOUT_MS } from '../../ops/queues.ts';
@@ -29,6 +32,7 @@ export class StoredQueue {
   readonly #records: RecordTable;
   readonly #prefix: string;
   readonly #firstEvent: number;
+  readonly #workers = new Map<bigint, WorkerState>();
   /** The number of workers that `wakeWorkers` will wake. Each job that begins to wait adds one. */
   wakeCount = 0;
 
@@ -59,9 +63,9 @@ export class StoredQueue {
   }
 
   /** Returns a small value as text; an empty text if it is missing or too large. */
-  text(folder: QueueFolder, id: string): string {
+  text(folder: QueueFolder, id: string, maxBytes = MAX_STATE_BYTES): string {
     const row = this.find(folder, id);
-    if (row === undefined || this.#records.valueBytes(row) > MAX_STATE_BYTES) return '';
+    if (row === undefined || this.#records.valueBytes(row) > maxBytes) return '';
     return this.decode(this.#records.value(row));
   }
 
@@ -73,6 +77,15 @@ export class StoredQueue {
 
   job(folder: QueueFolder, id: string): JobState {
     return parseJobState(this.text(folder, id));
+  }
+
+  /** Returns the stored state of the worker with this lease. Parses it once, however many jobs the worker holds. */
+  worker(lease: bigint): WorkerState {
+    const worker =
+      this.#workers.get(lease) ??
+      parseWorkerState(this.text('worker', workerIdOf(lease), MAX_WORKER_STATE_BYTES));
+    this.#workers.set(lease, worker);
+    return worker;
   }
 
   put(folder: QueueFolder, id: string, value: Bytes, lifetime: Lifetime): void {
@@ -135,7 +148,13 @@ export class StoredQueue {
   }
 }
 
-export function encodeState(state: JobState | WorkerState): Bytes {
+/** Encodes a job's state. Omits the cause and the stack if the state would exceed `MAX_STATE_BYTES` with them. */
+export function encodeState(job: JobState): Bytes {
+  const whole = encodeJson(job);
+  return whole.length <= MAX_STATE_BYTES ? whole : encodeJson({ ...job, cause: undefined, stack: undefined });
+}
+
+export function encodeJson(state: JobState | JobFailure | WorkerState): Bytes {
   return Buffer.from(JSON.stringify(state));
 }
 

@@ -57,6 +57,7 @@ interface NewSession extends Pick<StoredSession, 'id' | 'number' | 'ttlMs' | 'de
 /** The stored outcome of a request. `response` is null if the request was cancelled by a `resolve` operation. */
 export interface StoredResponse {
   readonly response: OperationResponse | null;
+  readonly bytes: number;
 }
 
 interface SessionTableRow extends StoredSession, HashedSession, CopyOnWriteRow {

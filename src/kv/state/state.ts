@@ -18,6 +18,7 @@ import { RecordTable } from '../records/record-table.ts';
 import { RevisionTimes } from '../history/revision-times.ts';
 import { STATE_LIMITS, type StateLimits } from '../cost/limits.ts';
 import { SessionTable } from '../sessions/session-table.ts';
+import type { DrainReserve } from '../queues/drain-reserve.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashScalars } from '../digest/state-hash.ts';
 import { UnfinishedEntry } from '../entry/unfinished-entry.ts';
@@ -51,6 +52,10 @@ export class KvState extends ApplyProgress {
   readonly times = new RevisionTimes();
   /** See `StateMachine.putCount`. Not replicated. */
   putCount = 0;
+  /** The most bytes of jobs that one take has returned. Used only for cost estimates. Not replicated. */
+  largestTakeBytes = 0;
+  /** Null unless the store is full. Not replicated. */
+  drainReserve: DrainReserve | null = null;
   /**
    * The remaining work of a partly applied log entry. Finish it before applying the next entry or reading the state.
    */

@@ -5,6 +5,7 @@
  * Leases and sessions use deadline-heap.ts, which suits frequent renewals of few rows. That heap is rebuilt as a whole
  * from time to time, which would block a node that has millions of deadlines. Here every change costs a binary search.
  */
+import { keyWeight } from '../../ops/records.ts';
 import { OrderedKeys } from './ordered-keys.ts';
 import type { Meter } from '../cost/meter.ts';
 
@@ -14,6 +15,8 @@ const LOW_PART = 2 ** 32;
 
 export class KeyDeadlines {
   readonly #order: OrderedKeys;
+  /** The total `keyWeight` of the keys. */
+  weight = 0;
 
   constructor(meter: Meter) {
     this.#order = new OrderedKeys(meter);
@@ -35,6 +38,8 @@ export class KeyDeadlines {
   /** Changes the deadline of a key. A key that does not exist or does not expire has the deadline undefined. */
   move(text: string, fromMs: number | undefined, toMs: number | undefined): void {
     if (fromMs === toMs) return;
+    if (fromMs === undefined) this.weight += keyWeight(text.length);
+    if (toMs === undefined) this.weight -= keyWeight(text.length);
     if (fromMs !== undefined) this.#order.remove(deadlineText(fromMs) + text);
     if (toMs !== undefined) this.#order.insert(deadlineText(toMs) + text);
   }

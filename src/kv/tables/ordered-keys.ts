@@ -28,7 +28,7 @@ interface ChunkCursor {
   readonly at: number;
 }
 
-export type ReadonlyOrderedKeys = Pick<OrderedKeys, 'size' | 'each' | 'keys'>;
+export type ReadonlyOrderedKeys = Pick<OrderedKeys, 'size' | 'count' | 'each' | 'keys'>;
 
 export class OrderedKeys {
   readonly #chunks: string[][] = [];

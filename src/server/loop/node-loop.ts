@@ -137,7 +137,7 @@ export class NodeLoop {
       timers,
       options: {
         machine,
-        noSpaceReason: (operation) => this.space.rejectionOf(operation),
+        checkSpace: (request) => this.space.checkWrite(request),
         maxEntryBytes: options.maxEntryBytes,
         maxProposedBytes: options.maxProposedBytes,
         retryMs: options.heartbeatMs,

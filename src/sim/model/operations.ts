@@ -6,6 +6,7 @@
  * from the row and from the operation's description in src/ops. Write `step` from that description, not from the
  * handler in src/kv, so that the two do not share mistakes.
  */
+import { expiryWeight } from '../../ops/queues.ts';
 import type {
   Bytes,
   Condition,
@@ -182,11 +183,16 @@ const MODEL: OperationModels<OpName> = {
   keyExpire: {
     step(before, { limit }) {
       const all = before.records.values();
+      let weight = 0;
       // The sort is stable, so records with equal deadlines stay in the order of their keys.
       const due = all
         .filter(({ deadlineMs = Infinity }) => deadlineMs <= before.clusterTimeMs)
         .toSorted((a, b) => (a.deadlineMs ?? 0) - (b.deadlineMs ?? 0))
-        .slice(0, limit);
+        .filter(({ key }) => {
+          const hasRoom = weight < limit;
+          weight += expiryWeight(bytesText(key));
+          return hasRoom;
+        });
       const state = withoutEndedRecords(before, due);
       return { state, response: { type: 'keyExpire', revision: state.revision, deleted: due.length } };
     },

@@ -5,6 +5,7 @@ import {
   type JobFailure,
   type JobState,
   MAX_STATE_BYTES,
+  MAX_WORKER_STATE_BYTES,
   parseJobState,
   parseQueueKey,
   parseStoredJobId,
@@ -48,7 +49,8 @@ export class QueueDraft {
 
   text(key: string): string {
     const value = this.get(key)?.value;
-    return value === undefined || value.length > MAX_STATE_BYTES ? '' : utf8Text(value);
+    const maxBytes = parseQueueKey(key)?.folder === 'worker' ? MAX_WORKER_STATE_BYTES : MAX_STATE_BYTES;
+    return value === undefined || value.length > maxBytes ? '' : utf8Text(value);
   }
 
   job(key: string): JobState {
@@ -142,5 +144,7 @@ export function utf8Text(bytes: Bytes): string {
 }
 
 export function jsonBytes(value: object): Bytes {
-  return new Uint8Array(Buffer.from(JSON.stringify(value)));
+  const fits = Buffer.byteLength(JSON.stringify(value)) <= MAX_STATE_BYTES;
+  const stored = fits ? value : { ...value, cause: undefined, stack: undefined };
+  return new Uint8Array(Buffer.from(JSON.stringify(stored)));
 }

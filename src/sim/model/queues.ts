@@ -8,7 +8,7 @@ import {
   storedJobId,
   workerIdOf,
 } from '../../ops/queue-records.ts';
-import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE } from '../../ops/queues.ts';
+import { MAX_BYTES_PER_TAKE, MAX_JOBS_PER_TAKE, maxClaimsOf } from '../../ops/queues.ts';
 import type { KvRecord } from '../../ops/records.ts';
 import { recordsOfLease } from './leases.ts';
 import type { OperationModels } from './operation-model.ts';
@@ -47,11 +47,14 @@ export const QUEUE_ROWS: OperationModels<QueueName> = {
       const workerKey = `${queue}worker/${workerIdOf(lease)}`;
       const last = draft.get(workerKey)?.version;
       const isCopy = number === last;
-      const isFirst = last === undefined && number === 1 && recordsOfLease(before, lease).length === 0;
-      if (!isCopy && !isFirst && number - 1 !== last) return { code: 'FENCED', current: null };
-      const worker = { ...parseWorkerState(utf8Text(request.worker)), clusterMs: before.clusterTimeMs };
-      if (!isCopy) draft.put(workerKey, jsonBytes(worker), lease);
-      const outcome = isCopy ? { refused: [], isBlocked: false } : endAndClaim(draft, queue, request);
+      const keys = recordsOfLease(before, lease).map(({ key }) => bytesText(key));
+      const isNext =
+        number === (last ?? 0) + 1 && keys.every((key) => last !== undefined && key.startsWith(queue));
+      const lastClaimed = parseWorkerState(draft.text(workerKey)).claimed?.split(' ') ?? [];
+      if (isCopy ? lastClaimed.length > request.maxJobs : !isNext) return { code: 'FENCED', current: null };
+      const outcome = isCopy
+        ? { refused: [], isBlocked: false }
+        : endAndClaim(draft, queue, request, before.clusterTimeMs);
       const state = draft.finish();
       const token = draft.get(workerKey)?.modRevision ?? 0;
       const claimed = claimsOf(draft, queue, lease, token);
@@ -99,13 +102,25 @@ function endAndClaim(
   draft: QueueDraft,
   queue: string,
   request: Take,
+  clusterMs: number,
 ): { readonly refused: readonly number[]; readonly isBlocked: boolean } {
-  const { lease, ends, maxJobs } = request;
+  const { lease, ends } = request;
   const held = ends.filter(({ job }) => draft.get(`${queue}running/${bytesText(job)}`)?.lease === lease);
   const endOf = new Map(held.map((end) => [bytesText(end.job), end]));
+  const claims = (): string[] =>
+    draft.ids(`${queue}running/`).filter((id) => draft.get(`${queue}running/${id}`)?.lease === lease);
+  const earlier = new Set(claims());
+  const maxJobs = Math.min(request.maxJobs, maxClaimsOf(request.key) - earlier.size + endOf.size);
   const first = draft.ids(`${queue}waiting/`).slice(0, Math.min(maxJobs, MAX_JOBS_PER_TAKE));
   const candidates = first.filter((id) => !endOf.has(id));
   const { jobs, isBlocked } = claimJobs(draft, queue, candidates, request);
+  const ids = claims().filter((id) => !earlier.has(id));
+  const worker = {
+    ...parseWorkerState(utf8Text(request.worker)),
+    clusterMs,
+    claimed: ids.join(' ') || undefined,
+  };
+  draft.put(`${queue}worker/${workerIdOf(lease)}`, jsonBytes(worker), lease);
   for (const [id, { outcome, delayMs, failure }] of endOf) {
     if (outcome === 'done') draft.delete(`${queue}item/${id}`);
     else if (draft.get(`${queue}item/${id}`) !== undefined) {
@@ -120,7 +135,10 @@ function endAndClaim(
   else draft.delete(idle);
   if (jobs.length === 0 && draft.get(woken) !== undefined) draft.wake(queue, 1);
   draft.delete(woken);
-  return { refused: ends.flatMap((end, at) => (held.includes(end) ? [] : [at])), isBlocked };
+  return {
+    refused: ends.flatMap((end, at) => (held.includes(end) ? [] : [at])),
+    isBlocked: isBlocked || maxJobs === 0,
+  };
 }
 
 function claimJobs(

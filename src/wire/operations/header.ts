@@ -53,6 +53,14 @@ export function peekOperationFlag(bytes: Uint8Array, flag: number): boolean {
   return ((bytes[headerOffset(bytes) + FLAGS_OFFSET] ?? 0) & flag) !== 0;
 }
 
+/** Whether the operation is a put that cannot return the stored record: it has no conditions and no `returnPrevious`. */
+export function isBlindPut(bytes: Uint8Array): boolean {
+  const conditionCount = bytes[headerOffset(bytes) + HEADER_BYTES - 1];
+  return (
+    peekOperationType(bytes) === 'put' && conditionCount === 0 && !peekOperationFlag(bytes, FLAG_PREVIOUS)
+  );
+}
+
 /** Returns the key of a write to a single key, or null for other operations. The key is the first field of a write. */
 export function peekKey(bytes: Uint8Array): Uint8Array | null {
   if (!('touches' in (peekOperationSpec(bytes) ?? {})) || peekOperationFlag(bytes, FLAG_RANGE)) return null;

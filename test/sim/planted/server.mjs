@@ -59,8 +59,8 @@ export const SERVER = [
     effect:
       'A leader delays all writes during a large deletion, and continues to do so after its end. Writes only succeed when another node leads.',
     file: 'src/server/loop/writes/long-writes.ts',
-    find: 'const isInLog = term === this.#view.term && index > this.#machine.appliedIndex;',
-    replace: 'const isInLog = term === this.#view.term && index > 0;',
+    find: 'term === this.#view.term && index > finishedIndex',
+    replace: 'term === this.#view.term && index > 0',
     finder: { simulator: { minutes: 0.3, load: 'heavy', kinds: ['crash'], extras: 'never' } },
   },
   {

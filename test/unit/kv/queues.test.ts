@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 
 import type { Operation } from '../../../src/kv/index.ts';
 import { parseJobState, storedJobId } from '../../../src/ops/queue-records.ts';
-import { MAX_BYTES_PER_TAKE, MAX_CLAIMS, WAKE_TIMEOUT_MS } from '../../../src/ops/queues.ts';
+import { MAX_BYTES_PER_TAKE, MAX_CLAIMS, maxClaimsOf, WAKE_TIMEOUT_MS } from '../../../src/ops/queues.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { applyRules } from '../../support/access-rules.ts';
 import { end, push, QUEUE, take } from './queue-requests.ts';
-import { between, bytes, request, Store, text } from './store.ts';
+import { between, bytes, put, request, Store, text } from './store.ts';
 
 const FIRST = storedJobId(2, 0);
 const EXPIRE: Operation = { type: 'keyExpire', limit: 100 };
@@ -137,4 +137,80 @@ test.each([
 ])('a request with %s is refused', (_, operation, code) => {
   const limits = { maxKeyBytes: `${QUEUE}waiting/${FIRST}`.length, maxValueBytes: 9 };
   expect(decodeOperation(encodeOperation(operation), limits)).toMatchObject({ code });
+});
+
+const LONG_QUEUE = bytes(`~queue/${'q'.repeat(4_096)}#`);
+
+test('a worker at its claim limit is blocked until it finishes a job', () => {
+  const [store, key] = [withLeases(1n), LONG_QUEUE];
+  store.run(...Array.from({ length: 600 }, () => push({ key })));
+  const responses = store.run(...[1, 2, 3, 4, 5, 6].map((number) => take(1n, number, { key, maxJobs: 128 })));
+  expect(responses.flatMap((each) => ('items' in each ? each.items : [])).length).toBe(maxClaimsOf(key));
+  expect(responses.at(-1)).toMatchObject({ isBlocked: true, isIdle: false });
+  const next = take(1n, 7, { key, maxJobs: 128, ends: [end(FIRST, 'done')] });
+  expect(store.response(next)).toMatchObject({ items: { length: 1 } });
+});
+
+test('a forged worker record does not let a lease claim jobs of a second queue', () => {
+  const store = withLeases(1n);
+  store.run(take(1n, 1), put(`~queue/other#worker/${'1'.padStart(20, '0')}`, ''));
+  expect(store.response(take(1n, 2, { key: bytes('~queue/other#') }))).toMatchObject(FENCED);
+});
+
+test('a duplicate take cannot return more jobs than it asks for', () => {
+  const store = withLeases(1n);
+  store.run(push(), push(), take(1n, 1, { maxJobs: 2 }));
+  expect(store.response(take(1n, 1))).toMatchObject(FENCED);
+});
+
+test('the estimated cost of a take grows with the payloads that takes have returned', () => {
+  const store = withLeases(1n);
+  const before = store.machine.estimateKeyCount(take(1n, 1), Infinity);
+  store.run(push({ value: new Uint8Array(MAX_BYTES_PER_TAKE) }), take(1n, 1));
+  expect(store.machine.estimateKeyCount(take(1n, 1), Infinity)).toBeGreaterThan(3 * before);
+});
+
+test.each(['running', 'delayed', 'woken'])('a put cannot attach a lease to a key in %s/', (folder) => {
+  const step = { ...put(`${QUEUE}${folder}/${FIRST}`, ''), lease: 1n };
+  const limits = { maxKeyBytes: 99, maxValueBytes: 99 };
+  for (const operation of [step, { type: 'txn', when: [], do: [step], otherwise: [] } as const])
+    expect(decodeOperation(encodeOperation(operation), limits)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+});
+
+test('an oversized failure loses its stack, and the attempt still counts', () => {
+  const store = withLeases(1n);
+  const failure = bytes(JSON.stringify({ error: 'no', stack: '\0'.repeat(678) }));
+  store.run(push(), take(1n, 1), take(1n, 2, { ends: [{ ...end(FIRST, 'dead'), failure }] }));
+  const dead = text(store.get(`${QUEUE}dead/${FIRST}`)?.value ?? bytes(''));
+  expect(parseJobState(dead)).toMatchObject({ attempts: 1, error: 'no', stack: undefined });
+});
+
+test('a state with nested JSON is ignored', () => {
+  expect(parseJobState('{ "attempts": 2, "error": "[{\\"" }').attempts).toBe(2);
+  expect(parseJobState('{"attempts":2,"error":[[]]}').attempts).toBe(0);
+});
+
+test('idle workers cannot use up the reserve of a full store, and revoking their leases refills it', () => {
+  const store = new Store();
+  const { machine } = store;
+  const { principal } = request(push());
+  const idle = (lease: bigint, number = 1) => take(lease, number, { key: LONG_QUEUE });
+  store.run(push());
+  machine.setSpace('full');
+  let id = 1n;
+  for (; id < 1_000n && machine.restrictTake(idle(id), principal) !== null; id += 1n)
+    store.run({ type: 'leaseGrant', id, ttlMs: 1_000 }, idle(id));
+  expect(id).toBeLessThan(1_000n);
+  expect(machine.restrictTake(idle(1n, 2), principal)).toMatchObject({ maxJobs: 0 });
+  expect(machine.restrictTake(idle(id), 'user:other')).toMatchObject({ maxJobs: 1 });
+  expect(machine.restrictTake(take(id, 1), principal)).toMatchObject({ maxJobs: 1 });
+  store.run({ type: 'leaseRevoke', id: 1n }, push());
+  expect(machine.restrictTake(idle(id), principal)).not.toBeNull();
+});
+
+test('a full store keeps only the beginning of an error', () => {
+  const failure = bytes(JSON.stringify({ error: 'e'.repeat(500), stack: 'at' }));
+  const ends = [{ ...end(FIRST, 'failed'), failure }];
+  const restricted = new Store().machine.restrictTake(take(1n, 2, { ends }), 'node');
+  expect(restricted?.ends.map((each) => text(each.failure))).toEqual([`{"error":"${'e'.repeat(100)}"}`]);
 });

@@ -50,7 +50,7 @@ const CHECKED_GROWTH = 1 / 8;
  * log that grows with the snapshots. So it is limited to this share of the disk space above the reserve.
  */
 const SHARE_OF_DISK = 1 / 8;
-/** A full disk leaves this much history, so that a watch that is a moment behind does not fail. */
+/** A full disk or heap leaves this much history, so that a watch that is a moment behind does not fail. */
 const MIN_KEPT_BYTES = 16 * 1_024 * 1_024;
 
 export interface CompactionPolicy extends HistoryRetention {
@@ -150,7 +150,9 @@ export class AutoCompactor {
   }
 
   get #keptBytes(): number {
-    const { keptBytes, usableDiskBytes } = this.#parts.policy;
+    const { keptBytes, usableDiskBytes, isFull } = this.#parts.policy;
+    // The writes that a full store still accepts add history too.
+    if (isFull()) return Math.min(keptBytes, MIN_KEPT_BYTES);
     return Math.min(keptBytes, Math.max(MIN_KEPT_BYTES, SHARE_OF_DISK * usableDiskBytes()));
   }
 }

@@ -3,22 +3,26 @@
  * or read ranges. A long write is a few bytes in the log, but may take seconds to apply, and all later entries wait for
  * it. So until it is applied, the leader appends no puts, increments, transactions or other long writes. They wait in a
  * queue that serves clients round-robin (`FairQueue`), so one client's long writes cannot starve the other clients.
+ *
+ * Many shorter writes add up to the same delay, so the leader also limits the estimated work of all unapplied entries.
  */
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { declaredKeyAccessesOf, rangeOf } from '../../../ops/touched-keys.ts';
 import { isWrite } from '../../../ops/index.ts';
-import type { LogIndex, LogPosition, Term } from '../../../raft/contract/types.ts';
+import type { LogIndex, Term } from '../../../raft/contract/types.ts';
 import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
-import { ANY_SIZE, maxEncodedRequestBytes } from '../../../wire/log/envelope.ts';
+import { ANY_SIZE, type EncodedRequest, maxEncodedRequestBytes } from '../../../wire/log/envelope.ts';
 import {
   FLAG_RANGE,
+  isBlindPut,
   peekOperationFlag,
   peekOperationSpec,
   peekOperationType,
 } from '../../../wire/operations/header.ts';
+import { isRenewal, isSheddable } from '../../../wire/operations/write-priority.ts';
 import type { LeaderView } from '../../runtime/core/leader-view.ts';
-import type { Proposal } from './proposal.ts';
+import type { Proposal, ProposalOrigin } from './proposal.ts';
 
 /**
  * The leader's queue of writes shares capacity between clients by bytes (`FairQueue`). Each key that a write affects
@@ -32,13 +36,27 @@ const BYTES_PER_KEY = 1_024;
 const MAX_COUNTED_KEYS = 4_096;
 /** A write that affects at most this many keys does not count as long: it takes a fraction of a millisecond. */
 const MAX_SHORT_WRITE_KEYS = 64;
+/** Expensive writes lose their priority while the estimated work ahead of them exceeds this many keys. */
+const MAX_PRIORITY_KEYS = 1_024;
 
 export function proposalCostBytes({ encoded, keys }: Pick<Proposal, 'encoded' | 'keys'>): number {
   return maxEncodedRequestBytes(encoded) + BYTES_PER_KEY * keys;
 }
 
-export function isLongWrite({ keys }: Pick<Proposal, 'keys'>): boolean {
-  return keys > MAX_SHORT_WRITE_KEYS;
+function isLongWrite({ mayTakeLong, keys }: Proposal): boolean {
+  return mayTakeLong && keys > MAX_SHORT_WRITE_KEYS;
+}
+
+/** Estimates the work that the request would cause now, in keys (`StateMachine.estimateKeyCount`). */
+export function estimateKeys(
+  machine: StateMachine,
+  { operation, session, sequence }: EncodedRequest,
+): number {
+  const replayKeys = session === 0n ? 0 : machine.estimateReplayKeyCount(session, sequence);
+  const decoded =
+    isBlindPut(operation) || isRenewal(operation) ? null : decodeOperationWithAck(operation, ANY_SIZE);
+  const keys = decoded?.ok ? machine.estimateKeyCount(decoded.value.operation, MAX_COUNTED_KEYS) : 0;
+  return Math.min(replayKeys + keys, MAX_COUNTED_KEYS);
 }
 
 /** Whether the operation may affect an unbounded number of keys. Call it once per write: it decodes transactions. */
@@ -62,36 +80,53 @@ function hasRange(step: Operation | TxnStep): boolean {
 }
 
 export class LongWrites {
-  readonly #machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'estimateKeyCount'>;
+  readonly #machine: StateMachine;
   readonly #view: LeaderView;
-  /** The log position of the last long write (a write that affects many keys) that this leader has appended. */
-  #last: LogPosition = { term: 0, index: 0 };
+  /** The entries with estimated work that this leader has appended but not applied. */
+  #unapplied: { term: Term; index: LogIndex; keys: number; isLong: boolean }[] = [];
+  /** The work of these entries at the last `budgetBytes`, plus that of the writes that have arrived since. */
+  #pendingKeys = 0;
 
-  constructor(
-    machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'estimateKeyCount'>,
-    view: LeaderView,
-  ) {
+  constructor(machine: StateMachine, view: LeaderView) {
     this.#machine = machine;
     this.#view = view;
   }
 
-  /** Estimates how many keys the operation would affect now. */
-  estimateKeys(operation: Bytes): number {
-    const decoded = decodeOperationWithAck(operation, ANY_SIZE);
-    return decoded.ok ? this.#machine.estimateKeyCount(decoded.value.operation, MAX_COUNTED_KEYS) : 0;
+  /** Estimates the cost of a write, and decides its priority. */
+  toProposal(origin: ProposalOrigin, encoded: EncodedRequest): Proposal {
+    const mayTakeLong = mayAffectManyKeys(encoded.operation);
+    const keys = estimateKeys(this.#machine, encoded);
+    this.#pendingKeys += keys;
+    const isCheap = keys === 0 && !mayTakeLong;
+    const fitsLimit = keys <= MAX_SHORT_WRITE_KEYS && this.#pendingKeys <= MAX_PRIORITY_KEYS;
+    const hasPriority = !isSheddable(encoded.operation) && (isCheap || fitsLimit);
+    return { origin, encoded, mayTakeLong, keys, hasPriority };
+  }
+
+  /** Returns the cost of a queued write. Re-estimates a revocation, because the takes ahead of it add claims. */
+  costBytes(proposal: Proposal): number {
+    if (proposal.mayTakeLong && peekOperationType(proposal.encoded.operation) === 'leaseRevoke')
+      proposal.keys = estimateKeys(this.#machine, proposal.encoded);
+    return proposalCostBytes(proposal);
   }
 
   recordAppended(proposals: readonly Proposal[], term: Term, index: LogIndex): void {
-    if (proposals.some(isLongWrite)) this.#last = { term, index };
+    const keys = proposals.reduce((sum, proposal) => sum + proposal.keys, 0);
+    if (keys > 0) this.#unapplied.push({ term, index, keys, isLong: proposals.some(isLongWrite) });
   }
 
   /**
-   * Whether a write that affects many keys is being applied, or is in the log and not applied yet. An unapplied write
-   * from an earlier term is ignored, because its entry may have been overwritten.
+   * Returns how much of `roomBytes` the unapplied entries leave for further writes; 0 during a long write. Entries of
+   * an earlier term are ignored, because they may have been overwritten.
    */
-  get isInProgress(): boolean {
-    const { term, index } = this.#last;
-    const isInLog = term === this.#view.term && index > this.#machine.appliedIndex;
-    return isInLog || this.#machine.isUnfinished;
+  budgetBytes(roomBytes: number): number {
+    const { appliedIndex, isUnfinished } = this.#machine;
+    const finishedIndex = isUnfinished ? appliedIndex - 1 : appliedIndex;
+    this.#unapplied = this.#unapplied.filter(
+      ({ term, index }) => term === this.#view.term && index > finishedIndex,
+    );
+    this.#pendingKeys = this.#unapplied.reduce((sum, { keys }) => sum + keys, 0);
+    if (isUnfinished || this.#unapplied.some(({ isLong }) => isLong)) return 0;
+    return roomBytes - BYTES_PER_KEY * this.#pendingKeys;
   }
 }

@@ -7,9 +7,12 @@ import type { WriteRequest } from '../requests/request-table.ts';
 export interface Proposal {
   readonly origin: ProposalOrigin;
   readonly encoded: EncodedRequest;
-  /** True if the number of affected keys is unbounded, as in a range deletion. `keys` then estimates that number. */
+  /** True if the number of affected keys is unbounded, as in a range deletion. */
   readonly mayTakeLong: boolean;
-  readonly keys: number;
+  /** The estimated work beyond the request's size (`StateMachine.estimateKeyCount`). */
+  keys: number;
+  /** Whether the write is appended even if the log has no room for other writes. */
+  readonly hasPriority: boolean;
 }
 
 /** The source of a proposal: a client of this node, a peer that forwarded a client's write, or the leader itself. */
@@ -32,9 +35,4 @@ export interface InboundBatch {
   readonly batch: number;
   readonly results: (ForwardResult | undefined)[];
   missing: number;
-  /**
-   * Whether the leader may delay this batch under load. True if it contains a put, an increment or a transaction. Its
-   * other writes are then delayed too, because the whole batch is answered in one message.
-   */
-  readonly canWait: boolean;
 }

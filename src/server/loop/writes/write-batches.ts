@@ -7,20 +7,16 @@ import type { Operation, OperationResponse } from '../../../kv/contract/operatio
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { MemberId, Millis, Term } from '../../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';
-import { encodeEnvelope } from '../../../wire/log/envelope.ts';
+import { encodeEnvelope, maxEncodedRequestBytes } from '../../../wire/log/envelope.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
-import { isSheddable, isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
+import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
 import { groupByBytes } from '../requests/group-by-bytes.ts';
 import type { ConnectionId } from '../../runtime/core/loop-types.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
-import { proposalCostBytes, mayAffectManyKeys, isLongWrite } from './long-writes.ts';
+import { estimateKeys, proposalCostBytes, mayAffectManyKeys } from './long-writes.ts';
 import type { InboundBatch, Proposal } from './proposal.ts';
-
-export function hasPriority(proposal: Proposal): boolean {
-  return !isSheddableProposal(proposal) && !isLongWrite(proposal);
-}
 
 /**
  * Returns the principal under which the request is queued for fair scheduling. Renewals of leases and
@@ -68,12 +64,7 @@ export function createInboundBatch(
   requests: readonly (EncodedRequest | ForwardResult)[],
 ): InboundBatch {
   const results = requests.map(() => undefined);
-  const hasDeferrable = requests.some((request) => 'operation' in request && isSheddable(request.operation));
-  return { peer, link, batch, results, missing: requests.length, canWait: hasDeferrable };
-}
-
-function isSheddableProposal({ origin, encoded }: Proposal): boolean {
-  return origin.type === 'peer' ? origin.batch.canWait : isSheddable(encoded.operation);
+  return { peer, link, batch, results, missing: requests.length };
 }
 
 /** Stores the result of one request of a forwarded batch. Returns all results once none is missing, or else null. */
@@ -96,8 +87,8 @@ export interface WritePathOptions {
   readonly weights: PrincipalWeights | undefined;
   /** How long a refused write waits before it is proposed again. */
   readonly retryMs: Millis;
-  /** Returns why the operation is refused for lack of disk space or memory, or null if it may enter the log. */
-  readonly noSpaceReason: (operation: Uint8Array) => string | null;
+  /** Returns the request as it may enter the log, or why it is rejected for lack of disk space or memory. */
+  readonly checkSpace: (request: EncodedRequest) => EncodedRequest | string;
 }
 
 /** The callbacks through which the write path answers clients. */
@@ -120,7 +111,8 @@ export function groupIntoEntries(
 ): readonly (readonly Proposal[])[] {
   return groupByBytes(
     moveExpiriesLast(proposals),
-    proposalCostBytes,
+    (proposal) =>
+      proposal.mayTakeLong ? proposalCostBytes(proposal) : maxEncodedRequestBytes(proposal.encoded),
     maxBytes,
     (proposal) => proposal.mayTakeLong,
   );
@@ -163,6 +155,9 @@ export function toInternalRequest(operation: Operation): EncodedRequest {
   };
 }
 
+/** Limits the estimated work of a forwarded batch, because the leader cannot split it. */
+const MAX_BATCH_KEYS = 1_024;
+
 /**
  * Groups writes into batches for forwarding to the leader. Renewals, writes that may affect many keys, and each
  * principal's other writes get separate batches, because the leader may append them at different times. The leader
@@ -171,12 +166,14 @@ export function toInternalRequest(operation: Operation): EncodedRequest {
  */
 export function groupIntoForwardBatches(
   requests: readonly WriteRequest[],
-  maxBytes: number,
+  { machine, maxEntryBytes: maxBytes }: Pick<WritePathOptions, 'machine' | 'maxEntryBytes'>,
 ): readonly (readonly WriteRequest[])[] {
   const renewals = requests.filter(({ operation }) => isRenewal(operation));
   const others = requests.filter(({ operation }) => !isRenewal(operation));
   const bytesOf = (request: WriteRequest): number =>
-    mayAffectManyKeys(request.operation) ? maxBytes : forwardedBytes(request);
+    mayAffectManyKeys(request.operation)
+      ? maxBytes
+      : forwardedBytes(request) + (maxBytes * estimateKeys(machine, request)) / MAX_BATCH_KEYS;
   return [...groupByPrincipal(others), renewals].flatMap((each) => groupByBytes(each, bytesOf, maxBytes));
 }
 

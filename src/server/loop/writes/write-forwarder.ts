@@ -28,7 +28,7 @@ interface ForwardedBatch {
   readonly bytes: number;
 }
 
-type WriteForwarderOptions = Pick<WritePathOptions, 'maxEntryBytes' | 'weights'>;
+type WriteForwarderOptions = Pick<WritePathOptions, 'machine' | 'maxEntryBytes' | 'weights'>;
 
 export class WriteForwarder {
   readonly #ports: Pick<LoopPorts, 'peers' | 'explain'>;
@@ -86,7 +86,7 @@ export class WriteForwarder {
   send(leader: MemberId): void {
     if (this.#waiting.length === 0) return;
     const requests = this.#waiting.take(MAX_FORWARDED_BYTES - (this.#inFlightBytes.get(leader) ?? 0));
-    for (const group of groupIntoForwardBatches(requests, this.#options.maxEntryBytes)) {
+    for (const group of groupIntoForwardBatches(requests, this.#options)) {
       const batch = this.#nextBatch++;
       const bytes = group.reduce((sum, request) => sum + forwardedBytes(request), 0);
       for (const request of group) request.mayApply = true;

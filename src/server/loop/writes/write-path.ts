@@ -24,14 +24,14 @@ import type { ClusterClock } from '../leader/cluster-clock.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import { WriteForwarder } from './write-forwarder.ts';
 import type { LeaderView } from '../../runtime/core/leader-view.ts';
-import { proposalCostBytes, LongWrites, mayAffectManyKeys } from './long-writes.ts';
+import { LongWrites, mayAffectManyKeys } from './long-writes.ts';
 import type { LoopPorts } from '../../runtime/core/loop-types.ts';
 import { AppendedWrites } from './appended-writes.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import * as batches from './write-batches.ts';
 import type { WriteResponses, WritePathOptions } from './write-batches.ts';
-import type { InboundBatch, Proposal, ProposalOrigin } from './proposal.ts';
+import type { InboundBatch, Proposal } from './proposal.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 const OVERLOADED = 'the leader has too many writes that are not committed yet';
@@ -60,8 +60,8 @@ export class WritePath {
     principalOf: ({ encoded }) => batches.queuePrincipalOf(encoded),
     weightOf: ({ encoded }) => quotaWeightOf(this.#options.weights, encoded.principal),
     ownerOf: batches.senderOf,
-    bytesOf: proposalCostBytes,
-    hasPriority: batches.hasPriority,
+    bytesOf: (proposal) => this.#longWrites.costBytes(proposal),
+    hasPriority: ({ hasPriority }) => hasPriority,
     isObsolete: ({ origin }) => origin.type === 'client' && origin.request.settled,
     staysWith: batches.areInSameBatch,
   });
@@ -115,7 +115,7 @@ export class WritePath {
     if (this.#hasOlderTermWrites) {
       this.#holdWrite(request, 'a write that an earlier leader accepted may have to be repeated first');
     } else if (this.#view.isLeader) {
-      this.#enqueueProposal({ type: 'client', request }, request);
+      this.#enqueueProposal(this.#longWrites.toProposal({ type: 'client', request }, request));
     } else if (this.#view.reachableLeader !== null) {
       this.#forwarding.push(request);
     } else {
@@ -147,15 +147,16 @@ export class WritePath {
     const encoded = batches.toInternalRequest(operation);
     if (isExpiry(encoded.operation)) this.#renewals.release();
     const isLast = mayAffectManyKeys(encoded.operation);
-    this.#proposals.push({ origin: { type: 'own', onAppended }, encoded, mayTakeLong: isLast, keys: 0 });
+    this.#proposals.push({
+      origin: { type: 'own', onAppended },
+      encoded,
+      mayTakeLong: isLast,
+      keys: 0,
+      hasPriority: true,
+    });
   }
 
-  #enqueueProposal(origin: ProposalOrigin, encoded: EncodedRequest): void {
-    const isLast = mayAffectManyKeys(encoded.operation);
-    const keys = isLast ? this.#longWrites.estimateKeys(encoded.operation) : 0;
-    const proposal = { origin, encoded, mayTakeLong: isLast, keys };
-    const full = this.#options.noSpaceReason(encoded.operation);
-    if (full !== null) return this.#reject(proposal, 'NO_SPACE', full);
+  #enqueueProposal(proposal: Proposal): void {
     if (!this.#renewals.addIfRenewal(proposal)) this.#proposals.push(proposal);
   }
 
@@ -179,11 +180,15 @@ export class WritePath {
       const count = `${requests.length} writes of the peer refused`;
       this.#ports.explain?.({ about: 'writes', peer }, `${count}: this node does not lead (batch ${batch})`);
     }
+    const proposals: Proposal[] = [];
     requests.forEach((request, slot) => {
       if ('accepted' in request) return this.#recordForwardResult(inbound, slot, request);
       if (!this.#view.isLeader) return this.#recordForwardResult(inbound, slot, batches.notLeaderResult());
-      this.#enqueueProposal({ type: 'peer', batch: inbound, slot }, request);
+      proposals.push(this.#longWrites.toProposal({ type: 'peer', batch: inbound, slot }, request));
     });
+    // The batch is answered in one message, so all of its writes wait if one does.
+    const hasPriority = proposals.every((proposal) => proposal.hasPriority);
+    for (const proposal of proposals) this.#enqueueProposal({ ...proposal, hasPriority });
   }
 
   /**
@@ -208,8 +213,8 @@ export class WritePath {
       return;
     }
     const { maxProposedBytes, maxEntryBytes, weights } = this.#options;
-    const budgetBytes = this.#longWrites.isInProgress ? 0 : maxProposedBytes - this.#raft.uncommittedBytes;
-    const proposals = this.#proposals.take(budgetBytes);
+    const budgetBytes = this.#longWrites.budgetBytes(maxProposedBytes - this.#raft.uncommittedBytes);
+    const proposals = this.#takeProposals(budgetBytes);
     if (proposals.length === 0) return;
     const groups = batches.groupIntoEntries(proposals, maxEntryBytes);
     const ref = this.#nextRef++;
@@ -217,6 +222,22 @@ export class WritePath {
     this.#proposed.set(ref, groups);
     const payloads = groups.map((group) => batches.encodeProposals(group, stamp, weights));
     this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.forwardingPeersOf(proposals) }, now);
+  }
+
+  /** Dequeues the next writes. Checks for space only now, so that a backlog cannot overfill the store. */
+  #takeProposals(budgetBytes: number): readonly Proposal[] {
+    const accepted: Proposal[] = [];
+    // If all writes are rejected, no commit follows that would trigger the next flush.
+    while (accepted.length === 0) {
+      const taken = this.#proposals.take(budgetBytes);
+      if (taken.length === 0) break;
+      for (const proposal of taken) {
+        const encoded = this.#options.checkSpace(proposal.encoded);
+        if (typeof encoded === 'string') this.#reject(proposal, 'NO_SPACE', encoded);
+        else accepted.push(encoded === proposal.encoded ? proposal : { ...proposal, encoded });
+      }
+    }
+    return accepted;
   }
 
   /** Handles the Raft core's response to a proposal: its position in the log, or a rejection. */

@@ -11,11 +11,18 @@
  */
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Bytes, Operation, TxnStep } from '../../../kv/contract/operation-and-query-types.ts';
+import { keyToLatin1 } from '../../../kv/tables/key-text.ts';
+import { parseQueueKey } from '../../../ops/queue-records.ts';
 import { touchedKeysOf } from '../../../ops/touched-keys.ts';
 import { membersOf, highestValueReachedByQuorum, votersOf } from '../../../raft/members/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { MemberId, Millis, RequestRef } from '../../../raft/contract/types.ts';
-import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
+import {
+  decodeOperationWithAck,
+  prependSessionAck,
+} from '../../../wire/operations/acknowledged-operation.ts';
+import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
+import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { RESOURCES, type StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
 import type { LeaderView } from '../../runtime/core/leader-view.ts';
@@ -155,14 +162,26 @@ export class ShortageTracker {
     this.#reviewTimer.runBy(AT_ONCE);
   }
 
-  /** Returns why this operation must not enter the log now, or null if it may. */
-  rejectionOf(operation: Uint8Array): string | null {
-    if (this.#rejection === null) return null;
-    const decoded = decodeOperationWithAck(operation, this.#limits);
-    return decoded.ok && mayGrowStore(decoded.value.operation, this.#keyExists) ? this.#rejection : null;
+  /** Returns the request as it may enter the log now, or why it must not. */
+  checkWrite(request: EncodedRequest): EncodedRequest | string {
+    if (this.#rejection === null) return request;
+    const decoded = decodeOperationWithAck(request.operation, this.#limits);
+    if (!decoded.ok) return request;
+    const { operation, ackDistance } = decoded.value;
+    if (operation.type !== 'queueTake')
+      return mayGrowStore(operation, this.#keyExists) ? this.#rejection : request;
+    const take = this.#machine.restrictTake(operation, request.principal);
+    if (take === null) return `${this.#rejection}, and the reserve for new queue workers is used up`;
+    const encoded = encodeOperation(take);
+    return {
+      ...request,
+      operation: ackDistance === null ? encoded : prependSessionAck(ackDistance, encoded),
+    };
   }
 
-  readonly #keyExists = (key: Bytes): boolean => this.#machine.hasKey(key);
+  /** Excludes queue keys: by changing a worker's version, an increment could disguise a new take as a duplicate. */
+  readonly #keyExists = (key: Bytes): boolean =>
+    this.#machine.hasKey(key) && parseQueueKey(keyToLatin1(key)) === null;
 
   /** Decides whether to refuse writes that grow the store, and whether to transfer leadership. */
   #reactToShortages(now: Millis): void {
@@ -170,6 +189,7 @@ export class ShortageTracker {
     if (this.shortMembers.length === 0) {
       this.#goneSince.clear();
       this.#rejection = null;
+      this.#machine.setSpace('available');
       return;
     }
     this.#reviewTimer.runBy(now + REVIEW_EVERY_MS);
@@ -178,6 +198,7 @@ export class ShortageTracker {
     const unable = new Set([...this.shortMembers, ...gone]);
     const isFull = highestValueReachedByQuorum(membership, (id) => (unable.has(id) ? 0 : 1)) === 0;
     this.#rejection = isFull ? this.#shortageMessage(gone) : null;
+    this.#machine.setSpace(isFull ? 'full' : 'available');
     if (this.#own.size > 0 && !isFull && this.#view.isLeader) this.#transferLeadership(now);
   }
 
@@ -223,7 +244,7 @@ export class ShortageTracker {
 /**
  * Whether the operation may increase the amount of stored data: it writes a key, in any branch. A write that keeps
  * the size of a record, such as an increment, counts only if its key is missing. Operations on leases, sessions and
- * fenced prefixes do not count, because these are small and have their own limits. Nor do the moves of jobs (ops/queues.ts).
+ * fenced prefixes do not count, because these are small and have their own limits. So do takes (`restrictTake`).
  */
 export function mayGrowStore(operation: Operation | TxnStep, exists: (key: Bytes) => boolean): boolean {
   if (operation.type === 'importBatch') return operation.records.length > 0;

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { createStateMachine } from '../../../../../src/kv/index.ts';
 import { SequenceMap } from '../../../../../src/kv/tables/sequence-map.ts';
 import { WriteForwarder } from '../../../../../src/server/loop/writes/write-forwarder.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
@@ -25,7 +26,7 @@ class ForwardingBench {
     const toPeer: PeerEffects['send'] = (leader, { type }) => void this.#sent.push(`${leader}: ${type}`);
     this.forwarding = new WriteForwarder(
       { peers: { send: toPeer, membersChanged: () => {}, featureLevel: () => INITIAL_FEATURE_LEVEL } },
-      { maxEntryBytes: MAX_BATCH_BYTES, weights: new Map() },
+      { machine: createStateMachine(), maxEntryBytes: MAX_BATCH_BYTES, weights: new Map() },
       firstBatch,
     );
   }

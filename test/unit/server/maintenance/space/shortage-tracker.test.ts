@@ -89,6 +89,7 @@ describe('while no majority has disk space, a leader', () => {
     const bench = new Bench(['n1']);
     bench.settle(600);
     bench.say(increment(1), 600);
+    bench.settle(600);
     looks(bench, true, 610);
     expect(bench.loop.space.rejection).not.toBeNull();
     const {
