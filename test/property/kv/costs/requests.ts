@@ -174,6 +174,19 @@ function* operationVariants(key: Uint8Array): Generator<[string, (key: Uint8Arra
   }
 }
 
+export type FieldValues = { readonly [T in keyof FieldTypes]?: FieldTypes[T] | undefined };
+
+/** One builder for each operation that an unprivileged user may send. It takes the values of some field types. */
+export const USER_OPERATIONS = Object.entries(SPECS)
+  .filter(([, { permission }]) => permission !== 'admin' && permission !== 'leader')
+  .map(([type, { request }]) => (given: FieldValues): Operation => {
+    const values = Object.entries(request).map(([name, kind]) => [
+      name,
+      given[kind] ?? FIELDS[kind](SMALL)[0],
+    ]);
+    return Object.fromEntries([['type', type], ...values.filter(([, value]) => value !== undefined)]);
+  });
+
 function txn(steps: readonly TxnStep[]): TxnOperation {
   return { type: 'txn', when: [], do: steps, otherwise: [] };
 }
