@@ -81,11 +81,6 @@ describe.each(OLDER)('the data of %s is refused and stays as it is', (version) =
     await expectRefusal(data, [await startOn(data)]);
   });
 
-  test('when its backup is verified or restored', async () => {
-    const folder = path.join(RECORDINGS, version);
-    await expectRefusal(folder, await restorersOf(path.join(folder, 'backup.snapshot')));
-  });
-
   test('when a command reads its directory, and when that has lost its identity', LONG, async () => {
     const data = await unpacked(version, 'data');
     await expectRefusal(data, await offlineReadersOf(data));
@@ -94,8 +89,18 @@ describe.each(OLDER)('the data of %s is refused and stays as it is', (version) =
   });
 });
 
-test('an older archive is refused, and a job does not repair its open file', LONG, async () => {
-  const archive = await unpacked('unsupported/0.2-last', 'archive');
+test.each(['0.2-early', '0.2-last'])('a backup of %s is rejected and left unchanged', async (version) => {
+  const folder = path.join(RECORDINGS, 'unsupported', version);
+  await expectRefusal(folder, await restorersOf(path.join(folder, 'backup.snapshot')));
+});
+
+test('a backup of 0.3-early still loads, because it contains no log', LONG, async () => {
+  for (const args of await restorersOf(path.join(RECORDINGS, 'unsupported/0.3-early/backup.snapshot')))
+    expect(await quorate(args)).toMatchObject({ code: 0 });
+});
+
+test.each(['0.2-last', '0.3-early'])('an archive of %s is rejected, and not repaired', LONG, async (name) => {
+  const archive = await unpacked(`unsupported/${name}`, 'archive');
   const log = await fileEndingIn(archive, '.log');
   await rename(log, `${log}.open`);
   await expectRefusal(archive, [...(await restorersOf(archive)), jobIn(archive)]);
