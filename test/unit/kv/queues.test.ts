@@ -139,6 +139,44 @@ test.each([
   expect(decodeOperation(encodeOperation(operation), limits)).toMatchObject({ code });
 });
 
+/** Returns a store in which worker 1 has claimed one job with each of `takeCount` takes. */
+function withClaims(takeCount: number): Store {
+  const store = withLeases(1n);
+  for (let number = 1; number <= takeCount; number += 1) store.run(push(), take(1n, number));
+  return store;
+}
+
+function leasedPut(key: string, value: string): Extract<Operation, { type: 'put' }> {
+  return {
+    type: 'put',
+    key: bytes(key),
+    value: bytes(value),
+    conditions: [],
+    returnPrevious: false,
+    lease: 1n,
+  };
+}
+
+function workUsOf(store: Store, operation: Operation): number {
+  const { workUs } = store.machine;
+  store.run(operation);
+  // The next entry finishes any deferred work.
+  store.run();
+  return store.machine.workUs - workUs;
+}
+
+test.each([8_000, 32_000])('the work of a revocation does not grow with a %i-byte worker record', (size) => {
+  const revoke = { type: 'leaseRevoke', id: 1n } as const;
+  const store = withClaims(200);
+  const record = JSON.stringify({ who: 'w'.repeat(size) });
+  store.run(leasedPut(`${QUEUE}worker/${'1'.padStart(20, '0')}`, record));
+  expect(workUsOf(store, revoke)).toBeLessThan(1.2 * workUsOf(withClaims(200), revoke));
+});
+
+test('the work of a duplicate take does not grow with the number of claims', () => {
+  expect(workUsOf(withClaims(200), take(1n, 200))).toBeLessThan(2 * workUsOf(withClaims(1), take(1n, 1)));
+});
+
 const LONG_QUEUE = bytes(`~queue/${'q'.repeat(4_096)}#`);
 
 test('a worker at its claim limit is blocked until it finishes a job', () => {
@@ -171,7 +209,7 @@ test('the estimated cost of a take grows with the payloads that takes have retur
 });
 
 test.each(['running', 'delayed', 'woken'])('a put cannot attach a lease to a key in %s/', (folder) => {
-  const step = { ...put(`${QUEUE}${folder}/${FIRST}`, ''), lease: 1n };
+  const step = leasedPut(`${QUEUE}${folder}/${FIRST}`, '');
   const limits = { maxKeyBytes: 99, maxValueBytes: 99 };
   for (const operation of [step, { type: 'txn', when: [], do: [step], otherwise: [] } as const])
     expect(decodeOperation(encodeOperation(operation), limits)).toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -190,22 +228,23 @@ test('a state with nested JSON is ignored', () => {
   expect(parseJobState('{"attempts":2,"error":[[]]}').attempts).toBe(0);
 });
 
+const idleTake = (lease: bigint, number = 1) => take(lease, number, { key: LONG_QUEUE });
+
 test('idle workers cannot use up the reserve of a full store, and revoking their leases refills it', () => {
   const store = new Store();
   const { machine } = store;
   const { principal } = request(push());
-  const idle = (lease: bigint, number = 1) => take(lease, number, { key: LONG_QUEUE });
   store.run(push());
   machine.setSpace('full');
   let id = 1n;
-  for (; id < 1_000n && machine.restrictTake(idle(id), principal) !== null; id += 1n)
-    store.run({ type: 'leaseGrant', id, ttlMs: 1_000 }, idle(id));
+  for (; id < 1_000n && machine.restrictTake(idleTake(id), principal) !== null; id += 1n)
+    store.run({ type: 'leaseGrant', id, ttlMs: 1_000 }, idleTake(id));
   expect(id).toBeLessThan(1_000n);
-  expect(machine.restrictTake(idle(1n, 2), principal)).toMatchObject({ maxJobs: 0 });
-  expect(machine.restrictTake(idle(id), 'user:other')).toMatchObject({ maxJobs: 1 });
+  expect(machine.restrictTake(idleTake(1n, 2), principal)).toMatchObject({ maxJobs: 0 });
+  expect(machine.restrictTake(idleTake(id), 'user:other')).toMatchObject({ maxJobs: 1 });
   expect(machine.restrictTake(take(id, 1), principal)).toMatchObject({ maxJobs: 1 });
   store.run({ type: 'leaseRevoke', id: 1n }, push());
-  expect(machine.restrictTake(idle(id), principal)).not.toBeNull();
+  expect(machine.restrictTake(idleTake(id), principal)).not.toBeNull();
 });
 
 test('a full store keeps only the beginning of an error', () => {
