@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
+import { isNotApplied, withOutcome } from '../../admin/failures.ts';
 import type { Db, TxnCompare, TxnStep } from '../../client/index.ts';
 import { ageOfBackup } from '../../server/restore/backups/restored-directories.ts';
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
@@ -56,8 +57,12 @@ export async function applyGroups(
       yield formatGroupLine({ ...group, ...outcome });
     }
   }
-  if (report === null) for await (const line of conflictLines()) printNotice(line.trimEnd());
-  else await replaceFile(report, conflictLines());
+  try {
+    if (report === null) for await (const line of conflictLines()) printNotice(line.trimEnd());
+    else await replaceFile(report, conflictLines());
+  } catch (error) {
+    throw !isDryRun && counts.applied > 0 && isNotApplied(error) ? withOutcome(error, 'unknown') : error;
+  }
   if (report !== null && counts.conflicts === 0) await rm(report);
   return counts;
 }
