@@ -50,6 +50,11 @@ export const TRANSFER_RETRY_MS = 10_000;
  * loop/graceful-shutdown.ts and leader/transfer-requests.ts.
  */
 const TRANSFER_REF = 1;
+/**
+ * A full store accepts one more lease per this many bytes of `clientMemoryBytes`, which by default is at most the heap
+ * limit. A lease takes about 700 bytes, so these leases fit into the quarter of the heap that is still free.
+ */
+const CLIENT_MEMORY_BYTES_PER_LEASE = 5 * 1_024;
 
 interface PeerShortage {
   readonly of: ReadonlySet<StorageResourceKind>;
@@ -88,6 +93,8 @@ export class ShortageTracker {
   /** The disconnected voters, each with the time at which it was first found disconnected. */
   readonly #goneSince = new Map<MemberId, Millis>();
   #rejection: string | null = null;
+  /** The number of leases at which grants are rejected; infinite unless the store is full. */
+  #maxLeases = Infinity;
   /** Set while a node is short of space. */
   readonly #reviewTimer: Timer;
   #nextTransferAt: Millis = 0;
@@ -168,6 +175,8 @@ export class ShortageTracker {
     const decoded = decodeOperationWithAck(request.operation, this.#limits);
     if (!decoded.ok) return request;
     const { operation, ackDistance } = decoded.value;
+    if (operation.type === 'leaseGrant' && this.#machine.leaseCount >= this.#maxLeases)
+      return `${this.#rejection}, and the reserve for new leases is used up`;
     if (operation.type !== 'queueTake')
       return mayGrowStore(operation, this.#keyExists) ? this.#rejection : request;
     const take = this.#machine.restrictTake(operation, request.principal);
@@ -188,8 +197,7 @@ export class ShortageTracker {
     this.#dropStaleReports();
     if (this.shortMembers.length === 0) {
       this.#goneSince.clear();
-      this.#rejection = null;
-      this.#machine.setSpace('available');
+      this.#setRejection(null);
       return;
     }
     this.#reviewTimer.runBy(now + REVIEW_EVERY_MS);
@@ -197,9 +205,16 @@ export class ShortageTracker {
     const gone = this.#longDisconnected(votersOf(membership), now);
     const unable = new Set([...this.shortMembers, ...gone]);
     const isFull = highestValueReachedByQuorum(membership, (id) => (unable.has(id) ? 0 : 1)) === 0;
-    this.#rejection = isFull ? this.#shortageMessage(gone) : null;
-    this.#machine.setSpace(isFull ? 'full' : 'available');
+    this.#setRejection(isFull ? this.#shortageMessage(gone) : null);
     if (this.#own.size > 0 && !isFull && this.#view.isLeader) this.#transferLeadership(now);
+  }
+
+  #setRejection(rejection: string | null): void {
+    this.#rejection = rejection;
+    this.#machine.setSpace(rejection === null ? 'available' : 'full');
+    const reserve = this.#limits.clientMemoryBytes / CLIENT_MEMORY_BYTES_PER_LEASE;
+    this.#maxLeases =
+      rejection === null ? Infinity : Math.min(this.#maxLeases, this.#machine.leaseCount + reserve);
   }
 
   /**

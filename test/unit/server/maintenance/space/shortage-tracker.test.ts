@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { DEFAULT_LIMITS } from '../../../../../src/wire/defaults.ts';
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
@@ -83,6 +84,23 @@ describe('while no majority has disk space, a leader', () => {
     expect(bench.responses()).toMatchObject([1, 2, 3].map((id) => ({ type: 'failed', id, ...rejection })));
     expect(bench.responses()[0]).toMatchObject({ message: expect.stringContaining('(short: n2, n3)') });
     expect(bench.writes).toHaveLength(writes);
+  });
+
+  test('grants only as many new leases as its memory allows', () => {
+    const bench = new Bench(['n1'], { limits: { ...DEFAULT_LIMITS, clientMemoryBytes: 100 * 5 * 1_024 } });
+    bench.settle(600);
+    const grant = (id: number): void => {
+      bench.say(write(id, { type: 'leaseGrant', id: 0n, ttlMs: 60_000 }), 610);
+      bench.settle(610);
+    };
+    for (let id = 1; id <= 101; id += 1) {
+      looks(bench, true, 610);
+      grant(id);
+    }
+    expect(bench.responses().at(-1)).toMatchObject({ id: 101, code: 'NO_SPACE' });
+    looks(bench, false, 610);
+    grant(102);
+    expect(bench.machine.leaseCount).toBe(101);
   });
 
   test('accepts all other requests: deletes, existing counters, leases, sessions, compactions and reads', () => {
