@@ -71,7 +71,7 @@ export async function applyGroups(
 export function requireNoConflicts({ conflicts }: GroupCounts, report: string | null): void {
   if (conflicts === 0) return;
   const hint =
-    'quorate import applies only the other groups. To force a group, copy its lines to a new file, remove "conflict" and "ifUnchanged", and import that file';
+    'quorate import applies only the other groups. To force a group and overwrite the current values, copy its lines to a new file, remove "conflict" and "ifUnchanged", and import that file';
   throw new QuorateError(
     'CONFLICT',
     `groups of lost writes that cannot be re-applied: ${conflicts}; see ${report ?? 'the lines above'}`,

@@ -67,7 +67,9 @@ const RULES: readonly RecoveryRule[] = [
     // perhaps with a vote.
     matches: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),
     rejection: ({ watermark, record }) =>
-      dataLossError(`the log has ${record?.writes ?? 0} writes, but at least ${watermark?.writes} were made`),
+      dataLossError(
+        `the log is truncated: it has ${record?.writes ?? 0} of at least ${watermark?.writes} write batches`,
+      ),
   },
   {
     matches: ({ scan }) => scan.stop.kind === 'damaged',

@@ -187,6 +187,17 @@ test.for([
   expect(await prefixLength(await rescueWithConsent())).toBeGreaterThanOrEqual(minKeys);
 });
 
+test('a rescue rejects mistyped arguments, and an export reports the truncated log', LONG, async () => {
+  await (await startAndFill()).kill();
+  await truncateLog();
+  const restore = 'quorate snapshot restore --accept-loss --peers n1=127.0.0.1:7401';
+  expect((await paste(`${restore} --data typo --cluster standalone`)).output).toContain('missing or empty');
+  expect((await paste(`${restore} ${DATA} --cluster typo`)).output).toContain('of cluster standalone');
+  const node = await rescueWithConsent();
+  const exported = await run(node, 'export', path.join(cwd, 'lost.jsonl'), '--lost', path.join(data, 'lost'));
+  expect(exported).toContain('the end of the log is missing');
+});
+
 test('without a log, the snapshot is salvaged; without an intact snapshot, nothing is', LONG, async () => {
   const old = await startAndFill(`${START} --snapshot-log-bytes 65536`);
   await waitFor('a snapshot', async () => (await filesIn('snapshots', /manifest$/u).catch(() => []))[0]);

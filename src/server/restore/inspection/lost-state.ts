@@ -5,7 +5,8 @@ import type { StateMachine } from '../../../kv/index.ts';
 import type { Change } from '../../../kv/records/change-log.ts';
 import type { KvRecord, Revision } from '../../../ops/records.ts';
 import type { LogIndex } from '../../../raft/contract/types.ts';
-import { WATERMARK_FILE } from '../../../storage/log/watermark-slots.ts';
+import { readState } from '../../../storage/log/log-records.ts';
+import { decodeWatermarkFile, WATERMARK_FILE } from '../../../storage/log/watermark-slots.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
 import { lastSharedIndex, takenOverFrom } from '../../../storage/directory/lost-folders.ts';
 import { type IdentityRecord, isDataLoss } from '../../../storage/index.ts';
@@ -63,6 +64,7 @@ export async function readLostState(folder: string, clusterId: string | null): P
     damage: [
       ...damage,
       ...(isShort ? [`the log ends at index ${machine.appliedIndex} instead of ${lastIndex}`] : []),
+      ...((await isLogTruncated(directory)) ? ['the end of the log is missing'] : []),
       ...(await directory.findLogDamage()).map(({ file, what }) => `${file}: ${what}`),
       ...[former?.distrusted ?? []].flat(),
     ],
@@ -71,6 +73,14 @@ export async function readLostState(folder: string, clusterId: string | null): P
     lostRevisions: () => (sharedRevision === null ? null : revisionsAfter(machine, sharedRevision)),
     [Symbol.dispose]: () => machine.close(),
   };
+}
+
+/** Compares the log with the watermark. A truncated log has valid checksums, so the replay does not notice it. */
+async function isLogTruncated(directory: OfflineDirectory): Promise<boolean> {
+  const file = await directory.files.read(WATERMARK_FILE);
+  const found = await readState(await directory.openDamagedLog());
+  const writes = found.kind === 'valid' ? found.state.writes : 0;
+  return file !== null && writes < (decodeWatermarkFile(file).newest?.writes ?? 0);
 }
 
 /** Looks for the genesis record of `clusterId` in the folder, and in the data directory around it. */

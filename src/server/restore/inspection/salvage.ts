@@ -168,7 +168,7 @@ async function salvageLog(
     : Math.max(state?.end.index ?? 0, watermark?.end.index ?? 0);
   if (prefix.last.index < endIndex)
     losses.push(
-      `log entries ${prefix.last.index + 1} to ${endIndex}, and any later ones, cannot be recovered`,
+      `log entries ${prefix.last.index + 1} to ${endIndex}, and any later ones, cannot be recovered; each may hold many writes`,
     );
   return { prefix, state, losses };
 }
