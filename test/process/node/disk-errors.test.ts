@@ -78,18 +78,18 @@ async function snapshotsOf(node: TracedNode): Promise<readonly string[]> {
   return ids.toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
 }
 
-describe('with two snapshots and a compacted log', { tags: ['long'] }, () => {
-  async function stoppedNode(): Promise<TracedNode> {
-    const node = await TracedNode.create(group, library, killed);
-    await node.start();
-    await node.withClient(async (db) => {
-      while ((await snapshotsOf(node)).length < 2) await node.putKeys(db, 10);
-      await node.putKeys(db, 20);
-    });
-    await node.stop();
-    return node;
-  }
+async function stoppedNode(): Promise<TracedNode> {
+  const node = await TracedNode.create(group, library, killed);
+  await node.start();
+  await node.withClient(async (db) => {
+    while ((await snapshotsOf(node)).length < 2) await node.putKeys(db, 10);
+    await node.putKeys(db, 20);
+  });
+  await node.stop();
+  return node;
+}
 
+describe('with two snapshots and a compacted log', { tags: ['long'] }, () => {
   // The first pass of the scrubber begins after a minute.
   test('the scrubber replaces an unreadable snapshot and raises the alert', {
     timeout: 180_000,

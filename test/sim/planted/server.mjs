@@ -109,7 +109,7 @@ export const SERVER = [
     effect:
       'After disks were full, writes that grow the store are refused forever, although there is space again.',
     file: 'src/server/maintenance/space/shortage-tracker.ts',
-    find: 'this.#rejection = null;',
+    find: 'this.#setRejection(null);',
     replace: '',
     finder: { firstSeed: 3, simulator: { load: 'heavy', kinds: ['short-disk'], extras: 'never' } },
   },

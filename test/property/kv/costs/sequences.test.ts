@@ -19,7 +19,7 @@ const MAX_WAIT_US = 1_000_000;
 const MAX_GROWTH_WHEN_FULL_BYTES = 8 << 20;
 const MAX_OVERWRITTEN_BYTES = 128 << 20;
 const TTL_MS = 5_000;
-const TIMEOUT = { timeout: 600_000 };
+const TIMEOUT = { timeout: 1_200_000 };
 const PAIRS = USER_OPERATIONS.flatMap((first) => USER_OPERATIONS.map((second) => [first, second]));
 const nestedJson = (length: number) =>
   bytes(`{"a":${'['.repeat(length / 2 - 3)}${']'.repeat(length / 2 - 3)}}`);

@@ -29,7 +29,12 @@ test.each<{ what: string; telling: (key: string) => Operation }>([
   ({ telling }) => {
     const spill = { budgetBytes: 0, cold: new MemoryBlocks() };
     const memory = { keySeed: 0, blockBytes: 4_096, spill };
-    const bench = new Bench(['n1', 'n2', 'n3'], { memory });
+    // With the default budget, the leader would spread these writes over several entries.
+    const bench = new Bench(['n1', 'n2', 'n3'], {
+      memory,
+      maxProposedBytes: 2 * KEYS * VALUE.length,
+      maxUncommittedBytes: 64 << 20,
+    });
     bench.lead(600);
     for (let key = 0; key < KEYS; key += 1) {
       bench.say(write(1 + key, put(`key ${key}`, VALUE)), 610);
