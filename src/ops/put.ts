@@ -1,5 +1,4 @@
-import { parseQueueKey } from './queue-records.ts';
-import type { Bytes } from './records.ts';
+import { checkQueueKeyLifetime } from './queue-records.ts';
 import { defineWrite } from './spec.ts';
 
 /** Writes a value. Every successful put creates a revision, even if the value is unchanged, as in etcd. */
@@ -30,20 +29,9 @@ export const put = defineWrite({
     ttlMs: 'keyTtlMsOrKeep',
   },
   response: { previous: 'record' },
-  check: ({ key, lease, ttlMs }) => {
-    if (lease === undefined) return null;
-    if (ttlMs !== undefined && !(lease === 'keep' && ttlMs === 'keep'))
-      return 'a key can have a lease or a time to live, but not both';
-    return triggersQueueWork(key)
-      ? 'a put cannot attach a lease to a running/, delayed/ or woken/ key of a queue'
-      : null;
-  },
+  check: ({ key, lease, ttlMs }) =>
+    lease !== undefined && ttlMs !== undefined && !(lease === 'keep' && ttlMs === 'keep')
+      ? 'a key can have a lease or a time to live, but not both'
+      : checkQueueKeyLifetime(key, { lease, ttlMs }),
   touches: ({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }],
 });
-
-/** Whether the key's expiry moves a job or wakes workers. Attaching such keys to a lease would bypass `MAX_CLAIMS`. */
-function triggersQueueWork(key: Bytes): boolean {
-  if (key[0] !== '~'.charCodeAt(0)) return false;
-  const folder = parseQueueKey(Reflect.apply(String.fromCharCode, null, key))?.folder;
-  return folder === 'running' || folder === 'delayed' || folder === 'woken';
-}

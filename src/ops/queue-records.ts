@@ -168,3 +168,18 @@ function textOf(fields: Fields, name: keyof typeof MAX_TEXT_LENGTHS): string | u
   const value = fields[name];
   return typeof value === 'string' ? value.slice(0, MAX_TEXT_LENGTHS[name]) : undefined;
 }
+
+/**
+ * Returns why a client may not give the key a lease or a TTL; null if it may. The expiry of these keys moves jobs or
+ * wakes workers, so forging them would bypass `MAX_CLAIMS` or use up `MAX_WOKEN_WEIGHT` (queues.ts).
+ */
+export function checkQueueKeyLifetime(
+  key: Uint8Array,
+  { lease, ttlMs }: { readonly lease?: unknown; readonly ttlMs?: unknown },
+): string | null {
+  if (key[0] !== '~'.charCodeAt(0) || (lease ?? ttlMs) === undefined) return null;
+  const folder = parseQueueKey(Reflect.apply(String.fromCharCode, null, key))?.folder;
+  if (folder === 'woken') return 'a woken/ key of a queue cannot be given a lease or a TTL';
+  const isJob = folder === 'running' || folder === 'delayed';
+  return isJob && lease !== undefined ? `a ${folder}/ key of a queue cannot be given a lease` : null;
+}

@@ -16,6 +16,11 @@ export const MAX_BYTES_PER_TAKE: number = 1 << 20;
 export const MAX_CLAIMS = 10_000;
 /** If a woken worker sends no request within this time, up to `MAX_JOBS_PER_TAKE` others are woken. */
 export const WAKE_TIMEOUT_MS = 500;
+/**
+ * The total `keyWeight` of the `woken/` keys of all queues. Further workers are woken without a timeout. Each expiry can
+ * create 128 such keys, even in a full store, so without a limit one request could double the heap.
+ */
+export const MAX_WOKEN_WEIGHT = 8_192;
 
 /** Returns the claim limit per worker for the queue with this key prefix. A long queue name lowers the limit. */
 export function maxClaimsOf(prefix: Bytes): number {

@@ -88,7 +88,7 @@ function take(state: KvState, request: Take): FailureResponse | Generator<unknow
   if (request.number !== (last?.version ?? 0) + 1 || lease.keys.size > keysInQueue) return fenced;
   const claimCount = lease.keys.count(prefixTextRange(queue.key('running', '')));
   const work = endAndClaim(state, queue, request, claimCount);
-  return state.drainReserve?.charge(state.principal, work) ?? work;
+  return state.drainReserve?.charge(state.principal, keyToLatin1(request.key), work) ?? work;
 }
 
 /** See `StateMachine.restrictTake`. */
@@ -97,7 +97,7 @@ export function restrictTake(state: KvState, request: Take, principal: Principal
   const queue = new StoredQueue(state, keyToLatin1(request.key));
   // Idle workers get only half of the reserve, so that they cannot lock out workers that have jobs to drain.
   const fraction = !records.order.isSorted || queue.hasWaitingJobs ? 1 : 1 / 2;
-  const hasRoom = state.drainReserve?.hasRoom(principal, fraction) ?? true;
+  const hasRoom = state.drainReserve?.hasRoom(principal, keyToLatin1(request.key), fraction) ?? true;
   if (!hasRoom && request.number === 1) return null;
   const row = queue.find('worker', workerIdOf(request.lease));
   const isDuplicate = row !== undefined && records.read(row, NO_VALUE, 'nothing').version === request.number;

@@ -8,10 +8,13 @@ import type { Principal } from '../contract/principal.ts';
 
 /** The size of the reserve in units of `keyWeight`; about 8 MiB of heap. */
 const RESERVE_KEYS = 32_768;
+/** The number of principals and queues whose usage is remembered. Forgetting one affects only fairness. */
+const MAX_ACCOUNTS = 1_024;
 
 export class DrainReserve {
   readonly #measure: () => number;
-  readonly #usedBy = new Map<Principal, number>();
+  /** The usage by principal and by queue prefix. Only the latter begin with `~`. */
+  readonly #usedBy = new Map<string, number>();
   #used = 0;
   #lastWeight = 0;
 
@@ -20,27 +23,37 @@ export class DrainReserve {
     this.#measure = measure;
   }
 
-  /** Whether the principal uses less than remains free in this fraction of the reserve (as in principal-quotas.ts). */
-  hasRoom(principal: Principal, fraction: number): boolean {
+  /**
+   * Whether the principal uses less than remains free in this fraction of the reserve (as in principal-quotas.ts), and
+   * the queue less than remains of the principal's share.
+   */
+  hasRoom(principal: Principal, queue: string, fraction: number): boolean {
     this.#refill();
-    return this.#usageOf(principal) < fraction * RESERVE_KEYS - this.#used;
+    return this.#usageOf(queue) < fraction * RESERVE_KEYS - this.#used - this.#usageOf(principal);
   }
 
-  /** Runs a take, and charges its net growth to the principal. */
-  *charge<T>(principal: Principal, take: Generator<unknown, T>): Generator<unknown, T> {
+  /** Runs a take, and charges its net growth to the principal and the queue. */
+  *charge<T>(principal: Principal, queue: string, take: Generator<unknown, T>): Generator<unknown, T> {
     this.#refill();
-    const [before, used, own] = [this.#lastWeight, this.#used, this.#usageOf(principal)];
+    const [before, used] = [this.#lastWeight, this.#used];
+    const usages = [principal, queue].map((account) => ({ account, usage: this.#usageOf(account) }));
     const response = yield* take;
     this.#lastWeight = this.#measure();
     const growth = this.#lastWeight - before;
     this.#used = Math.max(0, used + growth);
-    if (own + growth > 0) this.#usedBy.set(principal, own + growth);
-    else this.#usedBy.delete(principal);
+    for (const { account, usage } of usages) {
+      this.#usedBy.delete(account);
+      if (usage + growth > 0) this.#usedBy.set(account, usage + growth);
+    }
+    for (const oldest of this.#usedBy.keys()) {
+      if (this.#usedBy.size <= MAX_ACCOUNTS) break;
+      this.#usedBy.delete(oldest);
+    }
     return response;
   }
 
-  #usageOf(principal: Principal): number {
-    return Math.min(this.#usedBy.get(principal) ?? 0, this.#used);
+  #usageOf(account: string): number {
+    return Math.min(this.#usedBy.get(account) ?? 0, this.#used);
   }
 
   /** Credits the keys that other operations have removed. */

@@ -5,6 +5,7 @@
  * Leases and sessions use deadline-heap.ts, which suits frequent renewals of few rows. That heap is rebuilt as a whole
  * from time to time, which would block a node that has millions of deadlines. Here every change costs a binary search.
  */
+import { parseQueueKey } from '../../ops/queue-records.ts';
 import { keyWeight } from '../../ops/records.ts';
 import { OrderedKeys } from './ordered-keys.ts';
 import type { Meter } from '../cost/meter.ts';
@@ -17,6 +18,8 @@ export class KeyDeadlines {
   readonly #order: OrderedKeys;
   /** The total `keyWeight` of the keys. */
   weight = 0;
+  /** The part of `weight` that belongs to the `woken/` keys of queues. */
+  wokenWeight = 0;
 
   constructor(meter: Meter) {
     this.#order = new OrderedKeys(meter);
@@ -38,10 +41,15 @@ export class KeyDeadlines {
   /** Changes the deadline of a key. A key that does not exist or does not expire has the deadline undefined. */
   move(text: string, fromMs: number | undefined, toMs: number | undefined): void {
     if (fromMs === toMs) return;
-    if (fromMs === undefined) this.weight += keyWeight(text.length);
-    if (toMs === undefined) this.weight -= keyWeight(text.length);
+    if (fromMs === undefined) this.#addWeight(text, keyWeight(text.length));
+    if (toMs === undefined) this.#addWeight(text, -keyWeight(text.length));
     if (fromMs !== undefined) this.#order.remove(deadlineText(fromMs) + text);
     if (toMs !== undefined) this.#order.insert(deadlineText(toMs) + text);
+  }
+
+  #addWeight(text: string, weight: number): void {
+    this.weight += weight;
+    if (text.startsWith('~') && parseQueueKey(text)?.folder === 'woken') this.wokenWeight += weight;
   }
 
   /** Returns at most `max` keys whose deadline is `timeMs` or earlier, in the order of their deadlines. */

@@ -2,7 +2,13 @@ import { expect, test } from 'vitest';
 
 import type { Operation } from '../../../src/kv/index.ts';
 import { parseJobState, storedJobId } from '../../../src/ops/queue-records.ts';
-import { MAX_BYTES_PER_TAKE, MAX_CLAIMS, maxClaimsOf, WAKE_TIMEOUT_MS } from '../../../src/ops/queues.ts';
+import {
+  MAX_BYTES_PER_TAKE,
+  MAX_CLAIMS,
+  MAX_WOKEN_WEIGHT,
+  maxClaimsOf,
+  WAKE_TIMEOUT_MS,
+} from '../../../src/ops/queues.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { applyRules } from '../../support/access-rules.ts';
 import { end, push, QUEUE, take } from './queue-requests.ts';
@@ -245,6 +251,50 @@ test('idle workers cannot use up the reserve of a full store, and revoking their
   expect(machine.restrictTake(take(id, 1), principal)).toMatchObject({ maxJobs: 1 });
   store.run({ type: 'leaseRevoke', id: 1n }, push());
   expect(machine.restrictTake(idleTake(id), principal)).not.toBeNull();
+});
+
+test('the retries of one queue do not stop another queue from draining a full store', () => {
+  const [store, key] = [withLeases(1n, 2n), LONG_QUEUE];
+  const { machine } = store;
+  const { principal } = request(push());
+  store.run(...Array.from({ length: 1_200 }, () => push({ key })), push());
+  machine.setSpace('full');
+  for (
+    let number = 1;
+    machine.restrictTake(take(1n, number, { key }), principal)?.maxJobs === 1;
+    number += 1
+  ) {
+    expect(number).toBeLessThan(1_200);
+    store.run(take(1n, number, { key, ends: [end(storedJobId(number, 0), 'failed')] }));
+  }
+  expect(machine.restrictTake(take(2n, 1), principal)).toMatchObject({ maxJobs: 1 });
+});
+
+test('a cascade of wake-ups adds a bounded amount of data', () => {
+  const store = new Store();
+  store.run(
+    ...Array.from({ length: 1_000 }, (_, at) => put(`${QUEUE}idle/${at}`.padEnd(8_000, 'x'), '')),
+    push(),
+  );
+  for (const round of [1, 2]) store.runAt(round * WAKE_TIMEOUT_MS, { type: 'keyExpire', limit: 1e6 });
+  expect(count(store, 'idle')).toBe(0);
+  expect(store.machine.keyCount, 'the two keys of the job, and woken/ keys').toBe(2 + MAX_WOKEN_WEIGHT / 32);
+});
+
+test('no write can give a woken/ key a TTL', () => {
+  const [key, limits] = [`${QUEUE}woken/1`, { maxKeyBytes: 99, maxValueBytes: 99 }];
+  for (const operation of [
+    {
+      type: 'put',
+      key: bytes(key),
+      value: bytes(''),
+      conditions: [],
+      returnPrevious: false,
+      ttlMs: 1,
+    } as const,
+    { type: 'increment', key: bytes(key), by: 1n, ttlMs: 1 } as const,
+  ])
+    expect(decodeOperation(encodeOperation(operation), limits)).toMatchObject({ code: 'INVALID_ARGUMENT' });
 });
 
 test('a full store keeps only the beginning of an error', () => {
