@@ -215,7 +215,7 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "{{ $labels.job }} has had no drill in the last 90 days"
-          runbook: docs/operate/maintain.md#practise-a-failure
+          runbook: docs/operate/maintain.md#practice-a-failure
 
       - alert: QuorateVersionsDiffer
         expr: count by (job) (count by (job, version) (quorate_node_info)) > 1

@@ -51,6 +51,6 @@ refresh() {
   ip address replace "$address/32" dev "$device" valid_lft $lifetime_s preferred_lft $lifetime_s
 }
 refresh
-# Tells the neighbours that the address has moved.
+# Tells the neighbors that the address has moved.
 arping -q -U -c 3 -I "$device" "$address" &
 while sleep 0.5 & wait $!; do refresh; done

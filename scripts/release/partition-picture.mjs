@@ -1,4 +1,4 @@
-/** Takes docs/images/partition.png: the output of one run of examples/partition in containers, with colours added. */
+/** Takes docs/images/partition.png: the output of one run of examples/partition in containers, with colors added. */
 import { fileURLToPath } from 'node:url';
 
 import { chromium } from 'playwright-core';

@@ -71,7 +71,7 @@ function percentEncode(value: unknown): string {
 }
 
 /**
- * Throws INVALID_ARGUMENT. Unknown names are refused, as in the SDK, because a misspelt condition would otherwise make a
+ * Throws INVALID_ARGUMENT. Unknown names are refused, as in the SDK, because a misspelled condition would otherwise make a
  * write unconditional.
  */
 export function parseQuery<Schemas extends ParamSchemas>(

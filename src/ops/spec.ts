@@ -132,7 +132,7 @@ export type KeyAccess =
  * How an operation is treated under load. A write that adds data can be retried later. A write that frees something or
  * keeps something alive must get through.
  *
- *   priority    under overload    processed                               counts towards the in-flight limit for
+ *   priority    under overload    processed                               counts toward the in-flight limit for
  *   sheddable   may be rejected   in the order of the client's requests   requests
  *   normal      never rejected    in the order of the client's requests   requests
  *   keepAlive   never rejected    in the order of the client's requests   renewals

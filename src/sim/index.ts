@@ -6,7 +6,7 @@ export { runSeed, RunTotals } from './swarm/run-seed.ts';
 export type { SeedVerdict } from './swarm/run-seed.ts';
 export { FAULT_KINDS } from './swarm/plan/faults.ts';
 export type { ScheduledFault, FaultKind } from './swarm/plan/faults.ts';
-export { failureSignature, minimise, withFaults } from './swarm/minimise.ts';
+export { failureSignature, minimize, withFaults } from './swarm/minimize.ts';
 export { drawPlan } from './swarm/plan/draw-plan.ts';
 export type { PlanOptions } from './swarm/plan/draw-plan.ts';
 export type { RunPlan } from './swarm/plan/plan.ts';

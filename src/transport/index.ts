@@ -2,7 +2,7 @@ export type { HttpRejection } from './listener/header-checks.ts';
 export { systemClock } from './sockets/clock.ts';
 export type { Cancel, Clock } from './sockets/clock.ts';
 export { dialWebSocket } from './sockets/dial-socket.ts';
-export type { DialledSocket, DialPeer, FrameSocket } from './sockets/frame-socket.ts';
+export type { DialedSocket, DialPeer, FrameSocket } from './sockets/frame-socket.ts';
 export { shouldDial, checkHello, createHello, SETTINGS_MUST_BE_EQUAL } from './peers/handshake.ts';
 export type {
   MemberIncarnations,
@@ -43,7 +43,7 @@ export type {
 } from './peers/peer-links-types.ts';
 export { JoinRequester } from './peers/join-requester.ts';
 export type { JoinRequesterHandlers } from './peers/join-requester.ts';
-export { TlsDialler } from './sockets/tls-dialler.ts';
-export type { PeerTrust } from './sockets/tls-dialler.ts';
+export { TlsDialer } from './sockets/tls-dialer.ts';
+export type { PeerTrust } from './sockets/tls-dialer.ts';
 export { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from './sockets/websocket-options.ts';
 export { exchangeStanding, type StandingOutcome } from './peers/standing-exchange.ts';

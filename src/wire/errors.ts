@@ -204,7 +204,7 @@ export interface QuorateErrorInit {
 /** Marks the errors of all copies of this class. It is not part of the type, because each copy would have its own. */
 const MARK = Symbol.for('quorate.error');
 
-/** The only error with which Quorate's public functions reject. Recognise it by `code` or with `QuorateError.is`. */
+/** The only error with which Quorate's public functions reject. Recognize it by `code` or with `QuorateError.is`. */
 export class QuorateError extends Error {
   override readonly name = 'QuorateError';
   readonly code: ErrorCode;

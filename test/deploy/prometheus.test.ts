@@ -75,7 +75,7 @@ test('Prometheus reads a node behind TLS, and accepts every query of the alerts 
   const queries = dashboardQueries(JSON.parse(readText('cluster/prometheus/dashboard.json')));
   expect(queries.length).toBeGreaterThan(10);
   for (const query of queries) await ask(query);
-  // Rates need two readings, and a query that finds nothing may have a misspelt name.
+  // Rates need two readings, and a query that finds nothing may have a misspelled name.
   await waitFor('each panel has data', async () => {
     const found = await Promise.all(
       queries.map(async (query) => ((await ask(query)).length > 0 ? [] : [query])),

@@ -109,8 +109,8 @@ test('the folder of another node, with another CA, or with invalid settings chan
   await expect(install('certs/n2')).rejects.toThrow('has node n1 of prod, not node n2');
   await site.type(`quorate certs --dir other --cluster prod --peers n1=${N1}:7401`);
   await expect(install('other/n1')).rejects.toThrow('trusts another CA');
-  await site.type(`cp -r certs/n1 misspelt; sed -i s/drills/drils/ misspelt/node.json`);
-  await expect(install('misspelt')).rejects.toThrow('CONFIG_INVALID');
+  await site.type(`cp -r certs/n1 misspelled; sed -i s/drills/drils/ misspelled/node.json`);
+  await expect(install('misspelled')).rejects.toThrow('CONFIG_INVALID');
   expect(await site.on(N1, 'cksum /etc/quorate/*')).toBe(before);
 });
 

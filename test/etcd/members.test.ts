@@ -145,9 +145,9 @@ class Dialogue {
   }
 
   #record(question: string, answer: readonly string[]): void {
-    const labelled = (text: string): string =>
+    const labeled = (text: string): string =>
       text.replaceAll(/[\w.]+(?::\d+)?/gu, (word) => this.#labels.get(word) ?? word);
-    this.lines.push(`${labelled(question)}: ${answer.map(labelled).toSorted().join(' | ')}`);
+    this.lines.push(`${labeled(question)}: ${answer.map(labeled).toSorted().join(' | ')}`);
   }
 }
 

@@ -30,7 +30,7 @@ test('the text that a planted bug or the invented next version replaces occurs e
 test('an edit is refused if its text is missing or ambiguous, whatever its white space', () => {
   const edit = { file: 'package.json', replace: '' };
   expect(() => editedSources([{ ...edit, find: 'no such text' }])).toThrow(/0 times, not once\. Update/u);
-  expect(() => editedSources([{ ...edit, find: '"types"' }])).toThrow(/not once\. Add a neighbouring line/u);
+  expect(() => editedSources([{ ...edit, find: '"types"' }])).toThrow(/not once\. Add a neighboring line/u);
   expect(editedSources([{ ...edit, find: '{ "name":\n"quorate",' }]).get(edit.file)).toMatch(
     /^\s+"version"/u,
   );

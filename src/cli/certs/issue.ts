@@ -21,7 +21,7 @@ export async function makeCertificates(out: Output, flags: CertsFlags): Promise<
   const isAddingNodes = nodes.length > 0 && flags.peers !== undefined && flags.cluster === undefined;
   const owners = await chooseOwners(isAddingNodes ? { clients: '', ...flags } : flags);
   const now = Date.now();
-  // Only `--peers` creates a CA. Otherwise a misspelt folder would yield certificates that no node trusts.
+  // Only `--peers` creates a CA. Otherwise a misspelled folder would yield certificates that no node trusts.
   const authority = await (flags.peers === undefined ? loadAuthority : loadOrCreateAuthority)(output, now);
   // A certificate must not outlive the CA that signed it.
   const expiresAt = Math.min(now + flags.days * DAY_MS, authority.expiresAt);

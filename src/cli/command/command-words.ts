@@ -40,9 +40,9 @@ export function moveOptionsAfterCommand(program: Command, words: readonly string
   if (command.commands.length > 0 && rest[0] === 'help') return [...path, ...rest];
   if (early.length === 0 || !needsSubcommand(command)) return [...path, ...early, ...rest];
   const known = optionsBelow(command).map(({ long }) => long);
-  // The value of a misspelt option is no command either, but the error must name the option.
-  const misspelt = early.find((word) => word.startsWith('--') && !known.includes(word.split('=')[0]));
-  if (misspelt !== undefined) return [...path, misspelt];
+  // The value of a misspelled option is no command either, but the error must name the option.
+  const misspelled = early.find((word) => word.startsWith('--') && !known.includes(word.split('=')[0]));
+  if (misspelled !== undefined) return [...path, misspelled];
   // Valid options alone are a line without a command.
   if (rest.length === 0 && takesValue(command, early[0] ?? '', '')) return path;
   // A word that is no command stays first, so that the error names it instead of an option.

@@ -71,7 +71,7 @@ export function toUsageError(
 function rewordCommanderError(sentence: string): string {
   return (
     sentence
-      // The value of a misspelt option may be a password.
+      // The value of a misspelled option may be a password.
       .replace(/^(unknown option '(?:--[^=]*(?==)|-[up])).+/su, "$1'")
       .replace(/^option '.*?(--[\w-]+).*?' argument '(.*)' is invalid\. /su, '$1 is "$2": ')
       .replace(/^command-argument value '(.*)' is invalid for argument '(.*?)'\. /su, '$2 is "$1": ')

@@ -76,5 +76,5 @@ A command takes its cluster from the first of these that is given. A flag always
 Examples:
   quorate context set prod --endpoints 10.0.0.1:7400,10.0.0.2:7400 --tls certs/client
   quorate context set staging --endpoints staging:7400 --user alice
-  quorate --context prod get config/colour
+  quorate --context prod get config/color
   quorate context use staging`;

@@ -83,4 +83,4 @@ are unchanged. FILE.conflicts is replaced with the other groups; if there are an
 
 Examples:
   quorate import config.jsonl
-  echo '{"key": "config/colour", "value": "blue"}' | quorate import - --if-absent`;
+  echo '{"key": "config/color", "value": "blue"}' | quorate import - --if-absent`;

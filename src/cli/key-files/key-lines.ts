@@ -2,7 +2,7 @@
  * The format of a file of keys: one JSON object on each line.
  *
  *   {"format":"quorate-keys-1","revision":57}
- *   {"key":"config/colour","value":"blue"}
+ *   {"key":"config/color","value":"blue"}
  *   {"key":"sessions/42","value":{"b64":"/w=="},"remainingMs":1800000}
  *   {"end":true}
  *

@@ -256,7 +256,7 @@ function parseInt64(text: string): bigint {
 
 const PUT_EXAMPLES = `
 Examples:
-  quorate put config/colour blue
+  quorate put config/color blue
   quorate put config/motd < motd.txt
   quorate put jobs/7/owner me --if-absent
   quorate put sessions/42 alice --ttl 30m
@@ -268,15 +268,15 @@ Examples:
 
 const GET_EXAMPLES = `
 Examples:
-  quorate get config/colour
+  quorate get config/color
   quorate get config/motd -o raw > motd.txt
-  quorate get config/colour --max-staleness 500ms   # from any node that is at most 500 ms behind
-  quorate get config/colour --level local
-  quorate get config/colour --revision 17`;
+  quorate get config/color --max-staleness 500ms   # from any node that is at most 500 ms behind
+  quorate get config/color --level local
+  quorate get config/color --revision 17`;
 
 const DELETE_EXAMPLES = `
 Examples:
-  quorate delete config/colour
+  quorate delete config/color
   quorate delete --prefix jobs/`;
 
 const SCAN_EXAMPLES = `

@@ -20,7 +20,7 @@ export function addHistoryCommand(parent: Command, run: RunWithClient): Command 
       flagWithoutEnv('--limit <N>', 'maximum number of versions', integerParser(1, 10_000)).default(100),
     )
     .addOption(flagWithoutEnv('--max-revision <N>', 'only versions up to this revision', integerParser(1)))
-    .addHelpText('after', '\nExamples:\n  quorate history config/colour')
+    .addHelpText('after', '\nExamples:\n  quorate history config/color')
     .action(async (key: string, flags: HistoryFlags, command: Command) => {
       await run(
         command,
@@ -69,5 +69,5 @@ export function addRevertCommand(parent: Command, run: RunWithClient): Command {
 
 const REVERT_EXAMPLES = `
 Examples:
-  quorate revert config/colour                       # undo the last put or delete
-  quorate revert config/colour 17 --if-revision 23   # only if revision 23 is still its last change`;
+  quorate revert config/color                       # undo the last put or delete
+  quorate revert config/color 17 --if-revision 23   # only if revision 23 is still its last change`;

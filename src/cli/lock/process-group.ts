@@ -1,5 +1,5 @@
 /**
- * Tracks a command and all processes that it starts, so that they can be signalled together. For example, with
+ * Tracks a command and all processes that it starts, so that they can be signaled together. For example, with
  * `sh -c 'a && b'`, a signal to the shell alone would leave its child running.
  *
  * Normally the command gets its own Unix session and process group. The session also covers programs such as `timeout`

@@ -2,7 +2,7 @@
 import {
   failureSignature,
   InvariantViolation,
-  minimise,
+  minimize,
   runPlan,
   withFaults,
   type ScheduledFault,
@@ -13,7 +13,7 @@ import { columnWidths, formatTableRow } from '../terminal/table.ts';
 import { toCliFaultName } from './fault-names.ts';
 
 /** Maximum number of reruns used to find out which faults make a seed fail. Each rerun simulates the whole seed. */
-const MAX_MINIMISE_RUNS = 40;
+const MAX_MINIMIZE_RUNS = 40;
 const TRACE_LINES = 60;
 
 export interface ViolationReport {
@@ -50,15 +50,15 @@ export async function minimizeFailure(
 ): Promise<ViolationReport> {
   const invariant = failureSignature(error);
   const before = faultIndexes.filter((index) => beganBeforeViolation(whole, index, error));
-  const minimal = await minimise(
+  const minimal = await minimize(
     withFaults(whole, before),
     invariant,
-    MAX_MINIMISE_RUNS,
+    MAX_MINIMIZE_RUNS,
     runPlan,
     (soFar) => {
       if (search.isStopped()) return false;
       search.onProgress(
-        `run ${soFar.runs + 1} of at most ${MAX_MINIMISE_RUNS}: ${soFar.indexes.length} faults are enough so far`,
+        `run ${soFar.runs + 1} of at most ${MAX_MINIMIZE_RUNS}: ${soFar.indexes.length} faults are enough so far`,
       );
       return true;
     },

@@ -1,9 +1,9 @@
 /**
  * Sets V8 options for `quorate start`. V8's defaults suit programs that are short-lived or always busy.
  *
- * **Compilation.** V8 11 (Node 20) optimises a function only after it has run for long enough, which takes minutes at
+ * **Compilation.** V8 11 (Node 20) optimizes a function only after it has run for long enough, which takes minutes at
  * 500 puts per second. This file lowers that threshold to a seventh of the default. Half a minute after startup, a node
- * then handles 25 % more puts. Newer V8 versions do not have the flag; their Maglev compiler optimises early anyway.
+ * then handles 25 % more puts. Newer V8 versions do not have the flag; their Maglev compiler optimizes early anyway.
  *
  * **Garbage collection.** V8 runs a full collection whenever the heap has grown by a percentage that V8 chooses. Each
  * full collection blocks the node for 10 to 40 ms. Under light load the percentage is small, and buffers for network
@@ -20,7 +20,7 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
-/** How much bytecode a function executes before V8 optimises it (`--interrupt-budget`). V8's default is 67,584. */
+/** How much bytecode a function executes before V8 optimizes it (`--interrupt-budget`). V8's default is 67,584. */
 const INTERRUPT_BUDGET = 10_000;
 const MIN_PERCENT = 25;
 const MAX_PERCENT = 700;

@@ -29,7 +29,7 @@ export function escapeKeepingNewlines(text: string): string {
   return text.split('\n').map(escapeControlCharacters).join('\n');
 }
 
-/** Matches an ANSI style sequence, as `colorize` in format-error.ts adds for colours and bold text. */
+/** Matches an ANSI style sequence, as `colorize` in format-error.ts adds for colors and bold text. */
 const STYLE = new RegExp(`(${String.fromCharCode(0x1b)}\\[\\d+m)`, 'u');
 
 /** Escapes all control characters in a line except ANSI style sequences, so that it cannot move the cursor. */

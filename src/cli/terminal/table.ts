@@ -78,7 +78,7 @@ export function formatTableRow(
 /** Splits text into graphemes, so that a character of several code points, such as a flag, is never cut in two. */
 const characters = new Intl.Segmenter();
 
-/** Removes a cell's colours and shortens it to `cellWidth` terminal columns, with an ellipsis at the end. */
+/** Removes a cell's colors and shortens it to `cellWidth` terminal columns, with an ellipsis at the end. */
 function truncateCell(cell: string, cellWidth: number): string {
   let kept = '';
   let used = 0;

@@ -42,7 +42,7 @@ function conflictingFlagsError(what: string): QuorateError {
 const WATCH_EXAMPLES = `
 Examples:
   quorate watch config/
-  quorate watch --key config/colour --snapshot
+  quorate watch --key config/color --snapshot
   quorate watch jobs/ --from 17 --previous
   quorate watch --key config/motd --limit 1        # wait until it changes
   quorate watch jobs/ | while read -r change; do …; done`;

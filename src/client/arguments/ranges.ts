@@ -25,7 +25,7 @@ const RANGE_USAGE = 'a range is { prefix } or { start, end }';
 
 /**
  * Converts a range to its wire form, and prepends the namespace's `prefix` to its bounds. Unknown fields are refused,
- * so that a misspelt field cannot select all keys.
+ * so that a misspelled field cannot select all keys.
  */
 export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix?: Uint8Array): KeyRange {
   if (typeof range !== 'object' || range === null || Array.isArray(range))

@@ -147,7 +147,7 @@ export interface NestedStep<In = Value> {
 
 /**
  * A transaction type in which an unknown field in a step is a compile error. TypeScript skips its check for excess
- * properties when it infers a generic type. Without this type, a misspelt `ifRevision` would fail only at run time.
+ * properties when it infers a generic type. Without this type, a misspelled `ifRevision` would fail only at run time.
  */
 export type StrictTxn<Do extends AnySteps, Otherwise extends AnySteps, In> = Txn<Do, Otherwise, In> & {
   readonly do: StrictSteps<Do>;

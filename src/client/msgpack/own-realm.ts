@@ -1,5 +1,5 @@
 /**
- * Converts values to the classes of this JavaScript realm. msgpackr recognises classes with `instanceof`, so without
+ * Converts values to the classes of this JavaScript realm. msgpackr recognizes classes with `instanceof`, so without
  * this it would silently store a Set from another realm as `{}`, and a Date as a string.
  */
 import { isError } from '../../wire/thrown.ts';

@@ -58,7 +58,7 @@ interface PollState {
 }
 
 /**
- * Entries that were committed less than this long ago do not count towards a node's lag, because replication takes time
+ * Entries that were committed less than this long ago do not count toward a node's lag, because replication takes time
  * and the nodes are not polled at the same instant.
  */
 const REPLICATION_GRACE_MS = 500;

@@ -16,7 +16,7 @@ interface ChartSpec {
   readonly lines: readonly [string, string];
   readonly text: (value: number) => string;
   readonly scale: uPlot.Scale;
-  /** The values at which the y axis is labelled; uPlot chooses them by default. */
+  /** The values at which the y axis is labeled; uPlot chooses them by default. */
   readonly splits?: number[];
 }
 
@@ -89,8 +89,8 @@ export class Charts {
 
   #createChart(parent: HTMLElement, { title, lines, text, scale, splits }: ChartSpec): uPlot {
     const axis = {
-      stroke: cssColourGetter('--quiet'),
-      grid: { stroke: cssColourGetter('--edge'), width: 1 },
+      stroke: cssColorGetter('--quiet'),
+      grid: { stroke: cssColorGetter('--edge'), width: 1 },
       ticks: { show: false },
     };
     return new uPlot(
@@ -118,7 +118,7 @@ export class Charts {
           { label: title, value: (_, second) => (second === null ? 'now' : formatClockTime(second)) },
           ...lines.map((label, line) => ({
             label,
-            stroke: cssColourGetter(line === 0 ? '--first' : '--second'),
+            stroke: cssColorGetter(line === 0 ? '--first' : '--second'),
             width: 1.75,
             value: (chart: uPlot, value: number | null, series: number, step: number | null) =>
               formatLegendValue(step === null ? recentAverage(chart.data[series] ?? []) : value, text),
@@ -160,7 +160,7 @@ export class Charts {
   #drawLeaderChanges(chart: uPlot): void {
     const { ctx, bbox, scales } = chart;
     ctx.save();
-    ctx.strokeStyle = cssColourGetter('--quiet')();
+    ctx.strokeStyle = cssColorGetter('--quiet')();
     ctx.setLineDash([4, 4]);
     ctx.beginPath();
     for (const second of this.#changes.map(toEpochSeconds)) {
@@ -183,8 +183,8 @@ function formatClockTime(second: number): string {
   return new Date(1_000 * second).toLocaleTimeString();
 }
 
-/** Returns a getter for a CSS colour variable. The value is not cached, because it changes with light and dark mode. */
-function cssColourGetter(name: string): () => string {
+/** Returns a getter for a CSS color variable. The value is not cached, because it changes with light and dark mode. */
+function cssColorGetter(name: string): () => string {
   return () => getComputedStyle(document.documentElement).getPropertyValue(name);
 }
 

@@ -97,7 +97,7 @@ function stateBadgeOf(
   { id, role, condition, report }: MemberView,
   leader: string | null,
 ): { readonly kind: string; readonly name: string } {
-  if (!isLastingRole(role) && id !== leader) return { kind: 'plain', name: capitalised(role) };
+  if (!isLastingRole(role) && id !== leader) return { kind: 'plain', name: capitalized(role) };
   if (condition === 'down') return { kind: 'bad', name: 'Down' };
   if (condition === 'responding' && report?.phase === 'forked') return { kind: 'bad', name: 'Forked' };
   if (id === leader) return { kind: 'leader', name: 'Leader' };
@@ -110,13 +110,13 @@ function stateBadgeOf(
 
 /** Returns the state of a node other than the leader of the newest term. */
 function stateLabelOf({ phase, role, isBehind, leader }: NodeStatus): string {
-  if (phase !== 'serving') return capitalised(phase);
+  if (phase !== 'serving') return capitalized(phase);
   if (role === 'leader') return 'Deposed';
   if (leader === null) return 'No leader';
   return isBehind ? 'Catching up' : 'Follower';
 }
 
-function capitalised(word: string): string {
+function capitalized(word: string): string {
   return word.charAt(0).toUpperCase() + word.slice(1);
 }
 

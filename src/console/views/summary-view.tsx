@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import type { StatusTone, HealthSummary } from '../data/health-summary.ts';
 import { formatDuration } from '../data/format.ts';
 
-/** The symbol for each severity, so that severity is not shown by colour alone. */
+/** The symbol for each severity, so that severity is not shown by color alone. */
 const SIGNS: Readonly<Record<StatusTone | 'note', string>> = { good: '✓', warn: '!', bad: '✕', note: 'i' };
 const STYLES: Readonly<Record<Severity, StatusTone | 'note'>> = {
   critical: 'bad',
@@ -53,7 +53,7 @@ export function Summary({ summary, members, leaderSince, now }: SummaryProps): V
 function nodeBadge({ id, role, condition }: MemberView, { leader, findings }: HealthSummary): VNode {
   const isTroubled = findings.some((finding) => finding.nodes.includes(id) && needsAction(finding));
   const isWorse = condition === 'responding' && isTroubled;
-  // Draw non-voting members in a pale colour, by reusing the CSS class `unknown`.
+  // Draw non-voting members in a pale color, by reusing the CSS class `unknown`.
   const state = role === 'voter' || (role === 'replica' && condition === 'down') ? condition : 'unknown';
   return <li class={id === leader ? 'leader' : isWorse ? 'troubled' : state}>{id}</li>;
 }

@@ -3,7 +3,7 @@ import type { LogIndex, MemberId, Millis } from './types.ts';
 /**
  * The members of the cluster. During joint consensus (Raft §6), `outgoing` has the old voters, and a decision needs a
  * majority of `voters` and a majority of `outgoing`. At other times `outgoing` is empty. Learners receive the log and
- * count towards no quorum.
+ * count toward no quorum.
  *
  * Invariants: `voters` is not empty; each list is sorted and free of duplicates; no learner is in `voters`.
  */

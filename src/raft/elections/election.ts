@@ -159,7 +159,7 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
 }
 
 /**
- * Whether this node abandons its own pre-vote round in favour of `candidate`. If two nodes start pre-votes within one
+ * Whether this node abandons its own pre-vote round in favor of `candidate`. If two nodes start pre-votes within one
  * round trip, both can win them and then split the real vote, term after term. So the node with the higher id yields.
  * It yields only once per term, because a `candidate` that cannot reach a quorum would otherwise block elections
  * forever.

@@ -64,7 +64,7 @@ export interface RaftState {
   graceUntil: Millis;
   /** Pre-vote rounds that this node has started since it last heard a leader. */
   leaderlessRounds: number;
-  /** The last term in which this node abandoned its pre-vote in favour of another node (election.ts). */
+  /** The last term in which this node abandoned its pre-vote in favor of another node (election.ts). */
   yieldedInTerm: Term | null;
   readonly linksDown: Set<MemberId>;
   transfer: LeadershipTransfer | null;

@@ -3,7 +3,7 @@
  * the client that requested it may have disconnected by then. Faults are available only if the setting `drills` is on.
  */
 import type { Millis } from '../../raft/contract/types.ts';
-import type { Clock, DialledSocket, FrameSocket } from '../../transport/index.ts';
+import type { Clock, DialedSocket, FrameSocket } from '../../transport/index.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { FaultInjector } from '../runtime/host/faults.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
@@ -39,8 +39,7 @@ export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger):
         },
         authentication,
       ),
-    dialPeer: (address, maxFrameBytes, id) =>
-      gate.trackDialled(host.dialPeer(address, maxFrameBytes, id), id),
+    dialPeer: (address, maxFrameBytes, id) => gate.trackDialed(host.dialPeer(address, maxFrameBytes, id), id),
   };
 }
 
@@ -52,7 +51,7 @@ function blockEventLoop(forMs: Millis): void {
 /** All connections to other nodes pass through here, so that a drill can close them and refuse new ones. */
 class PeerGate {
   readonly #clock: Clock;
-  /** The open connections, each with the peer that this node dialled; null if the peer has dialled. */
+  /** The open connections, each with the peer that this node dialed; null if the peer has dialed. */
   readonly #open = new Map<FrameSocket, string | null>();
   #cutOff: readonly string[] = [];
   #isClosed = false;
@@ -90,7 +89,7 @@ class PeerGate {
    * Registers an outgoing peer connection. While a drill (a failover test) isolates this node, the connection is closed
    * right after it has opened. Aborting the connection attempt instead would be reported as an error of the peer.
    */
-  trackDialled(socket: DialledSocket, peer: string): DialledSocket {
+  trackDialed(socket: DialedSocket, peer: string): DialedSocket {
     socket.on('open', () => void this.admit(socket, peer));
     return socket;
   }

@@ -85,9 +85,9 @@ export class JoinResponder {
     const member = memberId(name, incarnation);
     const view = core()?.loop.view;
     const linkId = view?.isLeader === true || view?.leader === member ? view.linkIdOf(member) : null;
-    const dialled = links.dialledAddress(name);
+    const dialed = links.dialedAddress(name);
     const isOwn =
-      members.isAddressOf(member, address) || (dialled !== null && formatEndpoint(dialled) === address);
+      members.isAddressOf(member, address) || (dialed !== null && formatEndpoint(dialed) === address);
     if (linkId === null || isOwn || !isAddress(address)) return null;
     if (!this.#copies.record({ member, address, linkId }, clock.now())) return null;
     const message = `the process at ${address} runs on a copy of the data of ${name}, and ${name} itself still runs: stop the copy`;

@@ -483,7 +483,7 @@ export class Peers {
 
   #forwardAddressChanges(): void {
     const reachedAt = (name: string): string | null => {
-      const address = this.#links.dialledAddress(name);
+      const address = this.#links.dialedAddress(name);
       return address === null ? null : formatEndpoint(address);
     };
     for (const request of this.members.movedMemberJoinRequests(reachedAt)) {

@@ -171,7 +171,7 @@ function ownAddress(id: string, peers: readonly PeerAddress[]): HostPort {
 }
 
 /**
- * Returns the client address to advertise. A wildcard host such as 0.0.0.0 cannot be dialled, so it is replaced with
+ * Returns the client address to advertise. A wildcard host such as 0.0.0.0 cannot be dialed, so it is replaced with
  * the host of this node's peer address.
  */
 function advertisedAddress(listen: HostPort, own: HostPort): HostPort {

@@ -75,7 +75,7 @@ export const ZONE: Setting<string> = {
   kind: kinds.name,
   group: 'node',
   about:
-    'Name of the site, data centre or rack of this node. quorate placement says how many voters each zone has.',
+    'Name of the site, data center or rack of this node. quorate placement says how many voters each zone has.',
   fallback: { type: 'derived', from: 'none' },
 };
 

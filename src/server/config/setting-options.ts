@@ -15,7 +15,7 @@ export interface NodeSettingOptions {
   readonly peers?: Readonly<Record<string, string>> | string | undefined;
   /** Runs as the only node, which founds its cluster if `data` is empty. @default true without `peers` */
   readonly standalone?: boolean | undefined;
-  /** Name of the site, data centre or rack of this node. */
+  /** Name of the site, data center or rack of this node. */
   readonly zone?: string | undefined;
   /** Level of the JSON lines on standard error. @default 'warn'; in a test cluster 'silent' */
   readonly logLevel?: LogLevel | undefined;

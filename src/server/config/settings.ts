@@ -14,7 +14,7 @@ export interface NodeSettings {
    */
   readonly standalone?: boolean;
   /**
-   * The name of this node's site, data centre or rack.
+   * The name of this node's site, data center or rack.
    * @default null: none
    */
   readonly zone?: string | null;

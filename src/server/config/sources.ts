@@ -1,6 +1,6 @@
 /**
  * Finds the value of each setting. A flag takes precedence over a variable, then the configuration file, then the
- * default. Unknown keys are errors, because a misspelt setting must not be ignored.
+ * default. Unknown keys are errors, because a misspelled setting must not be ignored.
  */
 import { inspect } from 'node:util';
 import { QuorateError } from '../../wire/errors.ts';
@@ -32,7 +32,7 @@ export interface SettingsOptions {
   /** How errors name the options, such as `the options of startNode`. */
   readonly name: string;
   readonly values: object;
-  /** The function's own options, which are not settings. They are suggested for a misspelt key. */
+  /** The function's own options, which are not settings. They are suggested for a misspelled key. */
   readonly otherKeys?: readonly string[];
 }
 
@@ -103,7 +103,7 @@ export class UserSettings {
 
   /**
    * Adds the settings from environment variables. An empty variable counts as not set, because container definitions
-   * often have empty variables. An unknown QUORATE_ variable is an error only if it looks like a misspelt setting.
+   * often have empty variables. An unknown QUORATE_ variable is an error only if it looks like a misspelled setting.
    * Others are ignored, because Kubernetes itself creates variables such as QUORATE_PORT for a service named quorate.
    */
   #addVariables(env: Readonly<Record<string, string | undefined>>): void {

@@ -289,7 +289,7 @@ export class RunningNode {
 
   /**
    * Makes a partition for a demo or a test, if it is called on the nodes of both sides: this node keeps no connection
-   * that it has dialled to these peers, until the next call. Does nothing unless the setting `drills` is on.
+   * that it has dialed to these peers, until the next call. Does nothing unless the setting `drills` is on.
    */
   cutOff(peers: readonly string[]): void {
     this.#host.faults?.cutOff(peers);

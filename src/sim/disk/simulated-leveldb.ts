@@ -1,4 +1,4 @@
-/** The log's database as a process sees it, with LevelDB's behaviour on a failing disk. */
+/** The log's database as a process sees it, with LevelDB's behavior on a failing disk. */
 import { takeUpToBytes } from '../../storage/index.ts';
 import type { EngineBatch, EngineRecord, KeyValueEngine } from '../../storage/index.ts';
 import { ioError } from '../../storage/contract/errors.ts';

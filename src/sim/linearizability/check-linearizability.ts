@@ -68,8 +68,8 @@ function searchWithReplayHints(
     return operation.outcome.type === 'ok' ? positionOfRead(operation.outcome.output.revision) : Infinity;
   };
   const { leaseEnds, replayed } = settled;
-  const modelled = settled.history.filter((call) => !isTooLarge(call, replayed.get(call.callId)));
-  return checkBlackBox(modelled, { hint, leaseEnds, replayed, ...options });
+  const modeled = settled.history.filter((call) => !isTooLarge(call, replayed.get(call.callId)));
+  return checkBlackBox(modeled, { hint, leaseEnds, replayed, ...options });
 }
 
 /**

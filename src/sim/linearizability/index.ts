@@ -17,7 +17,7 @@ export type {
 export type { Model, TimedCall } from './models/model.ts';
 export { counterModel } from './models/counter.ts';
 export { registerModel } from './models/register.ts';
-export { NotModelled } from './history/not-modelled.ts';
+export { NotModeled } from './history/not-modeled.ts';
 export { search } from './search.ts';
 export type { SearchBudget, SearchOptions, SearchResult } from './search.ts';
 export { checkLinearizability } from './check-linearizability.ts';

@@ -10,7 +10,7 @@ import { SESSION_ROWS } from '../model/sessions.ts';
 import { bytesText, NO_LEASE, prefixSpan, spanOf } from '../model/state.ts';
 import type { KeySpan } from '../model/state.ts';
 import type { ClientOperation, History } from './history/history.ts';
-import { throwNotModelled } from './history/not-modelled.ts';
+import { throwNotModeled } from './history/not-modeled.ts';
 import { attachedLeases, grantedBy } from './lease-ends.ts';
 import { QUEUE_ROWS } from '../model/queues.ts';
 
@@ -70,7 +70,7 @@ function spansOf(request: Operation | Query): readonly KeySpan[] {
   if (request.type === 'fenceSet') return [spanOfPrefix(request.prefix), spanOfPrefix(request.waitQueue)];
   if (request.type === 'fenceRemove') return [spanOfPrefix(request.prefix)];
   if (request.type === 'leaseExpire' || request.type in QUEUE_ROWS || request.type in SESSION_ROWS)
-    return throwNotModelled(request.type);
+    return throwNotModeled(request.type);
   return touchedKeysOf(request).map((touch) =>
     touch.isPrefix === true ? spanOfPrefix(touch.key) : spanOf(rangeOf(touch)),
   );

@@ -336,7 +336,7 @@ interface Pipe {
   readonly from: SimulatedSocket;
   readonly to: SimulatedSocket;
   readonly kind: 'client' | 'peer';
-  /** True for the direction from the side that accepted the connection to the side that dialled. */
+  /** True for the direction from the side that accepted the connection to the side that dialed. */
   readonly isFromServer: boolean;
   /** The time at which the most recently sent message will arrive. Later messages never arrive before this time. */
   lastArrivalMs: number;

@@ -2,7 +2,7 @@
  * One side of a simulated connection, which behaves like a WebSocket of the `ws` library. Messages arrive in order
  * while the connection lasts. The socket learns of a remote close after a delay, or never (half-open).
  */
-import type { DialledSocket } from '../../transport/index.ts';
+import type { DialedSocket } from '../../transport/index.ts';
 import type { HostProcess } from './host-process.ts';
 
 export type Delivery =
@@ -25,7 +25,7 @@ const KERNEL_BUFFER_BYTES = 256 * 1024;
 /** How long the `ws` library waits for the other side's close frame before it destroys the socket. */
 const CLOSE_TIMEOUT_MS = 5_000;
 
-export class SimulatedSocket implements DialledSocket {
+export class SimulatedSocket implements DialedSocket {
   readonly owner: HostProcess;
   readonly #network: SocketNetwork;
   readonly #listeners = new Map<string, SocketListener[]>();
@@ -123,12 +123,12 @@ export class SimulatedSocket implements DialledSocket {
     if (this.#state === 'connecting') this.#state = 'open';
   }
 
-  /** Called by the network on the dialling side when the connection is established. Emits `open`. */
+  /** Called by the network on the dialing side when the connection is established. Emits `open`. */
   emitOpen(): void {
     if (this.#state === 'open') this.#emit('open');
   }
 
-  /** Called by the network if no process listens at the dialled address. Emits ECONNREFUSED and closes the socket. */
+  /** Called by the network if no process listens at the dialed address. Emits ECONNREFUSED and closes the socket. */
   refuseConnection(reason: string): void {
     if (this.#state !== 'connecting') return;
     this.#emit('error', Object.assign(new Error(reason), { code: 'ECONNREFUSED' }));

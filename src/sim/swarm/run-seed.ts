@@ -1,5 +1,5 @@
 /** Runs the simulation for a seed, and adds up the results of many such runs. */
-import { failureSignature } from './minimise.ts';
+import { failureSignature } from './minimize.ts';
 import { drawPlan } from './plan/draw-plan.ts';
 import type { PlanOptions } from './plan/draw-plan.ts';
 import type { RunPlan } from './plan/plan.ts';

@@ -33,7 +33,7 @@ const PINNED_PERCENT = 50;
  * node cannot commit.
  */
 const READER_PERCENT = 25;
-/** The percentage of client machines that use sessions. The others test the behaviour without sessions. */
+/** The percentage of client machines that use sessions. The others test the behavior without sessions. */
 const SESSIONS_PERCENT = 60;
 /**
  * The session TTLs to choose from. With the short ones, sessions expire during failovers or are renewed just in time.

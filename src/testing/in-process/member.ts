@@ -71,7 +71,7 @@ export class LocalMember implements Member {
     if (this.#node !== null) await foundAndAwaitReady(this.#node);
   }
 
-  /** Keeps this node from dialling these peers, also after a restart. */
+  /** Keeps this node from dialing these peers, also after a restart. */
   cutOff(peers: readonly string[]): void {
     this.#cutOffFrom = peers;
     this.#node?.cutOff(peers);

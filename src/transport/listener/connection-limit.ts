@@ -46,13 +46,13 @@ export class ConnectionLimit {
   add(socket: Socket): Socket | null {
     if (this.#connections.has(socket)) return null;
     const network = ipv4AddressOrIpv6Prefix(socket.remoteAddress ?? '');
-    const neighbours = (this.#byNetwork.get(network) ?? new Set()).add(socket);
+    const neighbors = (this.#byNetwork.get(network) ?? new Set()).add(socket);
     this.#connections.set(socket, { network, at: this.#clock.now() });
-    this.#byNetwork.set(network, neighbours);
+    this.#byNetwork.set(network, neighbors);
     if (this.size <= this.#max) return null;
     const largest = this.#busiestNetwork();
     const [oldest = socket] = largest;
-    const isProtected = neighbours.size === largest.size && this.#ageOf(oldest) < this.#graceMs;
+    const isProtected = neighbors.size === largest.size && this.#ageOf(oldest) < this.#graceMs;
     const evicted = isProtected ? socket : oldest;
     this.remove(evicted);
     return evicted;
@@ -80,9 +80,9 @@ export class ConnectionLimit {
     const network = this.#connections.get(socket)?.network;
     if (network === undefined) return false;
     this.#connections.delete(socket);
-    const neighbours = this.#byNetwork.get(network);
-    neighbours?.delete(socket);
-    if (neighbours?.size === 0) this.#byNetwork.delete(network);
+    const neighbors = this.#byNetwork.get(network);
+    neighbors?.delete(socket);
+    if (neighbors?.size === 0) this.#byNetwork.delete(network);
     return true;
   }
 

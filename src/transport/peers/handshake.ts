@@ -53,10 +53,10 @@ export interface HandshakeContext {
    */
   readonly level?: number;
   /** The node that we connected to; null if the other node connected to us. */
-  readonly dialled: string | null;
+  readonly dialed: string | null;
   /**
    * The node id in the peer's certificate. It is null without TLS. It is also null for outgoing connections, because
-   * their certificate was already checked while connecting (tls-dialler.ts).
+   * their certificate was already checked while connecting (tls-dialer.ts).
    */
   readonly certified?: string | null;
   /** True if nothing shows that the peer's certificate is a node's. The rejection then reveals nothing. */
@@ -206,7 +206,7 @@ export function checkCertifiedNodeId(certified: string | null, nodeId: string): 
 }
 
 function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejected | null {
-  const { self, dialled } = own;
+  const { self, dialed } = own;
   if (other.nodeId === self.nodeId) {
     const who =
       other.incarnation === self.incarnation
@@ -225,11 +225,11 @@ function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejecte
       `correct the address of ${other.expects} in the list of peers of ${other.nodeId}`,
     );
   }
-  if (dialled !== null && other.nodeId !== dialled) {
+  if (dialed !== null && other.nodeId !== dialed) {
     return handshakeRejection(
       'WRONG_NODE',
-      `${self.nodeId} expected ${dialled} at the address of ${other.nodeId}`,
-      `correct the address of ${dialled} in the list of peers of ${self.nodeId}`,
+      `${self.nodeId} expected ${dialed} at the address of ${other.nodeId}`,
+      `correct the address of ${dialed} in the list of peers of ${self.nodeId}`,
     );
   }
   if (own.genesis === null && !self.voters.includes(other.nodeId)) {
@@ -241,7 +241,7 @@ function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejecte
       'give all nodes the same list of peers',
     );
   }
-  if (dialled !== null || shouldDial(other.nodeId, self.nodeId)) return null;
+  if (dialed !== null || shouldDial(other.nodeId, self.nodeId)) return null;
   return handshakeRejection(
     'PROTOCOL_MISMATCH',
     `${other.nodeId} has connected to ${self.nodeId}, but the node with the smaller id has to open the connection`,

@@ -18,7 +18,7 @@ import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { systemClock } from '../sockets/clock.ts';
 import type { Clock } from '../sockets/clock.ts';
-import { Dialler } from './dialler.ts';
+import { Dialer } from './dialer.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import { linkTuning } from './link-tuning.ts';
@@ -54,7 +54,7 @@ export class JoinRequester {
   readonly #handlers: JoinRequesterHandlers;
   readonly #clock: Clock;
   readonly #tuning: LinkTuning;
-  readonly #diallers: readonly Dialler[];
+  readonly #diallers: readonly Dialer[];
   readonly #sockets = new Set<FrameSocket>();
   #isDone = false;
 
@@ -67,7 +67,7 @@ export class JoinRequester {
     this.#tuning = linkTuning(options.heartbeatMs, { ...options.tuning, ...backoff });
     const others = [...groupAddressesByPeer(options.peers)].filter(([id]) => id !== options.self.nodeId);
     this.#diallers = others.map(([id, addresses]) => {
-      const dialler: Dialler = new Dialler(
+      const dialer: Dialer = new Dialer(
         {
           id,
           maxFrameBytes: options.maxFrameBytes,
@@ -78,34 +78,34 @@ export class JoinRequester {
         },
         addresses,
         {
-          onOpen: (socket) => this.#sendRequest(id, socket, dialler),
+          onOpen: (socket) => this.#sendRequest(id, socket, dialer),
           onWrongServer: (_address, reason, code) => this.#handlers.onWrongServer(id, reason, code),
         },
       );
-      return dialler;
+      return dialer;
     });
   }
 
   start(): void {
-    for (const dialler of this.#diallers) dialler.start();
+    for (const dialer of this.#diallers) dialer.start();
   }
 
   stop(): void {
     this.#isDone = true;
-    for (const dialler of this.#diallers) dialler.stop();
+    for (const dialer of this.#diallers) dialer.stop();
     for (const socket of this.#sockets) socket.terminate();
   }
 
-  #sendRequest(peer: string, socket: FrameSocket, dialler: Dialler): void {
+  #sendRequest(peer: string, socket: FrameSocket, dialer: Dialer): void {
     const responseMs = Math.max(PAUSE_MS, this.#tuning.dialTimeoutMs);
     const cancel = this.#clock.schedule(responseMs, () => socket.terminate());
     this.#sockets.add(socket);
-    socket.on('message', (data) => this.#onResponse(peer, socket, dialler.dialledAddress, data));
+    socket.on('message', (data) => this.#onResponse(peer, socket, dialer.dialedAddress, data));
     socket.on('error', () => {});
     socket.on('close', () => {
       cancel();
       this.#sockets.delete(socket);
-      dialler.redial();
+      dialer.redial();
     });
     socket.send(encodePeerMessages([this.#createRequest()]));
   }

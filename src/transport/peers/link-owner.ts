@@ -38,7 +38,7 @@ export type RejectMessage = Extract<PeerMessage, { type: 'reject' }>;
 /** What is known of the other node before its first message. */
 export interface ExpectedPeerIds {
   /** The node that we connected to; null if it connected to us. */
-  readonly dialled: string | null;
+  readonly dialed: string | null;
   /**
    * The node id in the peer's certificate. It is null without TLS. It is also null for outgoing connections, because
    * their certificate was already checked while connecting.

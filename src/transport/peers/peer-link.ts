@@ -1,7 +1,7 @@
 /**
  * One connection to a peer, from the handshake until it closes. The handshake is:
  *
- *   dialling node                                   accepting node
+ *   dialing node                                   accepting node
  *                           ──────── hello ───────► checks the hello, and closes any older connection to this peer
  *   checks the hello;       ◄─────── hello ────────
  *   the connection is up    ──────── ping ────────► the connection is up
@@ -93,7 +93,7 @@ export class PeerLink {
     socket.on('message', (data, isBinary) => this.#onFrame(data, isBinary));
     socket.on('close', () => this.#markClosed('closed'));
     socket.on('error', (error) => this.#onSocketError(error));
-    if (remote.dialled !== null) this.#sendFrame([owner.createHello(remote.dialled)]);
+    if (remote.dialed !== null) this.#sendFrame([owner.createHello(remote.dialed)]);
   }
 
   /** One warning message for each setting that differs between the two nodes. */
@@ -241,7 +241,7 @@ export class PeerLink {
   }
 
   #onHandshakeMessage(message: PeerMessage): 'continue' | 'ended' {
-    const isUnidentified = this.#phase.name === 'greeting' && this.remote.dialled === null;
+    const isUnidentified = this.#phase.name === 'greeting' && this.remote.dialed === null;
     if (message.type === 'reject' && !isUnidentified) this.#onRejectedByPeer(message);
     else if (isUnidentified && message.type === 'joinRequest')
       this.#answerAndClose(this.#owner.handleJoinRequest(this, message));
@@ -272,7 +272,7 @@ export class PeerLink {
     if (!verdict.accept) return this.reject(hello, verdict);
     this.#settingMismatches = verdict.warnings;
     this.#owner.onSettingsMismatch(hello, verdict.warnings);
-    if (this.remote.dialled !== null) {
+    if (this.remote.dialed !== null) {
       this.#sendFrame(PING);
       return this.#becomeUp(hello);
     }

@@ -9,7 +9,7 @@ import type { Genesis, PeerHello, PeerMessage } from '../../wire/messages/peer-p
 import { INITIAL_FEATURE_LEVEL } from '../../wire/versions.ts';
 import { systemClock } from '../sockets/clock.ts';
 import type { Cancel, Clock } from '../sockets/clock.ts';
-import { Dialler } from './dialler.ts';
+import { Dialer } from './dialer.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import {
@@ -38,7 +38,7 @@ import { duplicateNodeWarning, wrongServerWarning, sanitizeWarning, WarningFilte
 interface PeerState {
   readonly id: string;
   /** Opens the connection to this peer; null if the peer is the side that connects. */
-  readonly dialler: Dialler | null;
+  readonly dialer: Dialer | null;
   link: PeerLink | null;
   /** Cancels the timer that disconnects a removed member; null unless that timer is running. */
   cancelRemoval: Cancel | null;
@@ -116,20 +116,20 @@ export class PeerLinks {
     if (this.#state !== 'new')
       throw new Error(`cannot start the peer links: they are already ${this.#state}`);
     this.#state = 'running';
-    for (const slot of this.#slots.values()) slot.dialler?.start();
+    for (const slot of this.#slots.values()) slot.dialer?.start();
     this.#scheduleTick(1);
   }
 
   /** Takes over an incoming connection. `certified` is the node id in the peer's certificate; null without TLS. */
   readonly accept = (socket: FrameSocket, certified: string | null = null): void => {
     if (this.#state === 'closed') socket.terminate();
-    else this.#createLink(socket, { dialled: null, certified }, this.#tuning.maxHelloWaitHeartbeats);
+    else this.#createLink(socket, { dialed: null, certified }, this.#tuning.maxHelloWaitHeartbeats);
   };
 
   /** Takes over an incoming connection whose certificate may be a client's. It can only send one join request. */
   acceptStranger(socket: FrameSocket, certified: string): void {
     const open = [...this.#connections.values()].filter(({ remote }) => remote.isStranger === true);
-    const remote = { dialled: null, certified, isStranger: true } as const;
+    const remote = { dialed: null, certified, isStranger: true } as const;
     if (this.#state === 'closed' || open.length >= MAX_STRANGER_CONNECTIONS) socket.terminate();
     else this.#createLink(socket, remote, this.#tuning.maxHelloWaitHeartbeats);
   }
@@ -139,11 +139,11 @@ export class PeerLinks {
   }
 
   /**
-   * Returns the address at which this node dialled the peer. Returns null if the connection is down, or if the peer
+   * Returns the address at which this node dialed the peer. Returns null if the connection is down, or if the peer
    * opened it.
    */
-  dialledAddress(peer: string): Endpoint | null {
-    return this.isUp(peer) ? (this.#slots.get(peer)?.dialler?.dialledAddress ?? null) : null;
+  dialedAddress(peer: string): Endpoint | null {
+    return this.isUp(peer) ? (this.#slots.get(peer)?.dialer?.dialedAddress ?? null) : null;
   }
 
   /** Queues the message. Returns false if there is no connection or the message was dropped. */
@@ -186,7 +186,7 @@ export class PeerLinks {
     for (const id of members.keys()) {
       const addresses = found.get(id) ?? [];
       const known = this.#slots.get(id);
-      if (known?.dialler) known.dialler.addresses = addresses;
+      if (known?.dialer) known.dialer.addresses = addresses;
       // If this peer was removed and is now a member again, cancel its scheduled disconnect. This can also happen while
       // this node replays old membership changes from its log.
       known?.cancelRemoval?.();
@@ -195,15 +195,15 @@ export class PeerLinks {
       if (id === this.#options.self.nodeId || known !== undefined) continue;
       const slot = this.#createPeerState(id, addresses);
       this.#slots.set(id, slot);
-      if (this.#state === 'running') slot.dialler?.start();
+      if (this.#state === 'running') slot.dialer?.start();
     }
   }
 
   /** Disconnects a removed member after a delay. The delay gives a removed leader time to transfer its leadership. */
   #scheduleDisconnect(slot: PeerState): void {
     slot.cancelRemoval ??= this.#clock.schedule(REMOVAL_DELAY_HEARTBEATS * this.#options.heartbeatMs, () => {
-      const { id, dialler, link } = slot;
-      dialler?.stop();
+      const { id, dialer, link } = slot;
+      dialer?.stop();
       if (link !== null && !this.#rejectIfNoLongerAccepted(link)) link.terminate('rejected');
       this.#slots.delete(id);
     });
@@ -225,14 +225,14 @@ export class PeerLinks {
   }
 
   stats(): PeerLinksStats {
-    const peers = [...this.#slots.values()].map(({ id, dialler, link, downs, lastDown }) => ({
+    const peers = [...this.#slots.values()].map(({ id, dialer, link, downs, lastDown }) => ({
       id,
       up: link?.isUp ?? false,
       bufferedBytes: link?.bufferedBytes ?? 0,
       link: link?.isUp === true ? { ...link.counters } : null,
       downs,
       lastDown,
-      dialAttempts: dialler?.attempts ?? 0,
+      dialAttempts: dialer?.attempts ?? 0,
     }));
     let messagesDropped = this.#messagesDropped;
     for (const { link } of peers) messagesDropped += link?.messagesDropped ?? 0;
@@ -247,8 +247,8 @@ export class PeerLinks {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#cancelTick();
-    for (const { dialler, cancelRemoval } of this.#slots.values()) {
-      dialler?.stop();
+    for (const { dialer, cancelRemoval } of this.#slots.values()) {
+      dialer?.stop();
       cancelRemoval?.();
     }
     const open = [...this.#connections];
@@ -271,16 +271,16 @@ export class PeerLinks {
           this.#tuning,
           roundTripMs / this.#options.heartbeatMs,
         );
-        const other = { dialled: id, certified: null };
+        const other = { dialed: id, certified: null };
         slot.link = this.#createLink(socket, other, maxResponseHeartbeats);
       },
       onWrongServer: (address: Endpoint, reason: string) =>
         this.warn(wrongServerWarning(id, address, reason)),
     };
-    const dialler = shouldDial(self.nodeId, id) ? new Dialler(options, addresses, handlers) : null;
+    const dialer = shouldDial(self.nodeId, id) ? new Dialer(options, addresses, handlers) : null;
     const slot: PeerState = {
       id,
-      dialler,
+      dialer,
       link: null,
       cancelRemoval: null,
       downs: 0,
@@ -333,11 +333,11 @@ export class PeerLinks {
       checkLevels: ({ remote }, levels) =>
         remote.isStranger === true
           ? null
-          : checkCommonFeatureLevel(self, remote.dialled ?? remote.certified ?? 'its peer', levels),
+          : checkCommonFeatureLevel(self, remote.dialed ?? remote.certified ?? 'its peer', levels),
       createHello: (peer) => createHello({ self, genesis: this.#genesis }, peer),
       onHelloAccepted: (link, hello) => this.#onHelloAccepted(link, hello),
       onUp: (hello) => {
-        this.#requirePeerState(hello.nodeId).dialler?.resetBackoff();
+        this.#requirePeerState(hello.nodeId).dialer?.resetBackoff();
         this.#handlers.onUp(hello.nodeId, hello);
       },
       onMessages: (link, messages) => this.#handlers.onMessages(peerOf(link) ?? '', messages),
@@ -366,7 +366,7 @@ export class PeerLinks {
         const peer =
           remote.isStranger === true
             ? remote.certified
-            : (hello?.nodeId ?? remote.dialled ?? remote.certified);
+            : (hello?.nodeId ?? remote.dialed ?? remote.certified);
         this.warn({ kind: 'rejected', peer, code, message });
       },
       onRejectedByPeer: (link, { code, message }) =>
@@ -397,7 +397,7 @@ export class PeerLinks {
     const slot = peer === null ? undefined : this.#slots.get(peer);
     if (slot === undefined || this.#state === 'closed') return;
     if (slot.link === link) slot.link = null;
-    if (link.remote.dialled !== null) slot.dialler?.redial();
+    if (link.remote.dialed !== null) slot.dialer?.redial();
     if (!wasUp) return;
     slot.downs += 1;
     slot.lastDown = reason;
@@ -425,5 +425,5 @@ export class PeerLinks {
 }
 
 function peerOf(link: PeerLink): string | null {
-  return link.remote.dialled ?? link.hello?.nodeId ?? null;
+  return link.remote.dialed ?? link.hello?.nodeId ?? null;
 }

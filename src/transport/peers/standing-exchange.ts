@@ -7,7 +7,7 @@ import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-co
 import type { Standing } from '../../wire/messages/peer-protocol.ts';
 import { type Cancel, systemClock } from '../sockets/clock.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
-import type { DialledSocket } from '../sockets/frame-socket.ts';
+import type { DialedSocket } from '../sockets/frame-socket.ts';
 import type { PeerEndpoint, PeerLinksOptions } from './peer-links-types.ts';
 
 /** A node has 2 s to answer. Each tick adds an attempt. Ticks are counted, so a pause of this process costs only one. */
@@ -27,7 +27,7 @@ export function exchangeStanding(
   done: (outcome: StandingOutcome) => void,
 ): Cancel {
   const { clock = systemClock, dial = dialWebSocket, maxFrameBytes } = options;
-  const sockets = new Set<DialledSocket>();
+  const sockets = new Set<DialedSocket>();
   let cancelTick: Cancel | null = null;
   let unanswered: 'busy' | 'silent' = 'silent';
   let refusals = 0;

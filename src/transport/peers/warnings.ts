@@ -11,7 +11,7 @@ const MAX_REMEMBERED = 256;
 
 /** The maximum length of a warning. It equals the limit for a rejection's message (wire/messages/shared-shapes.ts). */
 const MAX_LENGTH = 4_096;
-/** Characters that move the cursor, colour the screen or change the direction of the text. */
+/** Characters that move the cursor, color the screen or change the direction of the text. */
 const CONTROL_CHARACTERS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /**

@@ -7,7 +7,7 @@ import { DnsLookupQueue } from '../../wire/names/dns-lookup-queue.ts';
 import { systemLookup } from './system-lookup.ts';
 import { PEER_SUBPROTOCOL } from '../../wire/versions.ts';
 import { systemClock } from './clock.ts';
-import type { DialledSocket, DialPeer } from './frame-socket.ts';
+import type { DialedSocket, DialPeer } from './frame-socket.ts';
 import { socketLimits, zeroMask } from './websocket-options.ts';
 
 /** One instance for the whole process, because all look-ups share the threads of Node.js. */
@@ -25,7 +25,7 @@ export function dial(
   address: Endpoint,
   maxFrameBytes: number,
   tls: ConnectionOptions,
-): DialledSocket {
+): DialedSocket {
   const connection: ConnectionOptions = { ...tls, lookup };
   return new WebSocket(`${scheme}://${formatEndpoint(address)}/`, PEER_SUBPROTOCOL, {
     ...connection,

@@ -25,7 +25,7 @@ export interface FrameSocket {
 }
 
 /** An outgoing connection that is not open yet. */
-export interface DialledSocket extends FrameSocket {
+export interface DialedSocket extends FrameSocket {
   on(event: 'message', listener: (data: unknown, isBinary: boolean) => void): unknown;
   on(event: 'unfinished', listener: (bytes: number) => void): unknown;
   /**
@@ -47,4 +47,4 @@ export interface UnexpectedResponse {
 }
 
 /** Connects to the peer port of a node. The returned socket emits no event before the function has returned. */
-export type DialPeer = (address: Endpoint, maxFrameBytes: number, id: string) => DialledSocket;
+export type DialPeer = (address: Endpoint, maxFrameBytes: number, id: string) => DialedSocket;

@@ -1,4 +1,4 @@
-/** The WebSocket options and close codes that both the dialling and the accepting side of a connection use. */
+/** The WebSocket options and close codes that both the dialing and the accepting side of a connection use. */
 import type { FrameSocket } from './frame-socket.ts';
 
 /** The WebSocket close code for an endpoint that is shutting down (RFC 6455 §7.4.1). */

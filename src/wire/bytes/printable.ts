@@ -1,6 +1,6 @@
 /** Makes text from clients and other nodes safe to show to a person, and to copy into a shell. */
 
-/** Characters that move the cursor, colour the screen or change the direction of the text. */
+/** Characters that move the cursor, color the screen or change the direction of the text. */
 export const CONTROL_CHARACTERS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** Escapes all control characters. */

@@ -182,7 +182,7 @@ const nonTxnQuery = unionByTypeShape<Exclude<AnyQuery, ReadTxn>>({
 /**
  * Returns the schema of a query. A read-only transaction is sent as a byte string in the same binary format as a write
  * transaction, and `readTxn` decodes it. This way one codec serves both kinds of transaction. Also, nested transactions
- * do not count towards the frame's limit on MessagePack nesting.
+ * do not count toward the frame's limit on MessagePack nesting.
  */
 export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<AnyQuery> {
   return {

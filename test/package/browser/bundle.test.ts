@@ -106,11 +106,11 @@ test('the bundle reads and writes with the WebSocket of a browser', async () => 
 });
 
 test('a page sends its token as a subprotocol and only over TLS, and gets a close code if it is refused', async () => {
-  const dialled: (readonly [string, readonly string[]])[] = [];
+  const dialed: (readonly [string, readonly string[]])[] = [];
   class Rejecting extends EventTarget {
     constructor(url: string, protocols: string[]) {
       super();
-      dialled.push([url, protocols]);
+      dialed.push([url, protocols]);
       const closed = Object.assign(new Event('close'), {
         code: 3000,
         reason: 'UNAUTHENTICATED: not known here',
@@ -123,7 +123,7 @@ test('a page sends its token as a subprotocol and only over TLS, and gets a clos
   const sdk = await loaded();
   const call = sdk.connect('quorate://10.0.0.1:7400', { accessToken: 'a-b_c' });
   await expect(call).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
-  expect(dialled).toEqual([['wss://10.0.0.1:7400', ['quorate.client.v1', 'quorate.token.a-b_c']]]);
+  expect(dialed).toEqual([['wss://10.0.0.1:7400', ['quorate.client.v1', 'quorate.token.a-b_c']]]);
 });
 
 test('the bundle reads and writes in Jest with jsdom, which has no TextDecoder', async () => {

@@ -16,7 +16,7 @@ test('every example does what its README describes', async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const db = await cluster.connect();
   // Done before five programs start at once, which can delay other requests for longer than their timeout.
-  await db.put('config/colour', 'red');
+  await db.put('config/color', 'red');
   await Promise.all([
     followsConfiguration(cluster, db),
     worksOneAtATime(cluster),
@@ -28,10 +28,10 @@ test('every example does what its README describes', async () => {
 
 async function followsConfiguration(cluster: Cluster, db: Database): Promise<void> {
   await using program = example('configuration', cluster);
-  await program.prints(/config\/colour is red\n/u);
-  await db.put('config/colour', 'blue');
-  await db.delete('config/colour');
-  await program.prints(/config\/colour is red\nconfig\/colour is blue\nconfig\/colour is gone\n/u);
+  await program.prints(/config\/color is red\n/u);
+  await db.put('config/color', 'blue');
+  await db.delete('config/color');
+  await program.prints(/config\/color is red\nconfig\/color is blue\nconfig\/color is gone\n/u);
 }
 
 async function worksOneAtATime(cluster: Cluster): Promise<void> {

@@ -187,7 +187,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     expect({ code, out }).toEqual({ code: 1, out: '' });
   });
 
-  test('misspelt, missing or insecure settings', async () => {
+  test('misspelled, missing or insecure settings', async () => {
     await using there = await place();
     const file = path.join(there.folder, 'n1.json');
     await writeFile(file, JSON.stringify({ hartbeatMs: 50 }));

@@ -34,7 +34,7 @@ test('top updates the screen, shows a failed node, and restores the terminal how
   await follower?.kill9();
   await top.prints(new RegExp(`${follower?.id} +down`, 'u'));
   await top.feed(Buffer.from('q'));
-  // oxlint-disable-next-line no-control-regex -- colours are what is looked for
+  // oxlint-disable-next-line no-control-regex -- colors are what is looked for
   expect((await top.ended).out).not.toMatch(/\u001b\[\d+m/u);
 });
 

@@ -104,7 +104,7 @@ test('the doctor names an old node that still runs, although it gets only addres
   });
   const restore = ['snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--dir', output];
   expect(await quorate(restore)).toMatchObject({ code: 0 });
-  // The node in the middle stays: it dials one of the restored nodes, and is dialled by the other.
+  // The node in the middle stays: it dials one of the restored nodes, and is dialed by the other.
   const restored = [cluster.node('n1'), cluster.node('n3')];
   for (const node of restored) {
     await cluster.kill9(node);

@@ -1,4 +1,4 @@
-/** Tests nodes whose surroundings are slow, absent or unusual. docs/operate/node-behaviour.md has the table. */
+/** Tests nodes whose surroundings are slow, absent or unusual. docs/operate/node-behavior.md has the table. */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -208,7 +208,7 @@ test.for([
     await initWhile(planOf('n1'), Promise.all([...nodes.values()].map((node) => node.prints(READY))));
     await writeFile(path.join(folder, `${down}.quorate.test.silent`), '');
     await nodes.get(down)?.[Symbol.asyncDispose]();
-    // By the second restart, the node that keeps running has dialled the silent name several times.
+    // By the second restart, the node that keeps running has dialed the silent name several times.
     for (let restart = 0; restart < 2; restart += 1) {
       await nodes.get(restarted)?.[Symbol.asyncDispose]();
       nodes.set(restarted, start(restarted));

@@ -203,7 +203,7 @@ export class OrderedRun {
     for (const { connection, address } of dials) {
       this.#time.after(1, () => {
         const node = this.#cluster.nodes.find((each) => each.address === address);
-        if (node === undefined) throw new Error(`dialled ${address}`);
+        if (node === undefined) throw new Error(`dialed ${address}`);
         node.connection = connection;
         this.#engine.opened(connection, this.#time.now);
         this.#drain();

@@ -217,7 +217,7 @@ export class Run {
   #respondToDials({ dials }: EngineOutput): void {
     for (const { connection, address } of dials) {
       const node = this.#nodes.find((each) => each.address === address);
-      must(node !== undefined, `dialled ${address}, which nobody named`);
+      must(node !== undefined, `dialed ${address}, which nobody named`);
       must(node.connection === null, `a second connection to ${address}`);
       if (node.down) {
         this.#engine.lost(connection, new QuorateError('UNAVAILABLE', 'ECONNREFUSED'), this.#now);

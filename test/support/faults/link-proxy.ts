@@ -27,8 +27,8 @@ export class LinkProxy {
   static async listen(target: ProxyTarget, forth: Lane, back: Lane, port = 0): Promise<LinkProxy> {
     const server = createServer({ noDelay: true, allowHalfOpen: true });
     const proxy = new LinkProxy(server);
-    server.on('connection', (dialler) => {
-      const connection = new Connection(dialler, target, { forth, back });
+    server.on('connection', (dialer) => {
+      const connection = new Connection(dialer, target, { forth, back });
       proxy.#connections.add(connection);
       connection.onClose(() => proxy.#connections.delete(connection));
     });
@@ -70,7 +70,7 @@ interface Lanes {
 }
 
 class Connection {
-  readonly #dialler: Socket;
+  readonly #dialer: Socket;
   readonly #target: ProxyTarget;
   readonly #lanes: Lanes;
   readonly #forth: Pipe;
@@ -80,14 +80,14 @@ class Connection {
   #onClose: () => void = () => {};
   #open = true;
 
-  constructor(dialler: Socket, target: ProxyTarget, lanes: Lanes) {
-    this.#dialler = dialler;
+  constructor(dialer: Socket, target: ProxyTarget, lanes: Lanes) {
+    this.#dialer = dialer;
     this.#target = target;
     this.#lanes = lanes;
     for (const lane of [lanes.forth, lanes.back]) if (lane.closed) lane.rejectedAttempt();
-    this.#forth = new Pipe(dialler, lanes.forth, () => this.reset());
+    this.#forth = new Pipe(dialer, lanes.forth, () => this.reset());
     this.#ignore = [lanes.forth, lanes.back].map((lane) => lane.onChange(() => this.#laneChanged()));
-    this.#watch(dialler);
+    this.#watch(dialer);
     this.#establish();
   }
 
@@ -98,13 +98,13 @@ class Connection {
   reset(): void {
     this.#lanes.forth.wasCut();
     this.#lanes.back.wasCut();
-    this.#dialler.resetAndDestroy();
+    this.#dialer.resetAndDestroy();
     this.#listener?.resetAndDestroy();
     this.#gone();
   }
 
   destroy(): void {
-    this.#dialler.destroy();
+    this.#dialer.destroy();
     this.#listener?.destroy();
     this.#gone();
   }
@@ -135,7 +135,7 @@ class Connection {
     this.#listener = listener;
     this.#back = new Pipe(listener, back, () => this.reset());
     this.#watch(listener);
-    this.#back.deliverTo(this.#dialler);
+    this.#back.deliverTo(this.#dialer);
     listener.once('connect', () => this.#forth.deliverTo(listener));
   }
 
@@ -154,7 +154,7 @@ class Connection {
       return;
     }
     if (listener.destroyed && !this.#everConnected(listener)) this.destroy();
-    else if (this.#dialler.destroyed && listener.destroyed) this.#gone();
+    else if (this.#dialer.destroyed && listener.destroyed) this.#gone();
   }
 
   /** A refused connection never had a remote address. */

@@ -33,15 +33,14 @@ export class PeerNetwork {
     const network = new PeerNetwork(nodes.map(({ id }) => id));
     for (const node of nodes) {
       await network.#connect(CLIENTS, node.id, node.client);
-      for (const dialler of nodes)
-        if (dialler !== node) await network.#connect(dialler.id, node.id, node.peer);
+      for (const dialer of nodes) if (dialer !== node) await network.#connect(dialer.id, node.id, node.peer);
     }
     return network;
   }
 
-  /** The address at which `dialler` reaches `id`. */
-  addressFor(dialler: string, id: string): string {
-    return this.#proxy(dialler, id).address;
+  /** The address at which `dialer` reaches `id`. */
+  addressFor(dialer: string, id: string): string {
+    return this.#proxy(dialer, id).address;
   }
 
   lane(from: string, to: string): Lane {
@@ -122,11 +121,11 @@ export class PeerNetwork {
     await Promise.all([...this.#proxies.values()].map((proxy) => proxy.close()));
   }
 
-  async #connect(dialler: string, id: string, address: string): Promise<void> {
-    const [forth, back] = [this.#laneOrNew(dialler, id), this.#laneOrNew(id, dialler)];
+  async #connect(dialer: string, id: string, address: string): Promise<void> {
+    const [forth, back] = [this.#laneOrNew(dialer, id), this.#laneOrNew(id, dialer)];
     const [host = '', port = ''] = address.split(':');
     const proxy = await LinkProxy.listen({ host, port: Number(port) }, forth, back);
-    this.#proxies.set(`${dialler}>${id}`, proxy);
+    this.#proxies.set(`${dialer}>${id}`, proxy);
   }
 
   /** Both proxies of a pair use the same lanes. */
@@ -136,9 +135,9 @@ export class PeerNetwork {
     return lane;
   }
 
-  #proxy(dialler: string, id: string): LinkProxy {
-    const proxy = this.#proxies.get(`${dialler}>${id}`);
-    if (proxy === undefined) throw new Error(`${dialler} does not dial ${id}`);
+  #proxy(dialer: string, id: string): LinkProxy {
+    const proxy = this.#proxies.get(`${dialer}>${id}`);
+    if (proxy === undefined) throw new Error(`${dialer} does not dial ${id}`);
     return proxy;
   }
 }

@@ -36,7 +36,7 @@ export interface FaultableCluster extends AsyncDisposable {
   oneWay(from: FaultNode, to: FaultNode): Promise<void>;
   /** Creates two halves that are connected only through this node. */
   bridge(node: FaultNode): Promise<void>;
-  /** Each node is connected with its two neighbours in a ring. With five nodes, each sees another majority. */
+  /** Each node is connected with its two neighbors in a ring. With five nodes, each sees another majority. */
   ring(): Promise<void>;
   /** Each node is connected with the one before and the one after it in this order. The ends have one connection. */
   chain(...order: readonly FaultNode[]): Promise<void>;

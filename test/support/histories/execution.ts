@@ -1,6 +1,6 @@
 /**
  * Generates legal histories. A random program runs its operations one after the other on the real state machine. Each
- * operation then gets a random interval around its position that overlaps its neighbours' intervals. So the history is
+ * operation then gets a random interval around its position that overlaps its neighbors' intervals. So the history is
  * legal whatever the clients do with it.
  *
  * With leases, two are granted before the program begins, and they end when the program says so. The history contains

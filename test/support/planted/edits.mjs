@@ -23,7 +23,7 @@ export function editedSources(edits) {
       const advice =
         parts.length === 1
           ? 'Update `file`, `find` and `replace` so that they make the same change to the new code.'
-          : 'Add a neighbouring line of code to `find` and `replace`.';
+          : 'Add a neighboring line of code to `find` and `replace`.';
       throw new Error(
         `${file} contains ${JSON.stringify(find)} ${parts.length - 1} times, not once. ${advice}`,
       );

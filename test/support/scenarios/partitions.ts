@@ -141,7 +141,7 @@ export const bridged: Scenario = {
 
 export const inRing: Scenario = {
   row: 16,
-  name: 'each of five nodes reaches only its two neighbours in a ring',
+  name: 'each of five nodes reaches only its two neighbors in a ring',
   promise: 'writes resume within 3000 ms, and then the leader stays',
   nodes: 5,
   needs: ['ring'],

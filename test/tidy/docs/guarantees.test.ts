@@ -7,7 +7,7 @@ const EVIDENCE = readText('docs/internals/evidence.md');
 
 test.each([
   ['docs/reference/guarantees.md', '# Guarantees'],
-  ['docs/operate/node-behaviour.md', '## Its surroundings'],
+  ['docs/operate/node-behavior.md', '## Its surroundings'],
 ])('every claim of %s from "%s" on has evidence', (name, heading) => {
   const page = readText(name);
   const evidence = EVIDENCE.split(/^## /mu).find((section) => section.startsWith(name)) ?? '';

@@ -157,11 +157,11 @@ test('root is made if it is missing, and is replaced only on request', async () 
   expect(await certs(output, '--peers', 'root=127.0.0.1:7401')).toContain('give the node another id');
 });
 
-test('a misspelt folder or name is refused, and no CA is created', async () => {
-  const output = path.join(folder, 'misspelt');
+test('a misspelled folder or name is refused, and no CA is created', async () => {
+  const output = path.join(folder, 'misspelled');
   expect(await certs(output)).toContain('--peers is missing');
-  expect(await certs(output, '--clients', 'ci')).toContain('misspelt has no CA');
-  expect(await certs(output, '--renew')).toContain('misspelt has no certificate to renew');
+  expect(await certs(output, '--clients', 'ci')).toContain('misspelled has no CA');
+  expect(await certs(output, '--renew')).toContain('misspelled has no certificate to renew');
   await expect(readFile(output)).rejects.toMatchObject({ code: 'ENOENT' });
   await certs(output, ...PEERS);
   expect(await certs(output, '--renew', 'n9')).toContain('n9 has no certificate to renew');

@@ -94,7 +94,7 @@ describe('a table', () => {
     expect(await shown('table', (out) => out.printMany(['A', 'B'], [evil]))).toContain(clean);
   });
 
-  test('stored data cannot move the cursor or change colours', () => {
+  test('stored data cannot move the cursor or change colors', () => {
     expect(bytesToPrintableText(Buffer.from('a\u001b[31mb\n\tc\u202ed\u0000'))).toBe(
       'a\\x1b[31mb\\n\\tc\\u{202e}d\\x00',
     );
@@ -133,7 +133,7 @@ describe('a failure', () => {
     });
   });
 
-  test('cannot move the cursor or change colours, whatever a node has sent', () => {
+  test('cannot move the cursor or change colors, whatever a node has sent', () => {
     const error = new QuorateError('UNAVAILABLE', 'it says \u001b]0;x\u0007\nand more', {
       details: { hint: 'type \u202ethis' },
     });

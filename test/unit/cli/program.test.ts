@@ -74,7 +74,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
     ['delete --prefix p --if-revision 3', '--if-revision cannot be used with --prefix', ''],
     ['delete --prefix=', 'the empty prefix means all keys', 'add --yes to delete all keys'],
     ['scan --count --limit 2', '--count cannot be used with --limit', ''],
-    // Results from `--data "$DIR"` with a misspelt variable. It would be the working directory.
+    // Results from `--data "$DIR"` with a misspelled variable. It would be the working directory.
     ['demo --port 65530 --data=', '--data is "": it must be a path', 'quorate demo --help'],
     ['snapshot save ', 'FILE is "": it must be a path', 'quorate snapshot save --help'],
     [

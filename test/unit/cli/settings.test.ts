@@ -164,7 +164,7 @@ describe('the source of a setting', () => {
   });
 });
 
-describe('a misspelt setting', () => {
+describe('a misspelled setting', () => {
   test('in a file is refused, and the hint suggests the intended key', () => {
     const file = { path: 'n1.json', content: { ...ENOUGH, hartbeatMs: 20 } };
     expect(rejection({ file })).toMatchObject({
@@ -186,7 +186,7 @@ describe('a misspelt setting', () => {
   });
 
   test('that resembles no known key is refused, and the hint names the command that lists all settings', () => {
-    const file = { path: 'n1.json', content: { ...ENOUGH, colour: 'blue' } };
+    const file = { path: 'n1.json', content: { ...ENOUGH, color: 'blue' } };
     expect(rejection({ file }).details.hint).toBe('quorate config print lists every setting');
   });
 

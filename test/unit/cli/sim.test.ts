@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import { runCli } from '../../../src/cli/program.ts';
-import { drawPlan, FAULT_KINDS, minimise, runPlan } from '../../../src/sim/index.ts';
+import { drawPlan, FAULT_KINDS, minimize, runPlan } from '../../../src/sim/index.ts';
 import { formatViolation, replayCommand } from '../../../src/cli/sim/violation-report.ts';
 import { fakeIo } from './fake-io.ts';
 
@@ -43,7 +43,7 @@ function stoppedAndBroken(): Promise<never> {
 
 test('a violated invariant determines the exit code, also if the simulation is interrupted', async () => {
   vi.mocked(runPlan).mockImplementationOnce(stoppedAndBroken).mockImplementationOnce(stoppedAndBroken);
-  vi.mocked(minimise).mockResolvedValueOnce({ indexes: [], runs: 1 });
+  vi.mocked(minimize).mockResolvedValueOnce({ indexes: [], runs: 1 });
   const { code, out } = await sim('--seed 7 --seeds 2 --minutes 0.2');
   expect(out).toContain('seed 7 broke: two leaders');
   expect(code).toBe(1);

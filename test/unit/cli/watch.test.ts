@@ -45,7 +45,7 @@ test('on a terminal, each change is one line', async () => {
   expect(out).toBe('4  put     a/1  blue  (was red)\n5  delete  a/1  (was blue)\n');
 });
 
-test('watch --snapshot prints the existing keys first, and they do not count towards --limit', async () => {
+test('watch --snapshot prints the existing keys first, and they do not count toward --limit', async () => {
   await using store = await storeWithHistory();
   const watching = quorate(store, 'watch --snapshot --limit 1 --filter deletes -o table');
   await store.node.heard('watch');

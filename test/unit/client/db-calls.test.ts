@@ -171,14 +171,14 @@ const MISTAKES: readonly (readonly [string, string, (db: Db) => unknown])[] = [
   ['a value that is too large', 'VALUE_TOO_LARGE', (db) => db.put('a', new Uint8Array(1_048_577))],
   ['a key that is a number', 'INVALID_ARGUMENT', (db) => untyped(db, 'get', 7)],
   ['a value that is an object', 'INVALID_ARGUMENT', (db) => untyped(db, 'put', 'a', {})],
-  ['a misspelt condition', 'INVALID_ARGUMENT', (db) => untyped(db, 'put', 'a', 'x', { ifRevison: 1 })],
+  ['a misspelled condition', 'INVALID_ARGUMENT', (db) => untyped(db, 'put', 'a', 'x', { ifRevison: 1 })],
   [
     'an undefined condition',
     'INVALID_ARGUMENT',
     (db) => untyped(db, 'put', 'a', 'x', { ifRevision: undefined }),
   ],
   ['an undefined prefix', 'INVALID_ARGUMENT', (db) => untyped(db, 'delete', { prefix: undefined })],
-  ['a misspelt range', 'INVALID_ARGUMENT', (db) => untyped(db, 'delete', { start: 'a', stop: 'b' })],
+  ['a misspelled range', 'INVALID_ARGUMENT', (db) => untyped(db, 'delete', { start: 'a', stop: 'b' })],
   ['a range of nothing', 'INVALID_ARGUMENT', (db) => untyped(db, 'delete', {})],
   ['prefix and start', 'INVALID_ARGUMENT', (db) => untyped(db, 'delete', { prefix: 'a', start: 'b' })],
   ['an increment beyond 64 bits', 'INVALID_ARGUMENT', (db) => db.increment('a', 2n ** 63n)],
@@ -199,7 +199,7 @@ const MISTAKES: readonly (readonly [string, string, (db: Db) => unknown])[] = [
   ],
   ['a transaction without a function', 'INVALID_ARGUMENT', (db) => untyped(db, 'transact')],
   [
-    'a misspelt option of a semaphore',
+    'a misspelled option of a semaphore',
     'INVALID_ARGUMENT',
     (db) => db.semaphore('s', 1).acquire(JSON.parse('{"timeout":5}')),
   ],
@@ -277,7 +277,7 @@ test('an exception from a getter of the options rejects only that call', async (
   await expect(put).rejects.toThrow('not now');
 });
 
-test('a misspelt option of connect is refused rather than ignored', async () => {
+test('a misspelled option of connect is refused rather than ignored', async () => {
   await expect(Reflect.apply(connect, undefined, ['quorate://x', { timeoutMS: 5 }])).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
     message: expect.stringContaining('"timeoutMS"'),

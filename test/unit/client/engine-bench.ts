@@ -119,7 +119,7 @@ export class EngineBench {
 
   connection(address: string): number {
     const connection = this.connections.get(address);
-    if (connection === undefined) throw new Error(`${address} was never dialled`);
+    if (connection === undefined) throw new Error(`${address} was never dialed`);
     return connection;
   }
 

@@ -172,8 +172,8 @@ test('a watch that no node accepts in time fails, and one that was accepted surv
   expect(told(bench.news)).toEqual(['progress 3', 'UNAVAILABLE']);
   for (const each of ADDRESSES) bench.connections.delete(each);
   bench.pass(5_000);
-  const [redialled = ''] = bench.connections.keys();
-  bench.welcome(redialled, { topology: topology(1, 'n1') });
+  const [redialed = ''] = bench.connections.keys();
+  bench.welcome(redialed, { topology: topology(1, 'n1') });
   expect(asked(bench).message.from).toBe(4);
 });
 

@@ -4,7 +4,7 @@ import { connect, json, type Db, type Entry, type Keyspace } from '../../../src/
 import { StoreNode } from './store-node.ts';
 
 interface Settings {
-  readonly colour: string;
+  readonly color: string;
   readonly size?: number;
 }
 
@@ -52,17 +52,17 @@ test('txn and transact apply the prefix of the namespace and the codec', async (
     const settings = db.namespace('s/').withCodec(json<Settings>());
     const { succeeded, results } = await settings.txn({
       when: [{ key: 'a', version: 0 }],
-      do: [{ put: 'a', value: { colour: 'red' } }, { get: 'a' }, { scan: { prefix: '' } }],
+      do: [{ put: 'a', value: { color: 'red' } }, { get: 'a' }, { scan: { prefix: '' } }],
     });
     expect(succeeded).toBe(true);
-    if (succeeded) expect([results[1]?.value, results[2].entries[0]?.key]).toEqual([{ colour: 'red' }, 'a']);
+    if (succeeded) expect([results[1]?.value, results[2].entries[0]?.key]).toEqual([{ color: 'red' }, 'a']);
     await settings.transact(async (tx) => {
-      const { colour = 'none' } = (await tx.get('a'))?.value ?? {};
-      tx.put('a', { colour, size: 2 });
-      expect((await tx.get('a'))?.value).toEqual({ colour: 'red', size: 2 });
+      const { color = 'none' } = (await tx.get('a'))?.value ?? {};
+      tx.put('a', { color, size: 2 });
+      expect((await tx.get('a'))?.value).toEqual({ color: 'red', size: 2 });
     });
-    expect((await db.get('s/a'))?.text()).toBe('{"colour":"red","size":2}');
-    const { previous } = await settings.put('a', { colour: 'blue' }, { returnPrevious: true });
+    expect((await db.get('s/a'))?.text()).toBe('{"color":"red","size":2}');
+    const { previous } = await settings.put('a', { color: 'blue' }, { returnPrevious: true });
     expect(previous?.value.size).toBe(2);
   });
 });
@@ -70,15 +70,15 @@ test('txn and transact apply the prefix of the namespace and the codec', async (
 test('a value that is not JSON does not end the scan, and reading it names the key', async () => {
   await withStore(async (db) => {
     await db.put('s/a', 'neither');
-    await db.put('s/b', '{"colour":"green"}');
+    await db.put('s/b', '{"color":"green"}');
     const settings = db.namespace('s/').withCodec(json<Settings>());
     const entries: Entry<Settings>[] = [];
     for await (const entry of settings.scan({ prefix: '' })) entries.push(entry);
-    expect(entries.map((entry) => entry.text())).toEqual(['neither', '{"colour":"green"}']);
+    expect(entries.map((entry) => entry.text())).toEqual(['neither', '{"color":"green"}']);
     expect(() => entries[0]?.value).toThrow(
       expect.objectContaining({ code: 'VALUE_INVALID', message: expect.stringContaining('"a"') }),
     );
-    expect(entries[1]?.value.colour).toBe('green');
+    expect(entries[1]?.value.color).toBe('green');
   });
 });
 

@@ -69,7 +69,7 @@ test('the age of a cache counts from when its freshness check was sent, not from
   expect(cache.get('a')).toBeUndefined();
 });
 
-test('the time that the machine sleeps counts towards the age of a cache, and a clock that is set back does not', async () => {
+test('the time that the machine sleeps counts toward the age of a cache, and a clock that is set back does not', async () => {
   await using store = await StoreNode.start();
   let aheadMs = 0;
   const platform = { ...nodePlatform, wallNow: () => Date.now() + aheadMs };

@@ -51,13 +51,13 @@ test('options are checked by name and type', () => {
   expectTypeOf<{ timeoutMS: number }>().not.toExtend<ConnectOptions>();
 });
 
-test('misspelt properties of a transaction step do not compile', () => {
+test('misspelled properties of a transaction step do not compile', () => {
   type Guarded = readonly [{ put: 'a'; value: 'b'; ifRevision: 5 }, { get: 'a' }];
-  type Misspelt = readonly [{ put: 'a'; value: 'b'; ifRevison: 5 }, { get: 'a' }];
+  type Misspelled = readonly [{ put: 'a'; value: 'b'; ifRevison: 5 }, { get: 'a' }];
   type Misplaced = readonly [{ delete: 'a'; ifAbsent: true }];
   expectTypeOf<Guarded>().toExtend<TakenFor<Guarded>>();
   expectTypeOf<readonly TxnStep[]>().toExtend<TakenFor<readonly TxnStep[]>>();
-  expectTypeOf<Misspelt>().not.toExtend<TakenFor<Misspelt>>();
+  expectTypeOf<Misspelled>().not.toExtend<TakenFor<Misspelled>>();
   expectTypeOf<Misplaced>().not.toExtend<TakenFor<Misplaced>>();
 });
 

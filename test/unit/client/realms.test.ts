@@ -43,7 +43,7 @@ test.each([
   expect(codec.encode(runInNewContext(code))).toEqual(expected);
 });
 
-test('an error from another realm is recognised', () => {
+test('an error from another realm is recognized', () => {
   const error: unknown = runInNewContext(`new TypeError('no')`);
   expect([isError(error), messageOf(error), isError({ message: 'no' }), messageOf(5)]).toEqual([
     true,

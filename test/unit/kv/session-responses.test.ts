@@ -50,7 +50,7 @@ describe('the responses that a session keeps for retries', () => {
     expect(codeOf(sessions.write(3, swap('z'), {}, second))).toBe('put');
   });
 
-  test('count cancelled requests towards the share of their principal', () => {
+  test('count cancelled requests toward the share of their principal', () => {
     const sessions = new Sessions({ ...STATE_LIMITS, maxSessions: 20, maxAllBytes: 40_000 });
     const codes = Array.from({ length: 100 }, (_, at) => codeOf(sessions.resolve(at + 2)));
     expect(codes.indexOf('TOO_MANY_UNACKNOWLEDGED')).toBe(34);

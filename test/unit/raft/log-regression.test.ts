@@ -21,7 +21,7 @@ test('the leader reports a follower that has lost entries it had acknowledged, a
       450 A finds that B has lost acknowledged entries
       500 A finds that B has lost acknowledged entries"
   `);
-  // What B acknowledged before no longer counts towards a commit.
+  // What B acknowledged before no longer counts toward a commit.
   expect(cluster.status('A').peers.find(({ id }) => id === 'B')?.match).toBe(0);
 });
 

@@ -22,7 +22,7 @@ async function smallLog(): Promise<MemoryDisk> {
   return disk;
 }
 
-/** Reads everything on which a node bases its behaviour. */
+/** Reads everything on which a node bases its behavior. */
 async function readAll(disk: MemoryDisk): Promise<unknown> {
   const log = await openOn(disk);
   return { ...log.recovered, entries: await wholeLog(log, log.recovered.last.index) };

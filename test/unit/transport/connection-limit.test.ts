@@ -30,7 +30,7 @@ test('during its grace period, a connection is evicted only for one from an addr
   expect(places.add(a4)).toBe(a2);
 });
 
-test('a connection that is added twice counts once towards the limit, and is released once', () => {
+test('a connection that is added twice counts once toward the limit, and is released once', () => {
   const places = new ConnectionLimit(4, new ManualClock(), 0);
   const socket = from('a');
   places.add(socket);

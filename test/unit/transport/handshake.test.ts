@@ -67,9 +67,9 @@ const ROWS: readonly Row[] = [
   { other: 'has the certificate of nobody', own: { certified: '' }, decision: 'WRONG_NODE' },
   { other: 'has our id and another directory', says: { nodeId: 'n2' }, decision: 'WRONG_NODE' },
   { other: 'takes us for n3', says: { expects: 'n3' }, decision: 'WRONG_NODE' },
-  { other: 'is not the one that we dialled', own: { dialled: 'n3' }, decision: 'WRONG_NODE' },
+  { other: 'is not the one that we dialed', own: { dialed: 'n3' }, decision: 'WRONG_NODE' },
   { other: 'is none of our voters', says: { nodeId: 'n0' }, decision: 'WRONG_NODE' },
-  { other: 'dialled us with a larger id', says: { nodeId: 'n3' }, decision: 'PROTOCOL_MISMATCH' },
+  { other: 'dialed us with a larger id', says: { nodeId: 'n3' }, decision: 'PROTOCOL_MISMATCH' },
   { other: 'has fewer voters', says: { voters: ['n1', 'n2'] }, decision: 'WRONG_CLUSTER' },
   { other: 'has another voter', says: { voters: ['n1', 'n2', 'n4'] }, decision: 'WRONG_CLUSTER' },
   {
@@ -99,14 +99,14 @@ const ROWS: readonly Row[] = [
 
 describe('the handshake with a peer that', () => {
   test.each(ROWS)('$other results in $decision', ({ own, says, decision }) => {
-    const side: HandshakeContext = { self: identity('n2'), genesis: null, dialled: null, ...own };
+    const side: HandshakeContext = { self: identity('n2'), genesis: null, dialed: null, ...own };
     const verdict = checkHello(side, hello('n1', 'n2', says));
     expect(verdict.accept ? 'accept' : verdict.code).toBe(decision);
   });
 });
 
 test('a rejection names both sides and the next step', () => {
-  const side: HandshakeContext = { self: identity('n2'), genesis: null, dialled: null };
+  const side: HandshakeContext = { self: identity('n2'), genesis: null, dialed: null };
   const verdict = checkHello(side, hello('n1', 'n2', { clusterName: 'other' }));
   expect(verdict).toEqual({
     accept: false,
@@ -118,7 +118,7 @@ test('a rejection names both sides and the next step', () => {
 });
 
 test('a peer with a known name but a different data directory is refused with MEMBER_UNKNOWN', () => {
-  const side: HandshakeContext = { self: identity('n2'), genesis: genesisOf(1), dialled: null };
+  const side: HandshakeContext = { self: identity('n2'), genesis: genesisOf(1), dialed: null };
   const verdict = checkHello(side, hello('n1', 'n2', { incarnation: incarnationOf('n1', 1) }));
   expect(verdict).toEqual({
     accept: false,
@@ -128,7 +128,7 @@ test('a peer with a known name but a different data directory is refused with ME
 });
 
 test('a peer that differs only in non-critical settings is accepted, with warnings that show both values', () => {
-  const side: HandshakeContext = { self: identity('n2'), genesis: null, dialled: null };
+  const side: HandshakeContext = { self: identity('n2'), genesis: null, dialed: null };
   const settings = { heartbeatMs: '50', maxKeyBytes: '1024', zone: 'a' };
   const verdict = checkHello(side, hello('n1', 'n2', { settings }));
   expect(verdict).toEqual({
@@ -151,11 +151,11 @@ test('two nodes without a genesis agree on whether to accept each other, whichev
   ];
   for (const change of strangers) {
     const accepts = checkHello(
-      { self: identity('n2'), genesis: null, dialled: null },
+      { self: identity('n2'), genesis: null, dialed: null },
       hello('n1', 'n2', change),
     );
     const dials = checkHello(
-      { self: { ...identity('n1'), ...change }, genesis: null, dialled: 'n2' },
+      { self: { ...identity('n1'), ...change }, genesis: null, dialed: 'n2' },
       hello('n2', 'n1'),
     );
     expect(dials.accept).toBe(accepts.accept);

@@ -34,7 +34,7 @@ test.each([
   expect(new Outbox(LIMITS).push(question(1), row.inSocket)).toBe(row.other);
 });
 
-test('messages that wait in the outbox count towards the limits, like the bytes that wait in the socket', () => {
+test('messages that wait in the outbox count toward the limits, like the bytes that wait in the socket', () => {
   const outbox = new Outbox(LIMITS);
   outbox.push(append(5_000), 0);
   expect(outbox.push(append(1), 0)).toBe('dropped');

@@ -201,7 +201,7 @@ test('a member is connected to as soon as its address is known', async () => {
   await beat(clock, 40);
   n1.links.setMembers({ peers: [], members, level: INITIAL_FEATURE_LEVEL });
   await beat(clock, 40);
-  expect([n1.links.isUp('n2'), n1.links.dialledAddress('n2')]).toEqual([false, null]);
+  expect([n1.links.isUp('n2'), n1.links.dialedAddress('n2')]).toEqual([false, null]);
   n1.links.setMembers({
     peers: [{ id: 'n2', address: n2.listener.address }],
     members,
@@ -209,8 +209,8 @@ test('a member is connected to as soon as its address is known', async () => {
   });
   await beat(clock, 40);
   await until('a link', () => n1.links.isUp('n2'));
-  expect(n1.links.dialledAddress('n2')).toEqual(n2.listener.address);
-  expect(n2.links.dialledAddress('n1')).toBeNull();
+  expect(n1.links.dialedAddress('n2')).toEqual(n2.listener.address);
+  expect(n2.links.dialedAddress('n1')).toBeNull();
 });
 
 test('closing sends queued messages, notifies the other side at once, and leaves no timer behind', async () => {

@@ -38,7 +38,7 @@ const CASES: readonly Case[] = [
     n2: { genesis: genesisOf(1) },
   },
   {
-    what: 'a wiped directory that is dialled',
+    what: 'a wiped directory that is dialed',
     code: 'MEMBER_UNKNOWN',
     n1: { genesis: genesisOf(1) },
     n2: { self: wiped('n2') },

@@ -111,7 +111,7 @@ export interface PendingRequest {
   /** A serial number, assigned each time the request is queued. It orders requests that are in different queues. */
   arrival: number;
   /**
-   * The queue in which the request waits, or null. `before` and `behind` are its neighbours in that queue. Only the
+   * The queue in which the request waits, or null. `before` and `behind` are its neighbors in that queue. Only the
    * `RequestQueue` class changes these three fields.
    */
   lane: RequestList | null;

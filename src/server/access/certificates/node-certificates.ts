@@ -8,7 +8,7 @@ import type { IncomingMessage } from 'node:http';
 import path from 'node:path';
 import type { SecureContext } from 'node:tls';
 import type { SerialSet } from '../../../kv/access/rules.ts';
-import { createPeerTlsContext, TlsDialler } from '../../../transport/index.ts';
+import { createPeerTlsContext, TlsDialer } from '../../../transport/index.ts';
 import type { Clock, DialPeer, TlsKeys, CertificateCheckResult } from '../../../transport/index.ts';
 import { TLS_FILES } from '../../../wire/defaults.ts';
 import type { CertifiedPeer } from '../../runtime/host/listening.ts';
@@ -29,7 +29,7 @@ export class NodeCertificates {
   readonly #folder: string;
   readonly #log: Logger;
   readonly #expiryWarnings: ExpiryWarnings;
-  readonly #dials: TlsDialler;
+  readonly #dials: TlsDialer;
   readonly #keyFiles: PolledFile<TlsFileContents, LoadedKeys>;
   readonly #poller: FilePoller;
   #revokedSerials: SerialSet = new Set();
@@ -40,7 +40,7 @@ export class NodeCertificates {
     this.#expiryWarnings = new ExpiryWarnings(log);
     this.#keyFiles = keyFiles;
     this.#poller = new FilePoller([keyFiles]);
-    this.#dials = new TlsDialler({
+    this.#dials = new TlsDialer({
       context: () => this.#keys.context,
       verifyChain: (chain) => this.#faultOfPeerChain(chain),
     });
@@ -93,7 +93,7 @@ export class NodeCertificates {
     return this.#keys.own.checkHost(host, { subject: 'never' }) !== undefined;
   }
 
-  /** Takes the revocations of the access rules, and closes the dialled connections that they concern. */
+  /** Takes the revocations of the access rules, and closes the dialed connections that they concern. */
   setRevokedSerials(serials: SerialSet): void {
     const hasChanged = serials.size > 0 || this.#revokedSerials.size > 0;
     this.#revokedSerials = serials;

@@ -50,7 +50,7 @@ export class MovedMembers {
 
   /**
    * Returns the join requests of members that this node has reached at a new address. `reachedAt` returns the address
-   * at which this node has dialled a member, or null; `inLog` returns the member's address in the log.
+   * at which this node has dialed a member, or null; `inLog` returns the member's address in the log.
    */
   confirmed(
     reachedAt: (name: string) => string | null,

@@ -7,7 +7,7 @@
  * - If the unconsumed answers of one principal use too much memory, the reads of all its connections
  *   wait (clients/client-memory.ts).
  *
- * Reads that need no leader are answered as they arrive, between two turns, and count towards the same limits.
+ * Reads that need no leader are answered as they arrive, between two turns, and count toward the same limits.
  *
  * Only requests are queued, never answers. A response is computed from the state once the limits allow sending it.
  */

@@ -46,7 +46,7 @@ export const MAX_UNSENT_REVISIONS = 4_096;
  */
 export const BYTES_PER_TURN = { all: 8 * 1024 * 1024, each: 512 * 1024 } as const;
 /**
- * Each message counts towards `BYTES_PER_TURN` with this fixed overhead plus the size of its events. The overhead
+ * Each message counts toward `BYTES_PER_TURN` with this fixed overhead plus the size of its events. The overhead
  * matters because a small change may cause thousands of messages, one for each watched range that contains the key.
  */
 export const BYTES_PER_MESSAGE = 512;

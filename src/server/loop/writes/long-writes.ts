@@ -30,7 +30,7 @@ import type { Proposal, ProposalOrigin } from './proposal.ts';
  */
 const BYTES_PER_KEY = 1_024;
 /**
- * The most affected keys that count towards a write's cost in the leader's queue (`FairQueue`). A higher limit is
+ * The most affected keys that count toward a write's cost in the leader's queue (`FairQueue`). A higher limit is
  * unnecessary: at this cost, other clients are already served many times before the write.
  */
 const MAX_COUNTED_KEYS = 4_096;

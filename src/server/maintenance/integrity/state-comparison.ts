@@ -7,7 +7,7 @@
  *   812@7        n1 51ab…   n2 51ab…   n3 90c1…     n3 sees that a majority of all voters has a different state
  *   812@7        n1 51ab…   n2 90c1…   n3 is down   no majority: the right state is unknown, and an error is logged
  *
- * A node without a vote compares its state with the voters' too, but counts towards no majority.
+ * A node without a vote compares its state with the voters' too, but counts toward no majority.
  */
 import { STATE_DIGEST_FORMAT } from '../../../kv/index.ts';
 import type { LogIndex, MemberId, LogPosition } from '../../../raft/contract/types.ts';

@@ -24,7 +24,7 @@ export const CHECK_PATHS: ReadonlyMap<string, 'live' | 'readyCheck'> = new Map([
 
 export async function serveReady({ response, url, admin }: HttpExchange): Promise<void> {
   const names = READY_CHECKS.filter((name) => url.path === ROUTES.ready.path || url.path.endsWith(name));
-  // etcd ignores unknown parameters. A misspelt bound would let a balancer use a node that is far behind.
+  // etcd ignores unknown parameters. A misspelled bound would let a balancer use a node that is far behind.
   const bounds = new URLSearchParams([...url.searchParams].filter(([name]) => /lag/iu.test(name)));
   const { maxLagMs = null } = parseQuery({ maxLagMs: ROUTES.ready.params.maxLagMs }, bounds);
   const status = await admin.statusForProbe();

@@ -5,7 +5,7 @@ import type { Millis } from '../../../raft/contract/types.ts';
 export interface FaultInjector {
   /** Injects the fault. For leader-pause this blocks until the fault is over; for leader-isolate it returns at once. */
   inject(this: void, fault: FaultName, forMs: Millis): void;
-  /** Closes the connections that this node has dialled to these peers, and dials them in vain until the next call. */
+  /** Closes the connections that this node has dialed to these peers, and dials them in vain until the next call. */
   cutOff(this: void, peers: readonly string[]): void;
   readonly now: () => Millis;
   /** Returns the time of day for the record of a drill, in milliseconds since 1970. */

@@ -1,6 +1,6 @@
 /**
  * A model of each node's disk, built only from observed events. It tracks which writes the node has issued and which of
- * them are durable. The invariant checks compare the behaviour of the nodes with this model.
+ * them are durable. The invariant checks compare the behavior of the nodes with this model.
  *
  *   event                   model afterwards (#n is a write)
  *   persist #4, #5, #6      written = the state after #6 (the node's memory may be further ahead)

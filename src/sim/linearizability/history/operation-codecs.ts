@@ -43,7 +43,7 @@ import {
   withDefault,
 } from './json-shape.ts';
 import type { JsonFields, JsonShape } from './json-shape.ts';
-import { throwNotModelled } from './not-modelled.ts';
+import { throwNotModeled } from './not-modeled.ts';
 import { JOB_OUTCOMES, type JobEnd } from '../../../ops/spec.ts';
 
 export const unstated: JsonShape<number> = withDefault(number, UNSTATED);
@@ -74,8 +74,7 @@ const conditions = withDefault(
 );
 
 const valueOfPut: JsonShape<PutOperation['value']> = {
-  encode: (value) =>
-    value === 'keep' ? throwNotModelled('a put that keeps the value') : bytes.encode(value),
+  encode: (value) => (value === 'keep' ? throwNotModeled('a put that keeps the value') : bytes.encode(value)),
   decode: bytes.decode,
 };
 
@@ -101,8 +100,8 @@ const scan = {
 };
 type GetOrScanQuery = Extract<Query, { readonly type: 'get' | 'scan' }>;
 const noFilter: JsonShape<RevisionFilter | undefined> = {
-  encode: (value) => (value === undefined ? undefined : throwNotModelled('a filter of revisions')),
-  decode: (json) => (json === undefined ? undefined : throwNotModelled('a filter of revisions')),
+  encode: (value) => (value === undefined ? undefined : throwNotModeled('a filter of revisions')),
+  decode: (json) => (json === undefined ? undefined : throwNotModeled('a filter of revisions')),
 };
 
 const reads = {
@@ -242,7 +241,7 @@ const failureFields = {
 const failures = union<'code', EncodableFailure>('code', failureFields);
 /** The failures of sessions and quotas have no JSON form. */
 const failure: JsonShape<Failure> = {
-  encode: (value) => (isEncodable(value) ? failures.encode(value) : throwNotModelled(value.code)),
+  encode: (value) => (isEncodable(value) ? failures.encode(value) : throwNotModeled(value.code)),
   decode: failures.decode,
 };
 

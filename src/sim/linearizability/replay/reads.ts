@@ -9,7 +9,7 @@ import { MalformedHistory } from '../history/validate.ts';
 import { describeOperation } from '../history/describe.ts';
 import { UNSTATED } from '../history/history.ts';
 import type { RecordedReadResponse, History, RecordedReadOperation } from '../history/history.ts';
-import { throwNotModelled } from '../history/not-modelled.ts';
+import { throwNotModeled } from '../history/not-modeled.ts';
 import { lowerBoundOf } from './lower-bound.ts';
 import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';
@@ -48,7 +48,7 @@ function dataRevisionOf(
   if (query.type === 'txn') return revision;
   if (result.type === 'failure') return null;
   if (query.type !== 'historical') return revision;
-  return query.filter === undefined ? query.revision : throwNotModelled('a filter of revisions');
+  return query.filter === undefined ? query.revision : throwNotModeled('a filter of revisions');
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Defines all kinds of faults as plain data, so that a fault schedule can be printed, replayed and minimised. */
+/** Defines all kinds of faults as plain data, so that a fault schedule can be printed, replayed and minimized. */
 import type { Damage, DiskFaults } from '../../disk/index.ts';
 import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { CrashKind } from '../../node/simulated-node.ts';
@@ -80,7 +80,7 @@ export type FaultSpec =
    * The nodes in `group` and the remaining nodes cannot reach each other, but both sides can reach the node `bridge`.
    */
   | { readonly kind: 'bridge'; readonly bridge: number; readonly group: readonly number[] }
-  /** Each node can reach only its two neighbours in a ring. */
+  /** Each node can reach only its two neighbors in a ring. */
   | { readonly kind: 'ring' }
   /** Blocks the listed links, each given as [from, to] in node numbers, in that direction only. */
   | { readonly kind: 'one-way'; readonly pairs: readonly (readonly [number, number])[] }

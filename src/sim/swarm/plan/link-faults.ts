@@ -134,13 +134,13 @@ function isolationLinks(
   return way === 'out' ? outward : [...inward, ...outward];
 }
 
-/** Returns the links to block so that the nodes form a ring, in which each reaches only its two neighbours. */
+/** Returns the links to block so that the nodes form a ring, in which each reaches only its two neighbors. */
 function nonRingLinks({ nodes }: HostNames): readonly DirectedLink[] {
   return nodes.flatMap((from, i) =>
     nodes.flatMap((to, j) => {
       const distance = Math.abs(i - j);
-      const isNeighbour = distance === 1 || distance === nodes.length - 1;
-      return i === j || isNeighbour ? [] : [{ from, to }];
+      const isNeighbor = distance === 1 || distance === nodes.length - 1;
+      return i === j || isNeighbor ? [] : [{ from, to }];
     }),
   );
 }

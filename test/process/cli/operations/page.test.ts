@@ -95,7 +95,7 @@ test(
     await makeRoom(operator);
     await changeCertificates(operator);
     await investigate(operator);
-    await practise(operator);
+    await practice(operator);
     await addAndRemoveNode(operator);
     await loseMajority(operator);
     await replaceNode(operator);
@@ -252,14 +252,14 @@ function echoScripts(code: string): string {
   return code.replaceAll(/\.\/(\w+)\.sh/gu, 'echo $1 ran');
 }
 
-async function practise(operator: Operator): Promise<void> {
+async function practice(operator: Operator): Promise<void> {
   const output = await operator.follow('Run a command on one machine at a time', {
     pages: ['docs/guide/cli.md'],
     adapt: echoScripts,
   });
   expect(output).toMatch(/^backup ran$.*^serve ran$/msu);
   // A drill is refused while a node is behind, which it can be on a busy machine.
-  const report = await waitFor('a drill', async () => await operator.follow('Practise a failure'));
+  const report = await waitFor('a drill', async () => await operator.follow('Practice a failure'));
   expect(report).toContain('leader-pause');
 }
 

@@ -14,7 +14,7 @@ import { CHUNK_BYTES, StorageLife } from './storage-life.ts';
 /** The used part of a slot. The rest is zeros. */
 const USED_BYTES = 64;
 
-/** Everything in the directory on which a node bases its behaviour. */
+/** Everything in the directory on which a node bases its behavior. */
 interface Memory {
   readonly identity: DataDirectory['identity'];
   readonly log: Model;

@@ -9,7 +9,7 @@ interface Plot {
 }
 
 const ROWS = ['memory', 'heap', 'disk', 'descriptors'] as const;
-const COLOURS = ['#1a9c93', '#e8873a', '#5b8def', '#d6558f', '#8a9a1b', '#9a6fdc', '#8b949e'];
+const COLORS = ['#1a9c93', '#e8873a', '#5b8def', '#d6558f', '#8a9a1b', '#9a6fdc', '#8b949e'];
 const PANEL = { width: 400, height: 110 };
 const CELL = { width: 475, height: 170 };
 const [LEFT, TOP] = [55, 100];
@@ -40,7 +40,7 @@ export function plot(run: Plot): string {
 function column(run: Plot, x: number): readonly string[] {
   const names = [...new Set(run.series.map(({ process }) => process))];
   return [
-    `<text x="${x}" y="60">${names.map((name, at) => `<tspan fill="${COLOURS[at]}">${name}</tspan>`).join(' · ')}</text>`,
+    `<text x="${x}" y="60">${names.map((name, at) => `<tspan fill="${COLORS[at]}">${name}</tspan>`).join(' · ')}</text>`,
     ...ROWS.flatMap((resource, row) => [
       `<g transform="translate(${x} ${TOP + row * CELL.height})"><text y="-10">${RESOURCES[resource].title}</text>`,
       ...panel({ ...run, series: run.series.filter((each) => each.resource === resource) }, names),
@@ -73,7 +73,7 @@ function panel({ series, durationMs, faults }: Plot, names: readonly string[]): 
     `<path d="${faults.map(({ atMs }) => `M${xOf(atMs)} ${height}v6`).join('')}"/>`,
     ...series.map(
       ({ process, points }) =>
-        `<polyline stroke="${COLOURS[names.indexOf(process)]}" points="${line(points)}"/>`,
+        `<polyline stroke="${COLORS[names.indexOf(process)]}" points="${line(points)}"/>`,
     ),
   ];
 }

@@ -254,11 +254,11 @@ test('a lock that is released right before its client is closed is free', async 
   expect(await traces(other)).toEqual([]);
 });
 
-test('names must be text, and misspelt options are refused', async () => {
+test('names must be text, and misspelled options are refused', async () => {
   await withStore(async (db) => {
     await expect(db.lock('')).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
-    const misspelt: unknown = Reflect.apply(Reflect.get(db, 'lock'), db, ['jobs', { ttl: 5 }]);
-    await expect(misspelt).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    const misspelled: unknown = Reflect.apply(Reflect.get(db, 'lock'), db, ['jobs', { ttl: 5 }]);
+    await expect(misspelled).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(await traces(db)).toEqual([]);
   });
 });

@@ -270,9 +270,9 @@ test('a job has a type and a typed payload, and one that cannot be decoded fails
 test('bad options are refused, and change nothing', async () => {
   await withStore(async (db) => {
     const queue = db.queue('mails');
-    const misspelt = { delay: 5, delayMs: 5 };
+    const misspelled = { delay: 5, delayMs: 5 };
     const calls = [
-      queue.push('a', misspelt),
+      queue.push('a', misspelled),
       queue.push('a', { delayMs: -1 }),
       queue.push('a', { delayMs: Infinity }),
       queue.push('a', { runAt: new Date(Number.NaN) }),

@@ -18,7 +18,7 @@ import { bindPorts } from '../../../../src/server/node/listeners.ts';
 import type { Logger } from '../../../../src/server/runtime/host/logger.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
 import { type TlsKeys, createPeerTlsContext } from '../../../../src/transport/sockets/tls-keys.ts';
-import { TlsDialler } from '../../../../src/transport/sockets/tls-dialler.ts';
+import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
 import type { Endpoint } from '../../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../../src/wire/versions.ts';
 import { accessStateOf } from '../../../support/access-rules.ts';
@@ -205,9 +205,9 @@ test('a connection closes when its client certificate expires, but not when its 
 });
 
 test('an outgoing connection closes when the certificate of the other node is revoked', async () => {
-  await using node = await openPorts('dialled');
+  await using node = await openPorts('dialed');
   const revoked = new Set<string>();
-  const dials = new TlsDialler({
+  const dials = new TlsDialer({
     context: () => createPeerTlsContext(ours.keys('n2')),
     verifyChain: ([shown]) => (revoked.has(shown?.serialNumber ?? '') ? 'CERT_REVOKED' : null),
   });

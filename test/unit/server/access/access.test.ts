@@ -20,7 +20,7 @@ import { newToken } from '../../../../src/server/access/authentication/tokens.ts
 import { bindPorts } from '../../../../src/server/node/listeners.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
 import { type TlsKeys, createPeerTlsContext } from '../../../../src/transport/sockets/tls-keys.ts';
-import { TlsDialler } from '../../../../src/transport/sockets/tls-dialler.ts';
+import { TlsDialer } from '../../../../src/transport/sockets/tls-dialer.ts';
 import type { Endpoint } from '../../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../../src/wire/versions.ts';
 import { freeAddresses } from '../../../support/harness/free-ports.mjs';
@@ -185,7 +185,7 @@ test('a client without TLS gets a response that the port requires TLS', async ()
 });
 
 test('an outgoing connection that reaches the wrong node is closed before anything is sent', async () => {
-  const dials = new TlsDialler({
+  const dials = new TlsDialer({
     context: () => createPeerTlsContext(ours.keys('n2')),
     verifyChain: () => null,
   });

@@ -99,7 +99,7 @@ test('a leader that returns with a long uncommitted tail learns the current memb
   expect(n1.linkedWith).toEqual(['n1', 'n4', 'n5']);
 });
 
-test('a member that announces a new address is dialled there, and the leader stores the address once it connects', () => {
+test('a member that announces a new address is dialed there, and the leader stores the address once it connects', () => {
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   n1.becomes(membershipOf('n1 n2 n3'), 10);
   const address = '10.0.0.9:7401';

@@ -4,7 +4,7 @@ import {
   JoinScheduler,
   type JoinSchedulerOptions,
 } from '../../../../src/server/cluster/members/join-scheduler.ts';
-import type { DialledSocket, PeerLinksOptions } from '../../../../src/transport/index.ts';
+import type { DialedSocket, PeerLinksOptions } from '../../../../src/transport/index.ts';
 import { encodePeerMessages } from '../../../../src/wire/messages/peer-codec.ts';
 import type { PeerMessage, JoinRequest } from '../../../../src/wire/messages/peer-protocol.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
@@ -80,7 +80,7 @@ class Asking {
     this.search.start();
   }
 
-  #dial(): DialledSocket {
+  #dial(): DialedSocket {
     this.dials += 1;
     const socket = new EventEmitter();
     const end = (): void => void socket.emit('close');

@@ -75,7 +75,7 @@ async function keysOf(query: string): Promise<unknown> {
 }
 
 test.each([
-  ['PUT', 'a?ifRevison=3', 'a condition that is misspelt'],
+  ['PUT', 'a?ifRevison=3', 'a condition that is misspelled'],
   ['PUT', 'a?ifAbsent=no', 'a flag that is neither true nor false'],
   ['PUT', 'a?ifRevision=3&ifRevision=2', 'a repeated condition'],
   ['PUT', 'a?lease=0', 'the invalid lease id 0'],
@@ -201,7 +201,7 @@ test('GET and HEAD both return the byte length of the value in Content-Length', 
   await call('DELETE', 'é');
 });
 
-test('a misspelt limit for readiness is refused, so that a delayed node does not appear ready', async () => {
+test('a misspelled limit for readiness is refused, so that a delayed node does not appear ready', async () => {
   expect((await sent('GET', '/readyz?maxLag=500')).text).toContain('allowed: maxLagMs');
 });
 

@@ -58,7 +58,7 @@ test('after a renewal, the delay of an expiry is measured from the new end of th
   expect(checkLeaseExpiry(log, allCalm, soundClocks)).toEqual({ ended: 1, maxLateMs: 50 });
 });
 
-test('time in which nothing can be committed, or a failover runs, does not count towards the delay of an expiry', () => {
+test('time in which nothing can be committed, or a failover runs, does not count toward the delay of an expiry', () => {
   const stuck = logOf([0, 1, GRANT], [5_000, 1, MARK], ...marks(5_000, 6_000), [6_050, 1, expiry(1)]);
   const slow = stuck.map((entry) => (entry.index === 2 ? { ...entry, proposedAtMs: 0 } : entry));
   expect(checkLeaseExpiry(slow, allCalm, soundClocks).maxLateMs).toBe(50);
@@ -66,12 +66,12 @@ test('time in which nothing can be committed, or a failover runs, does not count
   expect(checkLeaseExpiry(failover, allCalm, soundClocks).maxLateMs).toBe(100);
 });
 
-test('time in which a leader has nothing to write counts towards the delay of an expiry', () => {
+test('time in which a leader has nothing to write counts toward the delay of an expiry', () => {
   const log = logOf([0, 1, GRANT], [2_050, 1, expiry(1)]);
   expect(() => checkLeaseExpiry(log, allCalm, soundClocks)).toThrow('ended 1050.0 ms late');
 });
 
-test('time during injected faults does not count towards the delay of an expiry', () => {
+test('time during injected faults does not count toward the delay of an expiry', () => {
   const log = logOf([0, 1, GRANT], ...marks(0, 2_000), [2_050, 1, expiry(1)]);
   expect(checkLeaseExpiry(log, halfCalm, soundClocks)).toEqual({ ended: 1, maxLateMs: 25 });
 });

@@ -27,7 +27,7 @@ describe('random streams', () => {
     expect(interleaved).toEqual(reference);
   });
 
-  test('of the same or of neighbouring seeds are not shifted copies of each other', () => {
+  test('of the same or of neighboring seeds are not shifted copies of each other', () => {
     const seen = new Set<number>();
     const streams = [1, 2, 3].flatMap((seed) =>
       ['a', 'b', 'c'].map((name) => new RandomSource(seed).stream(name)),

@@ -22,7 +22,7 @@ export interface End {
   readonly place: string;
   /** The machine at the other end. */
   readonly from: string;
-  readonly dialled: string | null;
+  readonly dialed: string | null;
   readonly inbox: PeerMessage[];
   phase: 'greeting' | 'confirming' | 'up' | 'ended';
   hello: PeerHello | null;
@@ -49,7 +49,7 @@ export function worldKey(places: readonly Place[], ends: readonly End[]): string
   const number = new Map(ends.map((end, index) => [end, index]));
   const connections = ends.map((end) => [
     end.place,
-    end.dialled,
+    end.dialed,
     end.inbox,
     end.phase,
     end.hello,

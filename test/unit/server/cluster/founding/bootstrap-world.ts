@@ -239,7 +239,7 @@ export class World {
     const near: End = {
       place: place.name,
       from: to.name,
-      dialled: to.id,
+      dialed: to.id,
       inbox: [],
       phase: 'greeting',
       hello: null,
@@ -248,7 +248,7 @@ export class World {
     const far: End = {
       place: to.name,
       from: place.name,
-      dialled: null,
+      dialed: null,
       inbox: [],
       phase: 'greeting',
       hello: null,
@@ -266,7 +266,7 @@ export class World {
 
   #judge(place: Place, end: End, hello: PeerHello): boolean {
     const genesis = place.process?.announced ?? null;
-    const verdict = checkHello({ self: this.#self(place), genesis, dialled: end.dialled }, hello);
+    const verdict = checkHello({ self: this.#self(place), genesis, dialed: end.dialed }, hello);
     if (verdict.accept) return true;
     this.rejections.push(verdict.code);
     end.other?.inbox.push({ type: 'reject', code: verdict.code, message: '' });
@@ -284,7 +284,7 @@ export class World {
     end.phase = 'ended';
     if (end.other !== null) end.other.other = null;
     const place = this.place(end.place);
-    const peer = end.dialled ?? end.hello?.nodeId ?? '';
+    const peer = end.dialed ?? end.hello?.nodeId ?? '';
     if (place.process?.slots.get(peer) === end) place.process.slots.delete(peer);
     if (wasUp) this.#feed(place, { type: 'linkDown', peer });
   }
@@ -309,7 +309,7 @@ export class World {
   #greeted(place: Place, end: End, hello: PeerHello): void {
     if (!this.#judge(place, end, hello)) return;
     end.hello = hello;
-    if (end.dialled !== null) {
+    if (end.dialed !== null) {
       end.other?.inbox.push({ type: 'ping' });
       return this.#up(place, end);
     }

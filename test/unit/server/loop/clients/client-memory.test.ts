@@ -36,7 +36,7 @@ test('reads of a principal wait while its connections hold too much memory, and 
   expect([bench.wakes, bench.memory.hasBudgetFor('user:greedy')]).toEqual([1, true]);
 });
 
-test('answers count towards the memory limit before they are sent', () => {
+test('answers count toward the memory limit before they are sent', () => {
   const bench = new MemoryBench();
   bench.memory.reserve(60);
   expect(bench.memory.hasBudgetFor('user:modest')).toBe(false);

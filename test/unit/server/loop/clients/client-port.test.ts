@@ -358,7 +358,7 @@ test('a response that cannot be encoded fails its request, and the other answers
   ]);
 });
 
-test('incomplete requests and waiting frames of a client count together towards its memory limit', () => {
+test('incomplete requests and waiting frames of a client count together toward its memory limit', () => {
   const port = new WebSocketPort({
     post: () => {},
     limits: DEFAULT_LIMITS,

@@ -12,7 +12,7 @@ test('a new leader continues cluster time from the highest timestamp in its log,
   expect(() => clock.stamp(91)).toThrow('this node is not the leader');
 });
 
-test('the timestamp of a truncated entry no longer counts towards cluster time', () => {
+test('the timestamp of a truncated entry no longer counts toward cluster time', () => {
   const clock = new ClusterClock(0, 0);
   clock.appended(1, 100);
   clock.applied(1, 100);

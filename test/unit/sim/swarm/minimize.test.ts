@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { InvariantViolation } from '../../../../src/sim/invariants/model/invariant.ts';
-import { failureSignature, minimise, withFaults } from '../../../../src/sim/swarm/minimise.ts';
+import { failureSignature, minimize, withFaults } from '../../../../src/sim/swarm/minimize.ts';
 import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
 import type { RunPlan } from '../../../../src/sim/swarm/plan/plan.ts';
 
@@ -22,35 +22,35 @@ async function breaksOneOrAnother(tried: RunPlan): Promise<void> {
   throw held;
 }
 
-test('the plan that these tests minimise has more than 15 faults', () => {
+test('the plan that these tests minimize has more than 15 faults', () => {
   expect(plan.faults.length).toBeGreaterThan(15);
 });
 
 test.each([[[3]], [[0]], [[14]], [[2, 9]], [[1, 7, 13]]])(
-  'minimising keeps exactly the faults that cause the violation: %j',
+  'minimizing keeps exactly the faults that cause the violation: %j',
   async (indexes) => {
-    expect((await minimise(plan, 'the invariant', 500, breaksWith(...indexes))).indexes).toEqual(indexes);
+    expect((await minimize(plan, 'the invariant', 500, breaksWith(...indexes))).indexes).toEqual(indexes);
   },
 );
 
-test('minimising removes all faults if the violation occurs without any', async () => {
-  expect((await minimise(plan, 'the invariant', 500, breaksWith())).indexes).toEqual([]);
+test('minimizing removes all faults if the violation occurs without any', async () => {
+  expect((await minimize(plan, 'the invariant', 500, breaksWith())).indexes).toEqual([]);
 });
 
-test('minimising ignores runs that violate a different invariant', async () => {
-  expect((await minimise(plan, 'the invariant', 500, breaksOneOrAnother)).indexes).toEqual([5]);
+test('minimizing ignores runs that violate a different invariant', async () => {
+  expect((await minimize(plan, 'the invariant', 500, breaksOneOrAnother)).indexes).toEqual([5]);
 });
 
-test('minimising stops after its maximum number of runs and returns the result so far', async () => {
-  const { indexes, runs } = await minimise(plan, 'the invariant', 3, breaksWith(4));
+test('minimizing stops after its maximum number of runs and returns the result so far', async () => {
+  const { indexes, runs } = await minimize(plan, 'the invariant', 3, breaksWith(4));
   expect(runs).toBe(3);
   expect(indexes).toContain(4);
   expect(indexes.length).toBeLessThan(plan.faults.length);
 });
 
-test('minimising asks before each run, and returns the result so far when it is told to stop', async () => {
+test('minimizing asks before each run, and returns the result so far when it is told to stop', async () => {
   const asked: number[] = [];
-  const { indexes, runs } = await minimise(plan, 'the invariant', 500, breaksWith(4), (soFar) => {
+  const { indexes, runs } = await minimize(plan, 'the invariant', 500, breaksWith(4), (soFar) => {
     asked.push(soFar.runs);
     return soFar.runs < 2;
   });

@@ -31,7 +31,7 @@ export interface MinimalFaults {
  * `failureSignature`). Uses at most `maxRuns` runs. `run` must reject when an invariant is violated. `mayRun` is asked
  * before each run, with the result so far, and ends the search by returning false.
  */
-export async function minimise(
+export async function minimize(
   plan: RunPlan,
   signature: string,
   maxRuns: number,

@@ -4,7 +4,7 @@ import type { DetailedPeerCertificate, SecureContext } from 'node:tls';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeCertificateError } from '../../wire/tls-failures.ts';
 import { dial } from './dial-socket.ts';
-import type { DialledSocket, DialPeer } from './frame-socket.ts';
+import type { DialedSocket, DialPeer } from './frame-socket.ts';
 import { nodeIdOfCertificate } from './tls-keys.ts';
 
 export interface PeerTrust {
@@ -17,9 +17,9 @@ export interface PeerTrust {
   verifyChain(chain: readonly X509Certificate[]): string | null;
 }
 
-export class TlsDialler {
+export class TlsDialer {
   readonly #trust: PeerTrust;
-  readonly #chains = new Map<DialledSocket, readonly X509Certificate[]>();
+  readonly #chains = new Map<DialedSocket, readonly X509Certificate[]>();
 
   constructor(trust: PeerTrust) {
     this.#trust = trust;

@@ -11,10 +11,10 @@ import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import type { Cancel, Clock } from '../sockets/clock.ts';
-import type { DialledSocket, DialPeer } from '../sockets/frame-socket.ts';
+import type { DialedSocket, DialPeer } from '../sockets/frame-socket.ts';
 import type { LinkTuning } from './link-tuning.ts';
 
-export interface DiallerOptions {
+export interface DialerOptions {
   /** The id of the node to connect to. */
   readonly id: string;
   readonly maxFrameBytes: number;
@@ -24,11 +24,11 @@ export interface DiallerOptions {
   readonly dial: DialPeer;
 }
 
-export interface DiallerHandlers {
+export interface DialerHandlers {
   /**
    * Called when the WebSocket is open. `roundTripMs` is how long the last handshake step took, about one round trip.
    */
-  onOpen(socket: DialledSocket, roundTripMs: number): void;
+  onOpen(socket: DialedSocket, roundTripMs: number): void;
   /** Called when the server at `address` responds, but is not the expected node's peer port. */
   onWrongServer(address: Endpoint, reason: string, code: ErrorCode): void;
 }
@@ -39,24 +39,24 @@ interface WrongServer {
   readonly message: string;
 }
 
-type DiallerState =
+type DialerState =
   | { readonly name: 'stopped' }
   /** Not connected yet. `cancel` cancels the timer that starts the next attempt. */
   | { readonly name: 'trying'; readonly cancel: Cancel }
   /** The open socket was passed to `onOpen`. No further attempt is made until `redial` is called. */
   | { readonly name: 'connected'; readonly address: Endpoint };
 
-export class Dialler {
-  readonly #options: DiallerOptions;
-  readonly #handlers: DiallerHandlers;
+export class Dialer {
+  readonly #options: DialerOptions;
+  readonly #handlers: DialerHandlers;
   #addresses: readonly Endpoint[];
   /** The sockets of the connection attempts in progress, oldest first. */
-  readonly #pending = new Set<DialledSocket>();
-  #state: DiallerState = { name: 'stopped' };
+  readonly #pending = new Set<DialedSocket>();
+  #state: DialerState = { name: 'stopped' };
   #failures = 0;
   #attempts = 0;
 
-  constructor(options: DiallerOptions, addresses: readonly Endpoint[], handlers: DiallerHandlers) {
+  constructor(options: DialerOptions, addresses: readonly Endpoint[], handlers: DialerHandlers) {
     this.#options = options;
     this.#addresses = addresses;
     this.#handlers = handlers;
@@ -67,7 +67,7 @@ export class Dialler {
   }
 
   /** The address at which the node was reached; null while there is no open socket. */
-  get dialledAddress(): Endpoint | null {
+  get dialedAddress(): Endpoint | null {
     return this.#state.name === 'connected' ? this.#state.address : null;
   }
 
@@ -132,7 +132,7 @@ export class Dialler {
     });
   }
 
-  #onAttemptFailed(socket: DialledSocket, address: Endpoint, wrongServer: WrongServer | null): void {
+  #onAttemptFailed(socket: DialedSocket, address: Endpoint, wrongServer: WrongServer | null): void {
     const isNewest = [...this.#pending].at(-1) === socket;
     if (!this.#pending.delete(socket)) return;
     socket.terminate();
@@ -165,7 +165,7 @@ export class Dialler {
     this.#setState({ name: 'trying', cancel: this.#options.clock.schedule(delayMs, next) });
   }
 
-  #setState(state: DiallerState): void {
+  #setState(state: DialerState): void {
     if (this.#state.name === 'trying') this.#state.cancel();
     this.#state = state;
   }

@@ -53,15 +53,15 @@ test('a write succeeds although the member list contains an invalid address', as
 
 test('a node that has accepted the connection but is busy is not connected to again', async () => {
   ignoreStalls();
-  let dialled = 0;
+  let dialed = 0;
   const busy = createServer(() => {
-    dialled += 1;
+    dialed += 1;
   });
   await once(busy.listen(0, '127.0.0.1'), 'listening');
   const connected = connect(`quorate://127.0.0.1:${portOf(busy)}`, { timeoutMs: 2_500 });
   await expect(connected).rejects.toMatchObject({ code: 'UNAVAILABLE' });
   busy.close();
-  expect(dialled).toBe(1);
+  expect(dialed).toBe(1);
 });
 
 test('if a browser forbids the WebSocket, connect fails with UNAVAILABLE and the reason that the browser gave', async () => {
