@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { Reporter } from './test/support/suite/reporter.mjs';
-import { folderOf, TIERS, type Tier } from './test/support/suite/tiers.mjs';
+import { directoryOf, TIERS, type Tier } from './test/support/suite/tiers.mjs';
 import { plainExports } from './test/support/plain-exports.ts';
 
 const SHORT = process.env['QUORATE_TESTS'] === 'short';
@@ -31,9 +31,9 @@ const ISOLATED = /\bvi\.(?:mock|resetModules|stubGlobal|useFakeTimers)|expose-gc
 const ONLY_LONG = /@module-tag long\b/u;
 
 function filesOf(tier: Tier, pattern: RegExp): string[] {
-  return readdirSync(path.join(import.meta.dirname, folderOf(tier)), { recursive: true, encoding: 'utf8' })
+  return readdirSync(path.join(import.meta.dirname, directoryOf(tier)), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.ts'))
-    .map((file) => `${folderOf(tier)}/${file}`)
+    .map((file) => `${directoryOf(tier)}/${file}`)
     .filter((file) => pattern.test(readFileSync(path.join(import.meta.dirname, file), 'utf8')));
 }
 
@@ -44,13 +44,13 @@ function isWanted({ name, campaign }: Tier): boolean {
 /** Returns the project of a tier. A shared tier has a second project, for its isolated files. */
 function projectsOf(tier: Tier) {
   const { name, needs = [] } = tier;
-  const nested = TIERS.filter(({ parent }) => parent === name).map((each) => `${folderOf(each)}/**`);
+  const nested = TIERS.filter(({ parent }) => parent === name).map((each) => `${directoryOf(each)}/**`);
   const joined = SHORT ? tier.shortGroup : undefined;
   const test = {
     name,
     // As in tsconfig.json. The clients of test/support/harness then throw the same error classes that tests import.
     alias: { quorate: path.join(import.meta.dirname, 'src/client/index.ts') },
-    include: [`${folderOf(tier)}/**/*.test.ts`],
+    include: [`${directoryOf(tier)}/**/*.test.ts`],
     exclude: [...nested, ...(SHORT ? filesOf(tier, ONLY_LONG) : [])],
     tags: [
       { name: 'long', ...skipIf(SHORT) },

@@ -31,7 +31,7 @@ services:
     ports: ["127.0.0.1:7420:7400"]
 
   # Makes the certificates, and renews them at each `up`. The nodes read them again by themselves.
-  # Only this service has the CA's key. Every other service gets a volume with its own folder.
+  # Only this service has the CA's key. Every other service gets a volume with its own directory.
   certs:
     image: quorate
     command: [certs, --dir, /ca, --clients, "client,root", --peers, *peers]

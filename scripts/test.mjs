@@ -175,8 +175,8 @@ async function withMachine(wanted, use) {
 /** @param {readonly import('../test/support/suite/tiers.mjs').Tier[]} tiers @param {Env} env @returns {Promise<readonly Outcome[]>} */
 async function runTests(tiers, env) {
   heading('tests');
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-test-'));
-  const file = path.join(folder, 'outcomes.json');
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-test-'));
+  const file = path.join(dir, 'outcomes.json');
   const vitest = [path.join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run'];
   // The pattern also matches the second project of a shared tier.
   const args = tiers.map(({ name }) => `--project=${name}*`);
@@ -190,7 +190,7 @@ async function runTests(tiers, env) {
     if (outcomes.length === 0) outcomes.push(outcomeOf('no test is selected; try --full', 1));
     return outcomes;
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 }
 

@@ -206,7 +206,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the backup folder of {{ $labels.job }} is not usable, or its log archive lacks writes that are older than a minute"
+          summary: "the backup directory of {{ $labels.job }} is not usable, or its log archive lacks writes that are older than a minute"
           runbook: docs/operate/troubleshoot.md#the-backup-job-fails
 
       - alert: QuorateDrillOverdue

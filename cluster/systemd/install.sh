@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the folder of this script, which `quorate certs --cluster` has written, as a service of systemd.
+# Installs the directory of this script, which `quorate certs --cluster` has written, as a service of systemd.
 # It may be repeated. It never restarts a node, upgrades the package, or replaces a file that was edited on the machine.
 set -eu
 
@@ -17,7 +17,7 @@ fail_with_log() {
   fail "$*"
 }
 
-# Sends only the listed files, so a CA's key that was put into this folder stays here.
+# Sends only the listed files, so a CA's key that was put into this directory stays here.
 install_over_ssh() {
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
@@ -44,7 +44,7 @@ refuse_other_ca() {
   [ -e "$etc/ca.crt" ] || return 0
   case $(cat ca.crt) in *"$(cat "$etc/ca.crt")"*) return ;; esac
   case $(cat "$etc/ca.crt") in *"$(cat ca.crt)"*) return ;; esac
-  fail "this machine trusts another CA. Use the folder from which it was installed, or remove $etc/ca.crt to replace the CA"
+  fail "this machine trusts another CA. Use the directory from which it was installed, or remove $etc/ca.crt to replace the CA"
 }
 
 install_package() {

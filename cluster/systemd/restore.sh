@@ -1,5 +1,5 @@
 #!/bin/sh
-# Replaces the data of all nodes whose folders are beside this script with a backup, over ssh as root.
+# Replaces the data of all nodes whose directories are beside this script with a backup, over ssh as root.
 # It may be repeated after any failure: each run makes a new cluster, so no revision or fencing token is issued twice.
 set -eu
 
@@ -12,7 +12,7 @@ fail() {
 
 # setting ID EXPRESSION: evaluates the expression with the node's settings as `s`.
 setting() {
-  node -p "const s = require(process.argv[1]); $2" "$folder/$1/node.json"
+  node -p "const s = require(process.argv[1]); $2" "$directory/$1/node.json"
 }
 
 # on ID=HOST:PORT SCRIPT: runs the script on the machine of a node, with its data directory as $data.
@@ -30,12 +30,12 @@ on_all() {
   for member in $members; do on "$member" "$1" </dev/null; done
 }
 
-case ${1--} in -*) fail "usage: restore.sh FILE|FOLDER [--revision N | --time TIME] [--history ID] [--keep-times]" ;; esac
-folder=$(cd "$(dirname "$0")" && pwd)
+case ${1--} in -*) fail "usage: restore.sh FILE|DIRECTORY [--revision N | --time TIME] [--history ID] [--keep-times]" ;; esac
+directory=$(cd "$(dirname "$0")" && pwd)
 members=
 endpoints=
-for file in "$folder"/*/node.json; do
-  [ -e "$file" ] || fail "$folder has no nodes: run the copy of this script that quorate certs --cluster writes"
+for file in "$directory"/*/node.json; do
+  [ -e "$file" ] || fail "$directory has no nodes: run the copy of this script that quorate certs --cluster writes"
   id=$(basename "$(dirname "$file")")
   cluster=$(setting "$id" s.cluster)
   peer=$(setting "$id" 's.peers[s.id]')
@@ -77,7 +77,7 @@ on_all 'systemctl start quorate'
 
 outcome='The data is restored, but the cluster is not healthy yet. quorate doctor shows why.'
 for _ in $(seq $HEALTH_CHECKS); do
-  if quorate status --check --endpoints "$endpoints" --tls "$folder/root" >/dev/null 2>&1; then
+  if quorate status --check --endpoints "$endpoints" --tls "$directory/root" >/dev/null 2>&1; then
     outcome='The cluster is restored and healthy. Restart the programs that use it.'
     exit 0
   fi

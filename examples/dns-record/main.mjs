@@ -20,7 +20,9 @@ const PUBLISH_NAME = fileURLToPath(new URL('publish-name.sh', import.meta.url));
 
 const program = findProgram('coredns');
 if (program === null) {
-  console.error('Not found: coredns. Install it from coredns.io or conda-forge, and add its folder to PATH.');
+  console.error(
+    'Not found: coredns. Install it from coredns.io or conda-forge, and add its directory to PATH.',
+  );
   process.exit(2);
 }
 
@@ -34,8 +36,8 @@ const candidates = ADDRESSES.map((address) => new SupervisedProcess(address, gro
 try {
   const [N1 = '', N2 = '', N3 = ''] = store.nodes.map(({ client }) => client);
   coreDns.spawn({ program, args: ['-conf', COREFILE], env: { DNS_PORT: String(port), N1, N2, N3 } });
-  await symlink(MAIN, path.join(group.folder, 'quorate'));
-  const env = { PATH: `${group.folder}:${process.env['PATH']}`, QUORATE_ENDPOINTS: store.endpoints };
+  await symlink(MAIN, path.join(group.dir, 'quorate'));
+  const env = { PATH: `${group.dir}:${process.env['PATH']}`, QUORATE_ENDPOINTS: store.endpoints };
   for (const candidate of candidates) {
     const args = [MAIN, 'elect', 'db', '--ttl', '5s', '--', PUBLISH_NAME, NAME, candidate.id];
     candidate.spawn({ program: process.execPath, args, env });

@@ -1,4 +1,4 @@
-# For all three servers. Patroni gets what differs (names, addresses, passwords, folders) from the environment.
+# For all three servers. Patroni gets what differs (names, addresses, passwords, directories) from the environment.
 scope: demo
 
 bootstrap:

@@ -14,36 +14,36 @@ import { Leftovers } from '../../test/support/harness/leftovers.mjs';
 
 const MAX_PRINTED = 3_000;
 
-/** Runs Debian's programs in a temporary folder. They end with this process, and the folder is removed. */
+/** Runs Debian's programs in a temporary directory. They end with this process, and the directory is removed. */
 export class Programs {
-  /** @readonly */ folder;
+  /** @readonly */ dir;
   #user;
   #leftovers = new Leftovers();
   /** The last error output of each program. @type {Map<string, string>} */
   #printed = new Map();
 
-  /** @param {string} folder @param {{ uid?: number, gid?: number }} user */
-  constructor(folder, user) {
-    this.folder = folder;
+  /** @param {string} dir @param {{ uid?: number, gid?: number }} user */
+  constructor(dir, user) {
+    this.dir = dir;
     this.#user = user;
-    this.#leftovers.folder(folder);
+    this.#leftovers.dir(dir);
   }
 
   static async prepare() {
     const missing = missingOf(POSTGRES_TOOLS);
     if (missing.length > 0) throw new Error(howToInstall(missing));
     const user = unprivilegedUser();
-    const folder = await mkdtemp(path.join(tmpdir(), 'quorate-postgres-'));
-    if (user.uid !== undefined) await chown(folder, user.uid, user.gid);
-    return new Programs(folder, user);
+    const dir = await mkdtemp(path.join(tmpdir(), 'quorate-postgres-'));
+    if (user.uid !== undefined) await chown(dir, user.uid, user.gid);
+    return new Programs(dir, user);
   }
 
   /** @param {string} name @param {readonly string[]} args @param {Readonly<Record<string, string>>} env */
   start(name, args, env) {
     const child = spawn(findProgram(name) ?? name, args, {
       ...this.#user,
-      cwd: this.folder,
-      env: { PATH: process.env['PATH'], HOME: this.folder, ...env },
+      cwd: this.dir,
+      env: { PATH: process.env['PATH'], HOME: this.dir, ...env },
     });
     this.#leftovers.born(child.pid);
     child.once('exit', () => this.#leftovers.gone(child.pid));
@@ -60,7 +60,7 @@ export class Programs {
     return [...this.#printed].map(([name, text]) => `--- ${name}\n${text}`).join('\n');
   }
 
-  /** Resolves when all programs have ended and the folder is removed. */
+  /** Resolves when all programs have ended and the directory is removed. */
   async close() {
     await this.#leftovers.close();
   }

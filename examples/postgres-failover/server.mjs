@@ -36,7 +36,7 @@ export class Server {
     this.address = address;
     this.api = api;
     this.#programs = programs;
-    this.#data = path.join(programs.folder, name);
+    this.#data = path.join(programs.dir, name);
     this.#env = {
       PATRONI_NAME: name,
       PATRONI_ETCD3_HOSTS: stores.join(','),

@@ -55,8 +55,8 @@ if (missing.length > 0) refuse(howToInstall(missing));
 
 // The example runs in a network namespace of its own, so it changes nothing in the network of this machine.
 if (process.env['HAS_OWN_NETWORK'] === undefined) {
-  const folders = [process.execPath, ...NAMESPACE_TOOLS.map(({ program }) => findProgram(program) ?? '')];
-  const PATH = [...folders.map((file) => path.dirname(file)), process.env['PATH']].join(':');
+  const dirs = [process.execPath, ...NAMESPACE_TOOLS.map(({ program }) => findProgram(program) ?? '')];
+  const PATH = [...dirs.map((file) => path.dirname(file)), process.env['PATH']].join(':');
   const command = ['--pdeathsig', 'KILL', 'unshare', '--net', ...process.argv];
   const env = { ...process.env, PATH, HAS_OWN_NETWORK: 'yes' };
   process.exit(spawnSync('setpriv', command, { stdio: 'inherit', env }).status ?? 1);
@@ -72,8 +72,8 @@ const node = store.node('n1');
 const { port } = new URL(`http://${node.client}`);
 const endpoint = `${OUTSIDE}:${port}`;
 await node.startWith(['--insecure', '--client', `0.0.0.0:${port}`, '--advertise', endpoint]);
-const { folder } = store.backend;
-await symlink(MAIN, path.join(folder, 'quorate'));
+const { dir } = store.backend;
+await symlink(MAIN, path.join(dir, 'quorate'));
 
 let begunAt = performance.now();
 const overlaps = { addresses: 0, commands: 0 };
@@ -82,7 +82,7 @@ const hosts = ['h1', 'h2', 'h3'].map(
     new Host(name, {
       address: `${SUBNET}.${11 + at}/24`,
       script: bootScript(),
-      env: { PATH: `${folder}:${process.env['PATH']}`, QUORATE_ENDPOINTS: endpoint, NO_PROXY: '*' },
+      env: { PATH: `${dir}:${process.env['PATH']}`, QUORATE_ENDPOINTS: endpoint, NO_PROXY: '*' },
       onLine: (line) => {
         if (line === OVERLAP) overlaps.commands += 1;
         if (line !== '') tell(`${name}: ${line}`);
@@ -132,7 +132,7 @@ process.exitCode = overlaps.addresses + overlaps.commands === 0 ? 0 : 1;
 function bootScript() {
   const fencingStep = flags['no-power-switch'] ? '' : `curl --fail --silent http://${OUTSIDE}/off --data`;
   // The hosts share their files, so a lock on a file shows whether the command of another host still exists.
-  const check = `exec 9>"${folder}/running"; flock --nonblock 9 || echo ${OVERLAP}`;
+  const check = `exec 9>"${dir}/running"; flock --nonblock 9 || echo ${OVERLAP}`;
   const before = flags['ignore-sigterm'] ? `trap "" TERM; ${check};` : '';
   const command = `${before} exec "${HOLD_ADDRESS}" ${VIRTUAL_IP} eth0 ${fencingStep}`;
   return `node -e "${SERVICE}" &

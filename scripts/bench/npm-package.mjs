@@ -8,13 +8,13 @@ import { installPackages } from '../../test/support/programs/npm-packages.mjs';
 
 /** @param {string} name @param {string} version @returns {Promise<unknown>} what the package exports */
 export async function fromNpm(name, version) {
-  const folder = path.join(tmpdir(), `quorate-bench-${name}-${version}`);
-  const require = createRequire(path.join(folder, 'bench.cjs'));
+  const dir = path.join(tmpdir(), `quorate-bench-${name}-${version}`);
+  const require = createRequire(path.join(dir, 'bench.cjs'));
   try {
     return require(name);
   } catch {
-    await mkdir(folder, { recursive: true });
-    await installPackages([`${name}@${version}`], folder);
+    await mkdir(dir, { recursive: true });
+    await installPackages([`${name}@${version}`], dir);
     return require(name);
   }
 }

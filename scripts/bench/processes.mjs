@@ -85,11 +85,11 @@ export function peakRssMib(pids) {
   });
 }
 
-/** The size of a folder on the disk. @param {string} folder */
-export async function diskMib(folder) {
-  const names = await readdir(folder, { recursive: true });
+/** The size of a directory on the disk. @param {string} dir */
+export async function diskMib(dir) {
+  const names = await readdir(dir, { recursive: true });
   const blocks = await Promise.all(
-    names.map(async (name) => (await stat(path.join(folder, name)).catch(() => null))?.blocks ?? 0),
+    names.map(async (name) => (await stat(path.join(dir, name)).catch(() => null))?.blocks ?? 0),
   );
   return (blocks.reduce((sum, each) => sum + each, 0) * 512) / MIB;
 }

@@ -7,7 +7,7 @@
 
 const IDLE = '(idle)';
 
-/** Sums by folder of src, package, Node itself, and garbage collector. @param {Profile} profile */
+/** Sums by directory of src, package, Node itself, and garbage collector. @param {Profile} profile */
 export function byStage(profile) {
   return shares(profile, stageOf);
 }

@@ -40,7 +40,7 @@ if (workload?.order === undefined) throw new Error(`unknown steady workload: ${p
 
 const quorate = contenderNamed('quorate');
 
-const clientFolder = await mkdtemp(path.join(tmpdir(), 'quorate-profile-'));
+const clientDirectory = await mkdtemp(path.join(tmpdir(), 'quorate-profile-'));
 /** Uses the separate modules instead of the bundle, so that the profile contains their names. */
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const cluster = await startQuorate({ env: { NODE_OPTIONS: '--inspect=127.0.0.1:0' }, main });
@@ -48,7 +48,7 @@ try {
   for (const each of await measure(workload.order)) await print(each);
 } finally {
   await cluster.stop();
-  await rm(clientFolder, { recursive: true, force: true });
+  await rm(clientDirectory, { recursive: true, force: true });
 }
 
 /** @param {Partial<import('./load.mjs').Order>} order @returns {Promise<Profiled[]>} */
@@ -63,7 +63,7 @@ async function measure(order) {
   await Promise.all(inspectors.map((each) => each.startProfile()));
   const profiledClient = {
     ...quorate,
-    generator: async () => [process.execPath, '--cpu-prof', `--cpu-prof-dir=${clientFolder}`, LOAD],
+    generator: async () => [process.execPath, '--cpu-prof', `--cpu-prof-dir=${clientDirectory}`, LOAD],
   };
   const window = { warmupMs: 1_000, measureMs: Number(flags.seconds) * 1_000 };
   const pids = nodes.map((server) => server.pid);
@@ -91,8 +91,8 @@ async function measure(order) {
 
 /** @returns {Promise<Profile>} */
 async function clientProfile() {
-  const [name = ''] = await readdir(clientFolder);
-  return JSON.parse(await readFile(path.join(clientFolder, name), 'utf8'));
+  const [name = ''] = await readdir(clientDirectory);
+  return JSON.parse(await readFile(path.join(clientDirectory, name), 'utf8'));
 }
 
 /**

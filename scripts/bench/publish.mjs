@@ -1,4 +1,4 @@
-/** Writes a run to docs/reference/benchmarks.md, with its chart and raw figures in the folder beside it. */
+/** Writes a run to docs/reference/benchmarks.md, with its chart and raw figures in the directory beside it. */
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
@@ -21,11 +21,11 @@ export async function publish(run) {
   const bars = measuredWorkloads(run)
     .flatMap((workload) => workload.compared.map((name) => barOf(run, workload, name)))
     .filter(({ ratios }) => ratios.length > 0);
-  const folder = new URL('benchmarks/', DOCS);
-  await rm(folder, { recursive: true, force: true });
-  await mkdir(folder);
+  const dir = new URL('benchmarks/', DOCS);
+  await rm(dir, { recursive: true, force: true });
+  await mkdir(dir);
   await writeFile(RESULTS_FILE, `${JSON.stringify(run, null, 1)}\n`);
-  await writeFile(new URL('ratios.svg', folder), chart(CHART_TITLE, bars));
+  await writeFile(new URL('ratios.svg', dir), chart(CHART_TITLE, bars));
   await writeFile(new URL('benchmarks.md', DOCS), page(run));
   process.stderr.write(`written: ${fileURLToPath(new URL('benchmarks.md', DOCS))}\n`);
 }

@@ -68,7 +68,7 @@ const steps = flags.steps.split(',').map((name) => {
 const limit = flags.limit === undefined ? null : await MemoryLimit.of(positive('limit'));
 const turns = await mkdtemp(path.join(tmpdir(), 'quorate-turns-'));
 const env = { NODE_OPTIONS: `--import ${LOOP_PROBE}`, QUORATE_LOOP_PROBE: turns };
-const cluster = await Cluster.start({ name: 'size', nodes: nodeCount, env, cgroup: limit?.folder });
+const cluster = await Cluster.start({ name: 'size', nodes: nodeCount, env, cgroup: limit?.dir });
 const db = await cluster.connect({ timeoutMs: 60_000 });
 /** The command of this step while it runs, so that it is measured with the nodes. @type {number | undefined} */
 let commandPid;
@@ -148,8 +148,8 @@ async function restart() {
 }
 
 async function backup() {
-  const file = path.join(cluster.backend.folder, 'backup');
-  const output = path.join(cluster.backend.folder, 'restored');
+  const file = path.join(cluster.backend.dir, 'backup');
+  const output = path.join(cluster.backend.dir, 'restored');
   await measure('backup', async () => {
     await quorate('snapshot', 'save', file, '--endpoints', cluster.endpoints);
     return `${figure((await stat(file)).size / MIB)} MiB`;

@@ -110,8 +110,8 @@ const requiredInBrowsers = await bundle({
   target: 'es2022',
 });
 
-for (const folder of ['client', 'client/msgpack', 'server', 'testing'])
-  await writeRequirable(path.join(ROOT, 'dist', folder));
+for (const dir of ['client', 'client/msgpack', 'server', 'testing'])
+  await writeRequirable(path.join(ROOT, 'dist', dir));
 
 // TypeScript takes two declarations of a class with `#private` for different types. Without it, a `Db` of `quorate` can
 // be passed to code that imports its types from `quorate-client`, and the other way round.

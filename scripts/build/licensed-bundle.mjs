@@ -46,13 +46,13 @@ export async function licenseComment(inputs) {
  * @param {readonly string[]} inputs
  */
 export async function licensesOf(inputs) {
-  const folders = inputs.flatMap((name) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(name) ?? []);
-  const licenses = [...new Set(folders)].toSorted().map(async (folder) => {
+  const dirs = inputs.flatMap((name) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(name) ?? []);
+  const licenses = [...new Set(dirs)].toSorted().map(async (dir) => {
     /** @param {string} file */
-    const read = async (file) => (await readFile(path.resolve(ROOT, folder, file), 'utf8')).trim();
-    const names = (await readdir(path.resolve(ROOT, folder))).toSorted();
+    const read = async (file) => (await readFile(path.resolve(ROOT, dir, file), 'utf8')).trim();
+    const names = (await readdir(path.resolve(ROOT, dir))).toSorted();
     if (!names.some((name) => /^licen[cs]e/iu.test(name)))
-      throw new Error(`${folder} has no license, and may not be part of a bundle`);
+      throw new Error(`${dir} has no license, and may not be part of a bundle`);
     const texts = await Promise.all(names.filter((name) => /^licen[cs]e|notice/iu.test(name)).map(read));
     const { name, version } = JSON.parse(await read('package.json'));
     return `${name} ${version}\n\n${texts.join('\n\n')}\n`;

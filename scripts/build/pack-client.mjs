@@ -1,5 +1,5 @@
 /**
- * Makes the package `quorate-client` from `dist/`: `npm run pack:client [-- FOLDER]`. Prints the name of the file.
+ * Makes the package `quorate-client` from `dist/`: `npm run pack:client [-- DIRECTORY]`. Prints the name of the file.
  *
  * It has the SDK alone. msgpackr is bundled, because as a dependency it would install a native module that the SDK does
  * not use. The entry points for Node.js and for browsers share their chunks, so the code is there once for each module
@@ -27,7 +27,7 @@ const STORES = ['session', 'rate-limit', 'keyv'].map((name) => `examples/stores/
 const COMPACT = { minify: true, lineLimit: 160, target: 'es2022' };
 
 const destination = path.resolve(process.argv[2] ?? '.');
-const folder = await mkdtemp(path.join(tmpdir(), `${NAME}-`));
+const dir = await mkdtemp(path.join(tmpdir(), `${NAME}-`));
 try {
   await writeCode();
   await copyTypes();
@@ -36,18 +36,18 @@ try {
   await writeManifest();
   await mkdir(destination, { recursive: true });
   execFileSync('npm', ['pack', '--silent', '--pack-destination', destination], {
-    cwd: folder,
+    cwd: dir,
     stdio: 'inherit',
   });
 } finally {
-  await rm(folder, { recursive: true, force: true });
+  await rm(dir, { recursive: true, force: true });
 }
 
 async function writeCode() {
   const { files, inputs } = await bundle({
     ...COMPACT,
     entryPoints: ENTRIES.map((entry) => `dist/client/${entry}.js`),
-    outdir: path.join(folder, 'dist/client'),
+    outdir: path.join(dir, 'dist/client'),
     bundle: true,
     // Functions and classes keep their names, so that stack traces can be read.
     keepNames: true,
@@ -86,7 +86,7 @@ async function copyTypes() {
 
 /** A link to a page that only the main package has becomes the text of the link. */
 async function writePages() {
-  await cp(path.join(ROOT, 'LICENSE'), path.join(folder, 'LICENSE'));
+  await cp(path.join(ROOT, 'LICENSE'), path.join(dir, 'LICENSE'));
   await write(
     'README.md',
     await read('scripts/build/client-package.md').then((text) => text.replaceAll('](../../', '](')),
@@ -141,6 +141,6 @@ async function read(file) {
 
 /** @param {string} file in the package @param {string} text */
 async function write(file, text) {
-  await mkdir(path.dirname(path.join(folder, file)), { recursive: true });
-  await writeFile(path.join(folder, file), text);
+  await mkdir(path.dirname(path.join(dir, file)), { recursive: true });
+  await writeFile(path.join(dir, file), text);
 }

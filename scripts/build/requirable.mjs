@@ -15,10 +15,10 @@ module.exports = createRequire(__filename)('./index.js');
  * Writes `index.d.cts` beside a built `index.js`, for programs that use `require`: TypeScript refuses to require an ES module
  * with `--module node16` and `node18`. Also writes an `index.cjs` that exports the same module, unless one has been built.
  *
- * @param {string} folder
+ * @param {string} dir
  */
-export async function writeRequirable(folder) {
-  const file = path.join(folder, 'index.js');
+export async function writeRequirable(dir) {
+  const file = path.join(dir, 'index.js');
   /** @type {Readonly<Record<string, unknown>>} */
   const values = await import(pathToFileURL(file).href);
   const from = `'./index.js' with { 'resolution-mode': 'import' }`;
@@ -28,9 +28,9 @@ export async function writeRequirable(folder) {
     // An explicit export hides both the value and the type from `export *`, and a class is both.
     if (isClass(value)) lines.push(`export type ${name} = esm.${name};`);
   }
-  await writeFile(path.join(folder, 'index.d.cts'), `${lines.join('\n')}\n`);
-  if (existsSync(path.join(folder, 'index.cjs'))) return;
-  await writeFile(path.join(folder, 'index.cjs'), REQUIRE_ES_MODULE);
+  await writeFile(path.join(dir, 'index.d.cts'), `${lines.join('\n')}\n`);
+  if (existsSync(path.join(dir, 'index.cjs'))) return;
+  await writeFile(path.join(dir, 'index.cjs'), REQUIRE_ES_MODULE);
 }
 
 /** @param {unknown} value */

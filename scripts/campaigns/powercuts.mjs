@@ -49,7 +49,7 @@ try {
   await provideDiskTools(print);
   const room = await MachineRoom.open(fileSystem);
   try {
-    print(`power cuts: seed ${plan.seed}, disks in ${room.folder}`);
+    print(`power cuts: seed ${plan.seed}, disks in ${room.dir}`);
     process.exitCode = await play(room);
   } finally {
     await room.close();

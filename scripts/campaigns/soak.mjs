@@ -7,7 +7,7 @@
  *   --nodes N       only 3 or only 5; default: random
  *   --seed S        of the first scenario, the next has S + 1; random and printed by default
  *   --replay S      only this scenario, with the same faults in the same order. The nodes' timing can differ
- *   --out FILE      the report as JSON; default: in the temporary folder
+ *   --out FILE      the report as JSON; default: in the temporary directory
  *
  * Exits with 1 if a guarantee was violated or a lane failed, and prints a replay command for each.
  *
@@ -15,7 +15,7 @@
  * --minutes, --seed, and:
  *
  *   --fault-seconds S   the time from one fault to the next; default 180
- *   --out FOLDER        for the report, the plot, the samples and the logs; default: in the temporary folder
+ *   --out DIRECTORY        for the report, the plot, the samples and the logs; default: in the temporary directory
  */
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -71,7 +71,7 @@ async function ordinaryUse() {
 
 /** @param {Readonly<Record<string, string>>} env @returns {Promise<number>} */
 async function soak(env) {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-soak-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-soak-'));
   const lanes = values.replay === undefined ? numberOf('--clusters', values.clusters) : 1;
   const firstSeed = numberOf('a seed', values.replay ?? values.seed ?? `${randomInt(2 ** 31)}`);
   const untilMs = Date.now() + numberOf('--minutes', values.minutes) * 60_000;
@@ -90,11 +90,11 @@ async function soak(env) {
           seedStep: lanes,
           untilMs,
           maxScenarios: values.replay === undefined ? 1_000_000 : 1,
-          file: path.join(folder, `lane-${lane}.jsonl`),
+          file: path.join(dir, `lane-${lane}.jsonl`),
         }),
       ),
     );
-    const report = reportOf(await accountsIn(folder));
+    const report = reportOf(await accountsIn(dir));
     const out = values.out ?? path.join(tmpdir(), `quorate-soak-${firstSeed}.json`);
     await writeFile(out, `${JSON.stringify(report, null, 2)}\n`);
     process.stdout.write(`\n${tableOf(report)}\n\nreport: ${out}\n`);
@@ -102,7 +102,7 @@ async function soak(env) {
       ? 0
       : 1;
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 }
 
@@ -120,9 +120,9 @@ function runLane(env, lane) {
   });
 }
 
-/** @param {string} folder @returns {Promise<readonly Account[]>} */
-async function accountsIn(folder) {
-  const files = await readdir(folder);
-  const texts = await Promise.all(files.map((file) => readFile(path.join(folder, file), 'utf8')));
+/** @param {string} dir @returns {Promise<readonly Account[]>} */
+async function accountsIn(dir) {
+  const files = await readdir(dir);
+  const texts = await Promise.all(files.map((file) => readFile(path.join(dir, file), 'utf8')));
   return texts.flatMap((text) => text.trim().split('\n')).map((line) => JSON.parse(line));
 }

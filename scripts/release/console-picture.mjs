@@ -9,7 +9,7 @@ import { connect } from 'quorate';
 import { findProgram } from '../../test/support/engine/system-packages.mjs';
 import { Cluster } from '../../test/support/harness/cluster.mjs';
 
-const FOLDER = fileURLToPath(new URL('../../docs/images/', import.meta.url));
+const DIRECTORY = fileURLToPath(new URL('../../docs/images/', import.meta.url));
 /** Together less than a minute, so that the charts show one minute. */
 const KILL_AFTER_MS = 36_000;
 const PICTURE_AFTER_MS = 14_000;
@@ -37,8 +37,8 @@ try {
   await setTimeout(KILL_AFTER_MS);
   await (await cluster.leader()).kill9();
   await setTimeout(PICTURE_AFTER_MS);
-  await mkdir(FOLDER, { recursive: true });
-  await page.screenshot({ path: `${FOLDER}console-failover.png`, fullPage: true });
+  await mkdir(DIRECTORY, { recursive: true });
+  await page.screenshot({ path: `${DIRECTORY}console-failover.png`, fullPage: true });
 } finally {
   stop.abort();
   await Promise.allSettled([...load, browser.close()]);

@@ -1,6 +1,6 @@
 /**
  * The step of release.mjs that runs in its built clone. Writes both packages, their lists of packages (CycloneDX) and
- * the image to a folder, and uses each as a user would. Temporary files go beside that folder.
+ * the image to a directory, and uses each as a user would. Temporary files go beside that directory.
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
@@ -40,7 +40,7 @@ function fileOf(name, extension) {
   return path.join(files, `${name}-${version}.${extension}`);
 }
 
-/** Installs a package in an empty project, and returns its folder. @param {string} name */
+/** Installs a package in an empty project, and returns its directory. @param {string} name */
 async function install(name) {
   const cwd = path.join(scratch, `with-${name}`);
   await mkdir(cwd);

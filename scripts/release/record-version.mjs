@@ -1,7 +1,7 @@
 /**
  * Records the data of this version for the tests of later ones: `node scripts/release/record-version.mjs`
  *
- * Writes the folder `test/process/upgrade/LEVEL` for the highest feature level of the built package. Refuses a level
+ * Writes the directory `test/process/upgrade/LEVEL` for the highest feature level of the built package. Refuses a level
  * that is recorded or released already.
  */
 import { spawn } from 'node:child_process';
@@ -41,7 +41,7 @@ const cluster = await Cluster.start({
   args: ['--history-kept-ms', String(30 * DAY_MS)],
 });
 try {
-  const staging = path.join(cluster.backend.folder, 'recording');
+  const staging = path.join(cluster.backend.dir, 'recording');
   await record(staging);
   await cp(staging, target, { recursive: true });
   process.stdout.write(`recorded ${path.relative(ROOT, target)}; commit it\n`);
@@ -49,11 +49,11 @@ try {
   await cluster.dispose();
 }
 
-/** @param {string} folder */
-async function record(folder) {
-  const at = (/** @type {string} */ name) => path.join(folder, name);
+/** @param {string} dir */
+async function record(dir) {
+  const at = (/** @type {string} */ name) => path.join(dir, name);
   const n1 = cluster.node('n1');
-  await mkdir(folder);
+  await mkdir(dir);
   const db = await connect(cluster.endpoints);
   await pack(await archiveWhile(() => fill(db)), at('archive.tar.gz'));
   await write(at('contents.json'), await contentsOf(db));
@@ -64,31 +64,31 @@ async function record(folder) {
   await pack(n1.dataDir, at('data.tar.gz'));
   await cp(path.join(ROOT, 'test/unit/wire/golden-v1.json'), at('messages.json'));
   await write(at('tables.json'), await formatTables());
-  await writeFile(at(CHECKSUMS_FILE), await checksumsOf(folder));
+  await writeFile(at(CHECKSUMS_FILE), await checksumsOf(dir));
 }
 
-/** Returns the folder of an archive whose log has the writes of `work`. @param {() => Promise<void>} work */
+/** Returns the directory of an archive whose log has the writes of `work`. @param {() => Promise<void>} work */
 async function archiveWhile(work) {
-  const folder = path.join(cluster.backend.folder, 'archive');
-  await mkdir(folder);
-  const args = ['snapshot', 'save', folder, '--every', '1h', '--log', '--endpoints', cluster.endpoints];
+  const dir = path.join(cluster.backend.dir, 'archive');
+  await mkdir(dir);
+  const args = ['snapshot', 'save', dir, '--every', '1h', '--log', '--endpoints', cluster.endpoints];
   const job = spawn(process.execPath, [MAIN, ...args], { stdio: ['ignore', 'ignore', 'inherit'] });
   const ended = once(job, 'exit');
   try {
-    await waitFor('a log file', async () => (await readdir(folder)).find((name) => name.endsWith('.open')));
+    await waitFor('a log file', async () => (await readdir(dir)).find((name) => name.endsWith('.open')));
     await work();
   } finally {
     // The job fetches a last page before it ends.
     job.kill('SIGTERM');
     await ended;
   }
-  return folder;
+  return dir;
 }
 
-/** @param {string} folder @param {string} file */
-async function pack(folder, file) {
+/** @param {string} dir @param {string} file */
+async function pack(dir, file) {
   const plain = ['--owner=0', '--group=0', '--numeric-owner', ...UNNEEDED.map((name) => `--exclude=${name}`)];
-  await run('tar', ['-czf', file, ...plain, '-C', folder, '.']);
+  await run('tar', ['-czf', file, ...plain, '-C', dir, '.']);
 }
 
 async function addUser() {
@@ -132,7 +132,7 @@ async function fill(db) {
   await quorate(
     'snapshot',
     'save',
-    path.join(cluster.backend.folder, 'first.snapshot'),
+    path.join(cluster.backend.dir, 'first.snapshot'),
     '--endpoints',
     cluster.endpoints,
   );

@@ -259,7 +259,7 @@ export const ROUTES = {
     about: 'reports whether backups are stored; only for quorate snapshot save',
     params: {
       outcome: text(
-        '`saved`: a backup is stored. An error code: the folder of a job fails. `usable`: it works again',
+        '`saved`: a backup is stored. An error code: the directory of a job fails. `usable`: it works again',
       ),
       everyMs,
       archivesLog: flag('the job also archives the log'),

@@ -170,11 +170,11 @@ export const statusSchema = fields({
     scrubbedBytes: v.number(),
     damaged: strings,
   }),
-  /** The folders of old data that may have acknowledged writes that the cluster lacks. Only a person deletes them. */
-  keptFolders: list(
+  /** The directories of old data that may have acknowledged writes that the cluster lacks. Only a person deletes them. */
+  keptDirectories: list(
     fields({ path: v.string(), clusterId: v.nullable(v.string()), fromIndex: v.nullable(v.number()) }),
   ),
-  /** The nodes of a predecessor that keep such folders and have not joined again, with their client addresses. */
+  /** The nodes of a predecessor that keep such directories and have not joined again, with their client addresses. */
   oldNodesWithLostWrites: namedAddresses,
   /** The free disk space for the data directory; null if it is unknown or not watched. */
   freeBytes: v.nullable(v.number()),
@@ -290,7 +290,7 @@ export const statusSchema = fields({
   backupMsAgo: v.nullish(v.number(), null),
   /** The interval of the job that makes backups; null if none is known. */
   backupEveryMs: v.nullable(v.number()),
-  /** The error code with which a backup job says that its folder is not usable; null if none does. */
+  /** The error code with which a backup job says that its directory is not usable; null if none does. */
   backupFailure: v.nullable(v.string()),
   /** For at least this long, no log archive has asked this node for entries; null if no archive is known. */
   archiveMsAgo: v.nullable(v.number()),

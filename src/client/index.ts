@@ -20,7 +20,7 @@ import { lookup } from './dns-lookup.ts';
 import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
 import { offeredSubprotocols, createBasePlatform } from './requests/platform.ts';
 import type { OpenSocket, Platform, ClientSocket } from './requests/platform.ts';
-import { readTlsFolder } from './tls-folder.ts';
+import { readTlsDirectory } from './tls-directory.ts';
 import { transactScope } from './transact-scope.ts';
 
 export * from './exports.ts';
@@ -44,8 +44,8 @@ export async function connect(first?: string | ConnectOptions, second?: ConnectO
     hasOnlyOptions || first === undefined
       ? connectionFromEnvironment(process.env, given)
       : [checkUrl(first), given];
-  // Read the certificate folder now, so that a wrong path is reported before any connection is attempted.
-  if (typeof options.tls === 'string') readTlsFolder(options.tls);
+  // Read the certificate directory now, so that a wrong path is reported before any connection is attempted.
+  if (typeof options.tls === 'string') readTlsDirectory(options.tls);
   return await connectWithPlatform(node, url, options);
 }
 
@@ -123,7 +123,7 @@ class CloseReason {
 }
 
 function loadCertificates(tls: string | TlsOptions): ClientOptions {
-  const { ca, cert, key } = typeof tls === 'string' ? readTlsFolder(tls) : tls;
+  const { ca, cert, key } = typeof tls === 'string' ? readTlsDirectory(tls) : tls;
   return { ca, cert, key };
 }
 

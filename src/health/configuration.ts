@@ -81,12 +81,12 @@ export function checkBackups({ responding, unreachable }: ClusterFacts): readonl
   return [{ cause: 'backup-overdue', nodes: [], what, command }];
 }
 
-/** Reports a backup job that cannot use its folder, and a log archive that has stopped since the last backup. */
-export function checkBackupFolder({ responding, unreachable }: ClusterFacts): readonly Finding[] {
+/** Reports a backup job that cannot use its directory, and a log archive that has stopped since the last backup. */
+export function checkBackupDirectory({ responding, unreachable }: ClusterFacts): readonly Finding[] {
   const finding = { cause: 'backup-failing', nodes: [], command: null } as const;
   const [code] = responding.flatMap(({ status }) => status.backupFailure ?? []);
   if (code !== undefined) {
-    const what = `the backup job cannot write its folder, or files in it are lost (${code}): read the job's log, and check its disk`;
+    const what = `the backup job cannot write its directory, or files in it are lost (${code}): read the job's log, and check its disk`;
     return [{ ...finding, what }];
   }
   const silentMs = Math.min(...responding.map(({ status }) => status.archiveMsAgo ?? Infinity));
@@ -190,7 +190,7 @@ export function checkClientCredentials({ responding }: ClusterFacts): readonly F
           command: null,
         },
       ];
-    const what = `${fact}. Run quorate certs --renew ${user} with --dir set to the folder that has the cluster's ca.key, and give the client the new files`;
+    const what = `${fact}. Run quorate certs --renew ${user} with --dir set to the directory that has the cluster's ca.key, and give the client the new files`;
     return [{ cause: 'client-certificate-ends', nodes: [], what, command: null }];
   });
 }

@@ -5,7 +5,7 @@ import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './findi
 import { availableVoters, type ClusterFacts, toClusterFacts, replicatingVoters } from './cluster-facts.ts';
 import { TWO_CLUSTERS_HINT, describeTwoClusters, checkInitialized } from './cluster-identity.ts';
 import {
-  checkBackupFolder,
+  checkBackupDirectory,
   checkBackups,
   checkCertificates,
   checkClientCredentials,
@@ -78,7 +78,7 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkNodejsVersion,
   checkSharedMachines,
   checkInsecureAccess,
-  checkBackupFolder,
+  checkBackupDirectory,
   checkBackups,
   checkDrills,
 ];

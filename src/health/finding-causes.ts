@@ -233,7 +233,7 @@ const TABLE = {
   },
   'backup-failing': {
     level: 'warning',
-    meaning: 'The folder of the backup job cannot restore the newest state.',
+    meaning: 'The directory of the backup job cannot restore the newest state.',
   },
   'backup-stopped': { level: 'warning', meaning: 'The job that makes backups has missed several runs.' },
   'clock-off': { level: 'warning', meaning: 'The time of day of a node differs from that of the others.' },

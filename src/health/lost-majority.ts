@@ -58,7 +58,7 @@ function describeTotalLoss({ report }: ClusterFacts): Pick<Finding, 'what' | 'co
     `Make new data directories from a backup with quorate snapshot restore (--cluster ${cluster} --peers ${peers.join(',')}), ` +
     'stop all nodes, and start them on the new ones. The writes after the backup are lost. ' +
     'Without a backup, quorate snapshot save ' +
-    '--data saves what is readable in the directory of a stopped node, or in its folder lost';
+    '--data saves what is readable in the directory of a stopped node, or in its directory lost';
   return { what, command: 'quorate snapshot restore --help' };
 }
 

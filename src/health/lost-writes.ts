@@ -9,38 +9,41 @@ import { withMachineComment } from './suggested-commands.ts';
 export function checkLostWrites({ report }: ClusterFacts): readonly Finding[] {
   const statuses = statusesOf(report.nodes);
   const members = currentMembers(report).map(({ id }) => id);
-  return [...checkKeptFolders(statuses, members), ...checkOldNodes(statuses, members)];
+  return [...checkKeptDirectories(statuses, members), ...checkOldNodes(statuses, members)];
 }
 
 /** The list of members is empty if no member answers. */
 function joinAdvice(id: string, members: readonly string[]): string {
   return members.length === 0 || members.includes(id)
     ? ''
-    : ` The node waits outside the cluster: quorate member add ${id} adds it, and keeps the folder.`;
+    : ` The node waits outside the cluster: quorate member add ${id} adds it, and keeps the directory.`;
 }
 
-/** Gives each folder a file of its own: `lost.2/` of n1 goes to `lost.2-n1.jsonl`. */
-function exportCommand(id: string, folder: string): string {
-  const file = `${folder.split(/[/\\]/u).at(-1)}-${id}.jsonl`;
-  return `quorate export ${shellQuote(file)} --lost ${shellQuote(folder)}`;
+/** Gives each directory a file of its own: `lost.2/` of n1 goes to `lost.2-n1.jsonl`. */
+function exportCommand(id: string, dir: string): string {
+  const file = `${dir.split(/[/\\]/u).at(-1)}-${id}.jsonl`;
+  return `quorate export ${shellQuote(file)} --lost ${shellQuote(dir)}`;
 }
 
 /** An old node is no member, so the observer usually has no status of it. */
 function checkOldNodes(statuses: readonly NodeStatus[], members: readonly string[]): readonly Finding[] {
   const named = statuses.flatMap(({ oldNodesWithLostWrites }) => oldNodesWithLostWrites);
   return [...new Map(named.map(({ id, address }) => [id, address]))]
-    .filter(([id]) => !statuses.some((status) => status.id === id && status.keptFolders.length > 0))
+    .filter(([id]) => !statuses.some((status) => status.id === id && status.keptDirectories.length > 0))
     .map(([id, address]) => ({
       cause: 'lost-writes',
       nodes: [id],
-      what: `the old node ${id} at ${address} keeps lost/ in its data directory, which may have acknowledged writes that this cluster lacks.${joinAdvice(id, members)} On its machine, ${exportCommand(id, 'DIR/lost')} saves the writes as a file for quorate import. Remove the folder only after that`,
+      what: `the old node ${id} at ${address} keeps lost/ in its data directory, which may have acknowledged writes that this cluster lacks.${joinAdvice(id, members)} On its machine, ${exportCommand(id, 'DIR/lost')} saves the writes as a file for quorate import. Remove the directory only after that`,
       command: null,
     }));
 }
 
-function checkKeptFolders(statuses: readonly NodeStatus[], members: readonly string[]): readonly Finding[] {
-  return statuses.flatMap(({ id, keptFolders }) =>
-    keptFolders.map(({ path, fromIndex }): Finding => {
+function checkKeptDirectories(
+  statuses: readonly NodeStatus[],
+  members: readonly string[],
+): readonly Finding[] {
+  return statuses.flatMap(({ id, keptDirectories }) =>
+    keptDirectories.map(({ path, fromIndex }): Finding => {
       const why =
         fromIndex === null
           ? 'it cannot tell whether this cluster has all acknowledged writes in it'
@@ -48,7 +51,7 @@ function checkKeptFolders(statuses: readonly NodeStatus[], members: readonly str
       return {
         cause: 'lost-writes',
         nodes: [id],
-        what: `${id} keeps ${path}: ${why}.${joinAdvice(id, members)} Save the writes as a file for quorate import, and only then remove the folder:`,
+        what: `${id} keeps ${path}: ${why}.${joinAdvice(id, members)} Save the writes as a file for quorate import, and only then remove the directory:`,
         command: withMachineComment(id, exportCommand(id, path)),
       };
     }),

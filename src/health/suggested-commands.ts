@@ -45,5 +45,5 @@ export function probePeerCommand({ responding }: ClusterFacts, one: string, othe
 
 /** Says how to renew certificates. */
 export function renewalAdvice(ids: readonly string[]): string {
-  return `Run quorate certs --renew ${ids.join(',')} with --dir set to the folder that has the cluster's ca.key, and copy the new files to the TLS folder of ${ids.length === 1 ? 'the' : 'each'} node, which needs no restart`;
+  return `Run quorate certs --renew ${ids.join(',')} with --dir set to the directory that has the cluster's ca.key, and copy the new files to the TLS directory of ${ids.length === 1 ? 'the' : 'each'} node, which needs no restart`;
 }

@@ -86,7 +86,7 @@ export class RunningRules {
       return new EtcdSnapshot(new BoltFile(file.fd, 'what the source has sent')).rules;
     } catch (cause) {
       if (cause instanceof EtcdError || !isError(cause)) throw cause;
-      const hint = `a snapshot must fit into the folder TMPDIR; ${SKIP_USERS_HINT}`;
+      const hint = `a snapshot must fit into the directory TMPDIR; ${SKIP_USERS_HINT}`;
       const message = `the users cannot be read: ${cause.message}`;
       throw new QuorateError('IMPORT_REJECTED', message, { cause, details: { hint } });
     }

@@ -106,8 +106,8 @@ export class EtcdExport {
 
   /** When the key of such a job ends, Quorate moves the job on, whereas etcd only deletes the key. */
   #warnOfJobs(): void {
-    const folders = Array.from(this.#leaseOfKey.keys(), (text) => parseQueueKey(text)?.folder);
-    const count = folders.filter((folder) => folder === 'delayed' || folder === 'running').length;
+    const dirs = Array.from(this.#leaseOfKey.keys(), (text) => parseQueueKey(text)?.dir);
+    const count = dirs.filter((dir) => dir === 'delayed' || dir === 'running').length;
     if (count === 0) return;
     this.#reporter.notice(
       `delayed or running jobs: ${count}. etcd has no queues, so only the payload of such a job remains there after ` +
@@ -127,7 +127,7 @@ export class EtcdExport {
     }
     if (own >= revision) return;
     const hint =
-      'raise it first. Run etcdctl snapshot save empty.db, stop etcd, and start each member from the folder that this makes: ' +
+      'raise it first. Run etcdctl snapshot save empty.db, stop etcd, and start each member from the directory that this makes: ' +
       `etcdutl snapshot restore empty.db --bump-revision ${revision + REVISION_MARGIN} --mark-compacted --data-dir DIR ` +
       "(with the member's --name, --initial-cluster and --initial-advertise-peer-urls)";
     const message = `the revision of etcd is ${own}, so that of the clients would fall from ${revision}`;

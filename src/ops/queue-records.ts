@@ -20,7 +20,7 @@
 
 export const JOB_STATUSES = ['waiting', 'delayed', 'running', 'dead'] as const;
 export type JobStatus = (typeof JOB_STATUSES)[number];
-export type QueueFolder = JobStatus | 'item' | 'dedup' | 'worker' | 'idle' | 'woken';
+export type QueueDirectory = JobStatus | 'item' | 'dedup' | 'worker' | 'idle' | 'woken';
 
 /** The most that a key adds to the prefix of its queue, except in `dedup/`. */
 export const QUEUE_SUFFIX_BYTES = 30;
@@ -82,14 +82,14 @@ export function isQueuePrefix(text: string): boolean {
   return QUEUE_PREFIX.exec(text)?.[0] === text;
 }
 
-/** Splits a key into the prefix of its queue, its folder and the rest. Returns null for any other key. */
+/** Splits a key into the prefix of its queue, its directory and the rest. Returns null for any other key. */
 export function parseQueueKey(
   text: string,
-): { readonly queue: string; readonly folder: string; readonly id: string } | null {
+): { readonly queue: string; readonly dir: string; readonly id: string } | null {
   const queue = QUEUE_PREFIX.exec(text)?.[0];
   if (queue === undefined) return null;
   const slash = text.indexOf('/', queue.length);
-  return slash < 0 ? null : { queue, folder: text.slice(queue.length, slash), id: text.slice(slash + 1) };
+  return slash < 0 ? null : { queue, dir: text.slice(queue.length, slash), id: text.slice(slash + 1) };
 }
 
 /** Returns the JOB of keys. `ordinal` counts the earlier pushes of the same transaction to the queue. */
@@ -178,8 +178,8 @@ export function checkQueueKeyLifetime(
   { lease, ttlMs }: { readonly lease?: unknown; readonly ttlMs?: unknown },
 ): string | null {
   if (key[0] !== '~'.charCodeAt(0) || (lease ?? ttlMs) === undefined) return null;
-  const folder = parseQueueKey(Reflect.apply(String.fromCharCode, null, key))?.folder;
-  if (folder === 'woken') return 'a woken/ key of a queue cannot be given a lease or a TTL';
-  const isJob = folder === 'running' || folder === 'delayed';
-  return isJob && lease !== undefined ? `a ${folder}/ key of a queue cannot be given a lease` : null;
+  const dir = parseQueueKey(Reflect.apply(String.fromCharCode, null, key))?.dir;
+  if (dir === 'woken') return 'a woken/ key of a queue cannot be given a lease or a TTL';
+  const isJob = dir === 'running' || dir === 'delayed';
+  return isJob && lease !== undefined ? `a ${dir}/ key of a queue cannot be given a lease` : null;
 }

@@ -29,10 +29,10 @@ export function maxClaimsOf(prefix: Bytes): number {
 
 /** Returns how much a key counts toward the `limit` of a `keyExpire`, including the workers that its expiry wakes. */
 export function expiryWeight(key: string): number {
-  return keyWeight(key.length) * (parseQueueKey(key)?.folder === 'woken' ? MAX_JOBS_PER_TAKE : 1);
+  return keyWeight(key.length) * (parseQueueKey(key)?.dir === 'woken' ? MAX_JOBS_PER_TAKE : 1);
 }
 
-const DEDUP_FOLDER = Array.from('dedup/', (letter) => letter.charCodeAt(0));
+const DEDUP_DIRECTORY = Array.from('dedup/', (letter) => letter.charCodeAt(0));
 
 /** Adds a job. A transaction may push several jobs to one queue. */
 export const queuePush = defineWrite({
@@ -53,7 +53,7 @@ export const queuePush = defineWrite({
   /** The two numbers identify the job. */
   response: { pushRevision: 'count', ordinal: 'count', isDuplicate: 'bool' },
   check: ({ key, dedupId }, { maxKeyBytes }) =>
-    key.length + DEDUP_FOLDER.length + dedupId.length <= maxKeyBytes
+    key.length + DEDUP_DIRECTORY.length + dedupId.length <= maxKeyBytes
       ? null
       : `the name of the queue and the dedupId do not fit into a key of ${maxKeyBytes} bytes`,
   touches: ({ key, dedupId }) => [
@@ -124,9 +124,9 @@ function movesJobs({ key }: { readonly key: Bytes }): readonly KeyAccess[] {
 }
 
 function readDedupKey(queue: Bytes, dedupId: Bytes): KeyAccess {
-  const key = new Uint8Array(queue.length + DEDUP_FOLDER.length + dedupId.length);
+  const key = new Uint8Array(queue.length + DEDUP_DIRECTORY.length + dedupId.length);
   key.set(queue);
-  key.set(DEDUP_FOLDER, queue.length);
-  key.set(dedupId, queue.length + DEDUP_FOLDER.length);
+  key.set(DEDUP_DIRECTORY, queue.length);
+  key.set(dedupId, queue.length + DEDUP_DIRECTORY.length);
   return { does: 'read', key };
 }

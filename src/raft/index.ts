@@ -1,4 +1,4 @@
-/** The public names of this folder. */
+/** The public names of this directory. */
 export { InvariantError } from './contract/assert.ts';
 export {
   describeEntry,

@@ -1,7 +1,7 @@
 /**
- * Creates and opens a node's data directory; folder-inspection.ts describes its files. The order of the steps matters:
+ * Creates and opens a node's data directory; directory-inspection.ts describes its files. The order of the steps matters:
  *
- * - Create: the folder, then LevelDB in `log/` (which takes the lock), then the watermark file (the count of durable
+ * - Create: the directory, then LevelDB in `log/` (which takes the lock), then the watermark file (the count of durable
  *   writes), and last the identity file. Each step is durable before the next begins.
  * - Open: check the formats of the files and the node id, then open LevelDB (which takes the lock). Then read the
  *   identity file again, because another process may have changed it before the lock was taken.
@@ -24,14 +24,14 @@ import type { DirectoryHandle, Disk, KeyValueEngine, LogStore } from './contract
 import {
   assertLogNeverWritten,
   wrapIfDiskFailure,
-  toUnusableFolderError,
+  toUnusableDirectoryError,
   hasSnapshots,
-  classifyDataFolder,
-  DELETED_FOLDER,
+  classifyDataDirectory,
+  DELETED_DIRECTORY,
   errorCodeOf,
   findClusterEvidence,
-  LOG_FOLDER,
-} from './directory/folder-inspection.ts';
+  LOG_DIRECTORY,
+} from './directory/directory-inspection.ts';
 import { assertKnownFormats } from './directory/format-check.ts';
 import {
   decodeIdentity,
@@ -57,13 +57,13 @@ import {
   replacedBySuccessor,
 } from './directory/data-loss.ts';
 import {
-  judgeLostFolder,
+  judgeLostDirectory,
   lastSharedIndex,
-  type KeptFolder,
-  type LostFolder,
+  type KeptDirectory,
+  type LostDirectory,
   type LostVerdict,
-  readLostFolders,
-} from './directory/lost-folders.ts';
+  readLostDirectories,
+} from './directory/lost-directories.ts';
 import { ACCESS_FILE, type AccessRecord, encodeAccessRecord } from './directory/access-file.ts';
 import { checkContents, checkPermissions } from './disk/check-open-files.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
@@ -74,8 +74,8 @@ import type { Schedule } from './log/watermark.ts';
 import { SNAPSHOT_CHUNK_BYTES, type SnapshotManifest, type SnapshotStore } from './snapshots/interfaces.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 
-/** How often a node that keeps a lost folder looks whether an operator has removed it. */
-const KEPT_FOLDER_POLL_MS = 500;
+/** How often a node that keeps a lost directory looks whether an operator has removed it. */
+const KEPT_DIRECTORY_POLL_MS = 500;
 
 export interface DataDirectoryOptions {
   readonly path: string;
@@ -128,7 +128,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
       return await openOrCreate(handle, { ...options, autoBootstraps: false }, error.message);
     });
   } catch (error) {
-    throw toUnusableFolderError(handle.path, error);
+    throw toUnusableDirectoryError(handle.path, error);
   }
 }
 
@@ -144,7 +144,7 @@ async function openOrCreate(
   const names = await handle.list();
   await assertKnownFormats(handle, names ?? []);
   if (options.autoBootstraps === true) await assertNoEarlierCluster(handle, names ?? [], options);
-  const kind = classifyDataFolder(handle.path, names);
+  const kind = classifyDataDirectory(handle.path, names);
   const known = kind === 'ours' ? await readIdentity(handle, options.nodeId, options.levels) : null;
   if (kind === 'unfinished quarantine') {
     await handle.quarantineData();
@@ -165,15 +165,15 @@ async function openOrCreate(
   });
   try {
     const found = await readIdentity(handle, options.nodeId, options.levels);
-    const lostFolders = await readLostFolders(handle, names);
-    const replaces = kind === 'unfinished renewal' ? describeReplacedDirectory(lostFolders, lost) : null;
+    const lostDirectories = await readLostDirectories(handle, names);
+    const replaces = kind === 'unfinished renewal' ? describeReplacedDirectory(lostDirectories, lost) : null;
     const identity =
       found ?? (await writeInitialFiles(handle, options.nodeId, options.randomBytes, replaces));
-    if (names?.includes(DELETED_FOLDER) === true) await handle.removeQuarantinedData(DELETED_FOLDER);
+    if (names?.includes(DELETED_DIRECTORY) === true) await handle.removeQuarantinedData(DELETED_DIRECTORY);
     const peerWriteCounts = await handle.files.read(PEER_WRITE_COUNTS_FILE);
     return new DataDirectory({
       identity,
-      lostFolders,
+      lostDirectories,
       peerWriteCounts: peerWriteCounts === null ? {} : decodePeerWriteCounts(peerWriteCounts),
       handle,
       engine,
@@ -204,7 +204,7 @@ async function assertNoEarlierCluster(
 
 interface DataDirectoryParts {
   readonly identity: IdentityRecord;
-  readonly lostFolders: readonly LostFolder[];
+  readonly lostDirectories: readonly LostDirectory[];
   readonly peerWriteCounts: PeerWriteCounts;
   readonly handle: DirectoryHandle;
   readonly engine: KeyValueEngine;
@@ -226,7 +226,7 @@ export class DataDirectory {
   #peerWriteCounts: PeerWriteCounts;
   #log: DurableLog | null = null;
   #saving: Promise<void> = Promise.resolve();
-  #lostFolders: readonly LostFolder[];
+  #lostDirectories: readonly LostDirectory[];
   #cancelPoll: (() => void) | null = null;
   #polled: Promise<void> = Promise.resolve();
   #isClosed = false;
@@ -238,8 +238,8 @@ export class DataDirectory {
     this.#peerWriteCounts = parts.peerWriteCounts;
     this.#warnings = [...parts.warnings];
     this.#snapshots = this.#createSnapshotStore(parts.hadSnapshots);
-    this.#lostFolders = parts.lostFolders;
-    this.#watchKeptFolders();
+    this.#lostDirectories = parts.lostDirectories;
+    this.#watchKeptDirectories();
   }
 
   #createSnapshotStore(hadSnapshots: boolean): SnapshotFiles {
@@ -308,61 +308,61 @@ export class DataDirectory {
       memberSince,
       replaces: null,
     });
-    await this.#deleteLostFolders(['superseded']);
+    await this.#deleteLostDirectories(['superseded']);
   }
 
-  /** The lost folders that only a person may delete. */
-  get keptFolders(): readonly KeptFolder[] {
-    return this.#lostFolders.flatMap((folder) => {
-      const verdict = judgeLostFolder(folder, this.#identity);
+  /** The lost directories that only a person may delete. */
+  get keptDirectories(): readonly KeptDirectory[] {
+    return this.#lostDirectories.flatMap((dir) => {
+      const verdict = judgeLostDirectory(dir, this.#identity);
       if (verdict.kind !== 'kept') return [];
-      const clusterId = folder.former?.genesis?.clusterId ?? null;
-      return { path: `${this.#parts.handle.path}/${folder.name}`, clusterId, fromIndex: verdict.fromIndex };
+      const clusterId = dir.former?.genesis?.clusterId ?? null;
+      return { path: `${this.#parts.handle.path}/${dir.name}`, clusterId, fromIndex: verdict.fromIndex };
     });
   }
 
   /** Whether `deleteLostData` has something to delete. */
   get hasRedundantData(): boolean {
-    return this.#lostFolders.some((folder) => judgeLostFolder(folder, this.#identity).kind !== 'kept');
+    return this.#lostDirectories.some((dir) => judgeLostDirectory(dir, this.#identity).kind !== 'kept');
   }
 
-  /** Deletes the lost folders of which the cluster has every write. Call it when the node has the data of its cluster. */
+  /** Deletes the lost directories of which the cluster has every write. Call it when the node has the data of its cluster. */
   async deleteLostData(): Promise<void> {
-    await this.#deleteLostFolders(['superseded', 'taken over']);
+    await this.#deleteLostDirectories(['superseded', 'taken over']);
   }
 
-  async #deleteLostFolders(kinds: readonly LostVerdict['kind'][]): Promise<void> {
-    const isDue = (folder: LostFolder): boolean =>
-      kinds.includes(judgeLostFolder(folder, this.#identity).kind);
-    if (!this.#lostFolders.some(isDue)) return;
-    this.#lostFolders = this.#lostFolders.filter((folder) => !isDue(folder));
+  async #deleteLostDirectories(kinds: readonly LostVerdict['kind'][]): Promise<void> {
+    const isDue = (dir: LostDirectory): boolean =>
+      kinds.includes(judgeLostDirectory(dir, this.#identity).kind);
+    if (!this.#lostDirectories.some(isDue)) return;
+    this.#lostDirectories = this.#lostDirectories.filter((dir) => !isDue(dir));
     await this.#enqueue(async () => {
-      // An operator may have exchanged a folder since it was read.
-      const folders = await this.#readLostFolders();
-      for (const { name } of folders.filter(isDue)) await this.#parts.handle.removeQuarantinedData(name);
-      this.#lostFolders = folders.filter((folder) => !isDue(folder));
+      // An operator may have exchanged a directory since it was read.
+      const dirs = await this.#readLostDirectories();
+      for (const { name } of dirs.filter(isDue)) await this.#parts.handle.removeQuarantinedData(name);
+      this.#lostDirectories = dirs.filter((dir) => !isDue(dir));
     });
   }
 
-  async #readLostFolders(): Promise<readonly LostFolder[]> {
+  async #readLostDirectories(): Promise<readonly LostDirectory[]> {
     const { handle } = this.#parts;
-    return await readLostFolders(handle, await handle.list());
+    return await readLostDirectories(handle, await handle.list());
   }
 
-  #watchKeptFolders(): void {
-    if (this.#isClosed || this.#cancelPoll !== null || this.keptFolders.length === 0) return;
-    this.#cancelPoll = this.#parts.options.schedule(KEPT_FOLDER_POLL_MS, () => {
-      this.#polled = this.#pollLostFolders();
+  #watchKeptDirectories(): void {
+    if (this.#isClosed || this.#cancelPoll !== null || this.keptDirectories.length === 0) return;
+    this.#cancelPoll = this.#parts.options.schedule(KEPT_DIRECTORY_POLL_MS, () => {
+      this.#polled = this.#pollLostDirectories();
     });
   }
 
-  async #pollLostFolders(): Promise<void> {
-    const before = this.#lostFolders;
-    // If the directory cannot be listed, the folders stay reported.
-    const found = await this.#readLostFolders().catch(() => before);
-    if (this.#lostFolders === before) this.#lostFolders = found;
+  async #pollLostDirectories(): Promise<void> {
+    const before = this.#lostDirectories;
+    // If the directory cannot be listed, the directories stay reported.
+    const found = await this.#readLostDirectories().catch(() => before);
+    if (this.#lostDirectories === before) this.#lostDirectories = found;
     this.#cancelPoll = null;
-    this.#watchKeptFolders();
+    this.#watchKeptDirectories();
   }
 
   /** Closes the log, which must not be in use, and records that this node never runs it again. */
@@ -437,7 +437,7 @@ export class DataDirectory {
   }
 
   /**
-   * Gives up this node's data: moves it to the subfolder `lost/`, records `reason`, and creates an empty directory with
+   * Gives up this node's data: moves it to the subdirectory `lost/`, records `reason`, and creates an empty directory with
    * a new random id. The node must then join the cluster as a new member. The log and snapshots must not be in use.
    */
   async replaceWithEmpty(reason: string): Promise<void> {
@@ -449,10 +449,10 @@ export class DataDirectory {
       await handle.quarantineData();
       this.#log = null;
       this.#engine = await handle.openLog({ createIfMissing: true });
-      const lostFolders = await this.#readLostFolders();
-      const replaces = describeReplacedDirectory(lostFolders, reason);
+      const lostDirectories = await this.#readLostDirectories();
+      const replaces = describeReplacedDirectory(lostDirectories, reason);
       this.#identity = await writeInitialFiles(handle, options.nodeId, options.randomBytes, replaces);
-      this.#lostFolders = lostFolders;
+      this.#lostDirectories = lostDirectories;
       this.#snapshots = this.#createSnapshotStore(false);
       this.#peerWriteCounts = {};
     });
@@ -509,8 +509,8 @@ export class DataDirectory {
     const saving = this.#saving.then(() => this.#wrapDiskErrors(work));
     this.#saving = saving.catch(() => {});
     await saving;
-    // A new identity can change the verdict on a lost folder.
-    this.#watchKeptFolders();
+    // A new identity can change the verdict on a lost directory.
+    this.#watchKeptDirectories();
   }
 
   async #wrapDiskErrors(work: () => Promise<void>): Promise<void> {
@@ -558,7 +558,7 @@ export class DataDirectory {
     const [own, next] = [this.#parts.handle, LOCAL_DISK.at(path)];
     try {
       await checkPermissions(next);
-      if ((await this.#engine.isAt?.(`${next.path}/${LOG_FOLDER}`)) === false) {
+      if ((await this.#engine.isAt?.(`${next.path}/${LOG_DIRECTORY}`)) === false) {
         if (next.path === own.path) throw deletedError(`${own.path}, or its log,`);
         const hint = 'Correct the setting data, or move the directory while the node is stopped.';
         throw unusableDirectoryError(next.path, `is not the directory in use, which is ${own.path}`, hint);
@@ -569,7 +569,7 @@ export class DataDirectory {
         throw deletedError(`${next.path}/${IDENTITY_FILE}`);
       await checkContents(next, this.#snapshots);
     } catch (error) {
-      throw toUnusableFolderError(next.path, error);
+      throw toUnusableDirectoryError(next.path, error);
     }
   }
 

@@ -114,7 +114,7 @@ test.for([
   ['SIGINT', 'while the hosts are created', 2],
   ['SIGKILL', 'while the nodes are created', 8],
 ] as const)(
-  '%s %s leaves no container, network, volume, folder or process',
+  '%s %s leaves no container, network, volume, directory or process',
   IN_DOCKER,
   async ([signal, , things]) => {
     const program = "require('quorate/testing').startContainerCluster()";
@@ -127,17 +127,17 @@ test.for([
     await waitFor('the moment', async () => (await leftovers()).length >= things || undefined, 120_000);
     const reaper = (await run('pgrep', ['-P', String(child.pid)])).trim();
     const commandOfReaper = async () => (await attempt('ps', ['-ww', '-o', 'args=', '-p', reaper])) ?? '';
-    const folder = (await commandOfReaper()).trim().split(' ').at(-1) ?? '';
-    expect(existsSync(folder)).toBe(true);
+    const dir = (await commandOfReaper()).trim().split(' ').at(-1) ?? '';
+    expect(existsSync(dir)).toBe(true);
 
     // To the whole process group, as a terminal does.
     process.kill(-Number(child.pid), signal);
     await waitFor(
       'the end of the helper process',
-      async () => !(await commandOfReaper()).includes(folder) || undefined,
+      async () => !(await commandOfReaper()).includes(dir) || undefined,
     );
     expect(await leftovers()).toEqual([]);
-    expect(existsSync(folder)).toBe(false);
+    expect(existsSync(dir)).toBe(false);
   },
 );
 
@@ -150,7 +150,7 @@ test(
     expect(example.split('\n').length).toBeLessThanOrEqual(25);
     await using installed = await installPackage();
     const add = (name: string) =>
-      symlink(path.join(ROOT, 'node_modules', name), path.join(installed.folder, 'node_modules', name));
+      symlink(path.join(ROOT, 'node_modules', name), path.join(installed.dir, 'node_modules', name));
     const vitest = () => installed.run('node', ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json']);
     await installed.write('lock.test.ts', example);
     await add('vitest');

@@ -74,7 +74,7 @@ function runDemo(root: string, env = {}): Promise<{ readonly code: number | null
   });
 }
 
-/** Returns the folder of a copy of the package. */
+/** Returns the directory of a copy of the package. */
 async function packageWithBug(): Promise<string> {
   const build = await Build.edited(
     BUGS.filter(({ name }) => name === 'raft-minority-commits').flatMap(editsOf),

@@ -19,8 +19,8 @@ import { readText } from '../tidy/repository.ts';
 test('the compose file starts three healthy nodes with TLS, each of which has only its own key', async () => {
   const program = findProgram('docker-compose') ?? 'docker-compose';
   const project = `quorate-${randomBytes(4).toString('hex')}`;
-  const folder = await mkdtemp(path.join(tmpdir(), `${project}-`));
-  const file = path.join(folder, 'compose.yaml');
+  const dir = await mkdtemp(path.join(tmpdir(), `${project}-`));
+  const file = path.join(dir, 'compose.yaml');
   await writeFile(file, composeFile(project));
   const compose = async (...args: readonly string[]): Promise<string> =>
     await run(program, ['--project-name', project, '--file', file, ...args]);
@@ -41,12 +41,12 @@ test('the compose file starts three healthy nodes with TLS, each of which has on
       'ca.crt,tls.crt,tls.key false',
     );
     const issuer = (await compose('ps', '--all', '--quiet', 'certs')).trim();
-    await run('docker', ['cp', `${issuer}:/ca/client`, path.join(folder, 'certs')]);
-    expect(await readdir(path.join(folder, 'certs'))).toContain('tls.key');
+    await run('docker', ['cp', `${issuer}:/ca/client`, path.join(dir, 'certs')]);
+    expect(await readdir(path.join(dir, 'certs'))).toContain('tls.key');
   } finally {
     logs = await compose('logs', '--tail=30');
     await compose('down', '--volumes', '--remove-orphans');
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 });
 

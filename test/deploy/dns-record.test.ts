@@ -15,9 +15,9 @@ const SCRIPT = fileURLToPath(new URL('../../examples/dns-record/publish-name.sh'
 test('the record that CoreDNS reads names the leader, and ends with the last candidate', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
-  const { folder } = cluster.backend;
-  await symlink(MAIN, path.join(folder, 'quorate'));
-  const env = { PATH: `${folder}:${process.env['PATH']}`, QUORATE_ENDPOINTS: cluster.endpoints };
+  const { dir } = cluster.backend;
+  await symlink(MAIN, path.join(dir, 'quorate'));
+  const env = { PATH: `${dir}:${process.env['PATH']}`, QUORATE_ENDPOINTS: cluster.endpoints };
   const candidate = (host: string): Running =>
     new Running(['elect', 'db', '--', SCRIPT, 'DB.example.test', host], env);
   const record = async (): Promise<unknown> => (await db.get('/skydns/test/example/db'))?.json();

@@ -82,7 +82,7 @@ async function statusCode(url: string, ca: Buffer): Promise<number | undefined> 
 }
 
 async function startProxy(cluster: Cluster): Promise<Proxy> {
-  const { folder } = cluster.backend;
+  const { dir } = cluster.backend;
   // The certificates of the nodes are valid for this host.
   const host = cluster.nodes[0]?.client.replace(/:.*/u, '');
   // `freePorts` looks at 127.0.0.1, so it can return the ports of the nodes.
@@ -92,11 +92,11 @@ async function startProxy(cluster: Cluster): Promise<Proxy> {
   let text = readText('cluster/haproxy/haproxy.cfg')
     .replace('bind :7400', `bind ${host}:${any}`)
     .replace('bind :7410', `bind ${host}:${leader}`)
-    .replaceAll('/etc/haproxy/quorate-ca.crt', path.join(folder, 'certs/client/ca.crt'));
+    .replaceAll('/etc/haproxy/quorate-ca.crt', path.join(dir, 'certs/client/ca.crt'));
   cluster.nodes.forEach(({ client }, at) => {
     text = text.replaceAll(`10.0.0.${at + 1}:7400`, client);
   });
-  const file = path.join(folder, 'haproxy.cfg');
+  const file = path.join(dir, 'haproxy.cfg');
   await writeFile(file, text);
   return {
     program: startProgram('haproxy', ['-f', file]),

@@ -15,34 +15,34 @@ import { Running } from '../process/cli/cli-process.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/postgres-failover/main.mjs', import.meta.url));
 
-/** A folder for temporary files that PostgreSQL's user can reach, too. */
-async function ownTemporaryFolder(): Promise<string> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-test-'));
-  await chmod(folder, 0o755);
-  return folder;
+/** A directory for temporary files that PostgreSQL's user can reach, too. */
+async function ownTemporaryDirectory(): Promise<string> {
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-test-'));
+  await chmod(dir, 0o755);
+  return dir;
 }
 
 test('a standby of PostgreSQL takes over with every committed row, and the example cleans up', async () => {
-  const folder = await ownTemporaryFolder();
-  await using example = new Running([], { TMPDIR: folder }, EXAMPLE);
+  const dir = await ownTemporaryDirectory();
+  await using example = new Running([], { TMPDIR: dir }, EXAMPLE);
   const { code, out } = await example.ended;
   expect(out).toMatch(/pg\d becomes the primary\n.* the next row is committed\n/u);
   expect(out).toMatch(/\nRTO \d+\.\d s.*\nRPO 0 of \d+ committed rows lost\n$/u);
   expect(code).toBe(0);
-  expect(await readdir(folder)).toEqual([]);
-  await rm(folder, { recursive: true });
+  expect(await readdir(dir)).toEqual([]);
+  await rm(dir, { recursive: true });
 });
 
 test('the example also cleans up when it is interrupted', async () => {
-  const folder = await ownTemporaryFolder();
-  await using example = new Running([], { TMPDIR: folder }, EXAMPLE);
+  const dir = await ownTemporaryDirectory();
+  await using example = new Running([], { TMPDIR: dir }, EXAMPLE);
   await waitFor('PostgreSQL creates its files', async () => {
-    const [postgres = ''] = (await readdir(folder)).filter((name) => name.startsWith('quorate-postgres-'));
-    const servers = ['pg1', 'pg2', 'pg3'].map((name) => path.join(folder, postgres, name));
+    const [postgres = ''] = (await readdir(dir)).filter((name) => name.startsWith('quorate-postgres-'));
+    const servers = ['pg1', 'pg2', 'pg3'].map((name) => path.join(dir, postgres, name));
     return servers.some((server) => existsSync(server)) ? true : undefined;
   });
   example.signal('SIGINT');
   expect((await example.ended).code).toBe(1);
-  await waitFor('an empty folder', async () => ((await readdir(folder)).length === 0 ? true : undefined));
-  await rm(folder, { recursive: true });
+  await waitFor('an empty directory', async () => ((await readdir(dir)).length === 0 ? true : undefined));
+  await rm(dir, { recursive: true });
 });

@@ -16,7 +16,7 @@ import { brokenLinks } from '../tidy/references.ts';
 import { readText, ROOT } from '../tidy/repository.ts';
 import { startProgram } from './support/program.ts';
 
-const FOLDER = path.join(ROOT, 'cluster/prometheus');
+const DIRECTORY = path.join(ROOT, 'cluster/prometheus');
 const RULES = readText('cluster/prometheus/quorate.rules.yml');
 const TESTS = readText('test/deploy/alerts.yml');
 const ALERTS = [...RULES.matchAll(/- alert: (\w+)/gu)].map(([, name = '']) => name);
@@ -36,15 +36,15 @@ test('Prometheus reads a node behind TLS, and accepts every query of the alerts 
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node] = cluster.nodes;
   if (node === undefined) expect.unreachable('there is one');
-  const { folder } = cluster.backend;
+  const { dir } = cluster.backend;
   await node.start();
-  const flags = ['--endpoints', node.client, '--tls', path.join(folder, 'certs/client')];
+  const flags = ['--endpoints', node.client, '--tls', path.join(dir, 'certs/client')];
   const token = await run(process.execPath, [QUORATE, 'access', 'token', 'add', 'prometheus', ...flags]);
 
-  const etc = path.join(folder, 'prometheus');
-  await cp(FOLDER, etc, { recursive: true });
+  const etc = path.join(dir, 'prometheus');
+  await cp(DIRECTORY, etc, { recursive: true });
   await mkdir(path.join(etc, 'quorate'));
-  await cp(path.join(folder, 'certs/client/ca.crt'), path.join(etc, 'quorate/ca.crt'));
+  await cp(path.join(dir, 'certs/client/ca.crt'), path.join(etc, 'quorate/ca.crt'));
   await writeFile(path.join(etc, 'quorate/token'), token);
   const settings = path.join(etc, 'prometheus.yml');
   const text = await readFile(settings, 'utf8');
@@ -57,7 +57,7 @@ test('Prometheus reads a node behind TLS, and accepts every query of the alerts 
   const [address = ''] = await freeAddresses(1);
   await using prometheus = startProgram('prometheus', [
     `--config.file=${settings}`,
-    `--storage.tsdb.path=${path.join(folder, 'series')}`,
+    `--storage.tsdb.path=${path.join(dir, 'series')}`,
     `--web.listen-address=${address}`,
   ]);
   const ask = async (query: string): Promise<readonly unknown[]> => {

@@ -103,9 +103,9 @@ test('a repeated installation and a renewal keep edited settings, restart no nod
   await putAndArchive('app/renewed', 'yes');
 });
 
-test('the folder of another node, with another CA, or with invalid settings changes nothing on a machine', async () => {
+test('the directory of another node, with another CA, or with invalid settings changes nothing on a machine', async () => {
   const before = await site.on(N1, 'cksum /etc/quorate/*');
-  const install = (folder: string): Promise<string> => site.type(`${folder}/install.sh root@${N1}`);
+  const install = (dir: string): Promise<string> => site.type(`${dir}/install.sh root@${N1}`);
   await expect(install('certs/n2')).rejects.toThrow('has node n1 of prod, not node n2');
   await site.type(`quorate certs --dir other --cluster prod --peers n1=${N1}:7401`);
   await expect(install('other/n1')).rejects.toThrow('trusts another CA');
@@ -206,9 +206,9 @@ test.each([
   ['ExecStart=quorate start --config /etc/quorate/node.json', 'more than one ExecStart'],
   ['ExecStart=\nExecStart=quorate start --confg /etc/quorate/node.json', "unknown option '--confg'"],
 ])('the drop-in %j fails the check, and then the start', async (lines, problem) => {
-  const folder = '/etc/systemd/system/quorate.service.d';
+  const dir = '/etc/systemd/system/quorate.service.d';
   const write = (text: string) =>
-    site.on(N3, `mkdir -p ${folder}; cat >${folder}/edit.conf`, `[Service]\n${text}\n`);
+    site.on(N3, `mkdir -p ${dir}; cat >${dir}/edit.conf`, `[Service]\n${text}\n`);
   const restart = 'systemctl stop quorate; systemctl daemon-reload; systemctl start quorate';
   await write('Environment=NODE_OPTIONS=--max-old-space-size=1024');
   await waitFor('a healthy cluster', () => site.type('quorate status --check'));
@@ -216,14 +216,14 @@ test.each([
   await expect(site.type('quorate status --check')).rejects.toThrow(problem);
   await site.on(N3, `${restart} || true`);
   await waitFor('the failure of the start', () => site.on(N3, '! systemctl is-active quorate'));
-  await site.on(N3, `rm -r ${folder}; systemctl daemon-reload; systemctl restart quorate`);
+  await site.on(N3, `rm -r ${dir}; systemctl daemon-reload; systemctl restart quorate`);
   await waitFor('a healthy cluster', () => site.type('quorate status --check'));
 });
 
 test('a drop-in with a path that only the next process can use passes the check, and the node starts', async () => {
-  const folder = '/etc/systemd/system/quorate.service.d';
+  const dir = '/etc/systemd/system/quorate.service.d';
   const dropIn = '[Service]\nLogsDirectory=trail\nEnvironment=QUORATE_AUDIT_FILE=/var/log/trail/audit.log\n';
-  await site.on(N3, `mkdir ${folder}; cat >${folder}/audit.conf; systemctl daemon-reload`, dropIn);
+  await site.on(N3, `mkdir ${dir}; cat >${dir}/audit.conf; systemctl daemon-reload`, dropIn);
   await waitFor('a healthy cluster', () => site.type('quorate status --check'));
   await site.on(N3, 'systemctl restart quorate');
   await waitFor('a healthy cluster', () => site.type('quorate status --check'));
@@ -244,11 +244,11 @@ test('a node is restarted unless only an operator can repair it', async () => {
   // Replaces the node by a program that ends with each of its exit codes.
   const outcomes: Record<string, string> = {};
   for (const code of [EXIT.failed, EXIT.unhealthy, EXIT.usage, EXIT.conflict]) {
-    const folder = '/run/systemd/system/quorate.service.d';
+    const dir = '/run/systemd/system/quorate.service.d';
     await site.on(
       N1,
-      `mkdir -p ${folder}
-      printf '[Service]\\nExecStart=\\nExecStart=sh -c "exit ${code}"\\n' >${folder}/code.conf
+      `mkdir -p ${dir}
+      printf '[Service]\\nExecStart=\\nExecStart=sh -c "exit ${code}"\\n' >${dir}/code.conf
       systemctl daemon-reload; systemctl start quorate || true`,
     );
     outcomes[code] = await waitFor(`the end with ${code}`, async () => {

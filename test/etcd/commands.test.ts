@@ -195,12 +195,12 @@ test.each([{ tls: false }, { tls: true }])('status, backups and a new leader, TL
   await all(target, `move-leader ${await numberOf(target, next)}`);
   expect(await cluster.leader()).toBe(next);
 
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-etcd-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-etcd-'));
   try {
-    const file = path.join(folder, 'saved.snapshot');
+    const file = path.join(dir, 'saved.snapshot');
     await all({ ...target, nodes: [next] }, `snapshot save ${file}`);
     expect(await quorate(['snapshot', 'verify', file])).toMatchObject({ code: 0 });
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 });

@@ -156,7 +156,7 @@ test('an interrupted import refuses clients after a restart, and can be given up
   });
   await node.kill9();
   await node.start();
-  for (const words of ['put a 3', `snapshot save ${path.join(cluster.backend.folder, 'half.snap')}`])
+  for (const words of ['put a 3', `snapshot save ${path.join(cluster.backend.dir, 'half.snap')}`])
     expect((await run(cluster, words)).err).toContain('IMPORTING');
   expect((await run(cluster, 'import abort')).out).toContain('given up');
   expect(await contentOf(ctlOf(node.client))).toBe('"Revision" : 2\n"More" : false\n"Count" : 0\n');
@@ -175,7 +175,7 @@ test('a snapshot keeps the revision of a deletion that was compacted, and a dama
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   const source = await fill(etcd);
-  const file = path.join(cluster.backend.folder, 'etcd.db');
+  const file = path.join(cluster.backend.dir, 'etcd.db');
   await source('compact 13 --physical');
   await source(`snapshot save ${file}`);
   const bytes = await readFile(file);
@@ -191,7 +191,7 @@ test('a snapshot keeps the revision of a deletion that was compacted, and a dama
 test('the file of a member is refused if etcd was killed, and imported if it was stopped', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const importAfter = async (end: 'kill9' | 'stop'): Promise<Ended> => {
-    const data = path.join(cluster.backend.folder, end);
+    const data = path.join(cluster.backend.dir, end);
     await using etcd = await EtcdProcess.start(await etcdToCompareAccess(), { 'data-dir': data });
     await post(etcd, 'kv/put', { key: btoa('last'), value: btoa('1') });
     await etcd.process[end]();
@@ -204,7 +204,7 @@ test('the file of a member is refused if etcd was killed, and imported if it was
 
 test('the other files of a real etcd are refused with the way to import its data', async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const data = path.join(cluster.backend.folder, 'etcd');
+  const data = path.join(cluster.backend.dir, 'etcd');
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess(), {
     'data-dir': data,
     'snapshot-count': '5',
@@ -356,7 +356,7 @@ test('the way back keeps keys, leases and the order of waiters, and no revision 
   const [, step = ''] = /etcdutl (snapshot restore .*--mark-compacted)/u.exec(err) ?? [];
   expect(code).toBe(4);
 
-  const cwd = cluster.backend.folder;
+  const cwd = cluster.backend.dir;
   await ctlOf(empty.client)(`snapshot save ${path.join(cwd, 'empty.db')}`);
   const etcdutl = path.join(path.dirname(program), 'etcdutl');
   await promisify(execFile)(etcdutl, [...step.split(' '), '--data-dir', 'raised'], { cwd });
@@ -385,7 +385,7 @@ test('the way back keeps keys, leases and the order of waiters, and no revision 
 
 test('both ways work with TLS and passwords, and a certificate must fit the address and the CA', async () => {
   await using cluster = await startCluster({ nodes: 1, tls: true });
-  const certs = path.join(cluster.backend.folder, 'certs');
+  const certs = path.join(cluster.backend.dir, 'certs');
   const [from = '', to = ''] = (await freePorts(2)).map((port) => `https://127.0.0.1:${port}`);
   const unnamed = from.replace('127.0.0.1', '127.0.0.2');
   const tls = {

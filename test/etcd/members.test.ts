@@ -61,7 +61,7 @@ async function startEtcds(group: ProcessGroup): Promise<Servers> {
     const known = id === 'n4' ? nodes : nodes.slice(0, 3);
     const args = Object.entries({
       name: id,
-      'data-dir': path.join(group.folder, id),
+      'data-dir': path.join(group.dir, id),
       'listen-client-urls': `http://${client}`,
       'advertise-client-urls': `http://${client}`,
       'listen-peer-urls': `http://${peer}`,

@@ -22,7 +22,7 @@ test('through grpc-proxy every put succeeds, and a watch reports each', async ()
     const flags = [
       `--endpoints=${cluster.nodes[0]?.client}`,
       `--listen-addr=${address}`,
-      `--data-dir=${group.folder}`,
+      `--data-dir=${group.dir}`,
     ];
     proxy.spawn({ program: 'etcd', args: ['grpc-proxy', 'start', ...flags] });
     await proxy.untilReady(async () => {

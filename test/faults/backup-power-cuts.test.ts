@@ -9,7 +9,7 @@ import { MachineRoom, type Rack } from '../support/powercuts/disks.mjs';
 import { fakeIo } from '../unit/cli/fake-io.ts';
 import { survivor } from '../unit/server/restore/inspection/survivor.ts';
 
-const on = ({ disks }: Rack, name: string): string => `${disks[0]?.folder}/${name}`;
+const on = ({ disks }: Rack, name: string): string => `${disks[0]?.dir}/${name}`;
 
 async function snapshot(...args: readonly string[]): Promise<void> {
   const io = fakeIo();

@@ -23,7 +23,7 @@ let used: TracedNode;
 
 beforeAll(async () => {
   group = await ProcessGroup.create();
-  library = await compileLibrary('file-faults', group.folder);
+  library = await compileLibrary('file-faults', group.dir);
   used = await TracedNode.create(group, library);
   await used.start();
   await serveUntil(used, () => hasPerformed(used, SERVING_KINDS));

@@ -1,5 +1,5 @@
 /**
- * Sends many requests at once, as a program does that uses the cluster like a local folder.
+ * Sends many requests at once, as a program does that uses the cluster like a local directory.
  * @module-tag long
  */
 import { expect, test } from 'vitest';

@@ -33,8 +33,8 @@ test('nodes whose syncs do nothing lose acknowledged writes in the same power cu
 test('a script that is killed under load leaves no mounted disk, running node or file', {
   tags: ['long'],
 }, async () => {
-  await killedOnce('three nodes run', async (folder) => {
-    const nodes = (await commandsWith(folder)).filter((command) => command.includes('--data'));
+  await killedOnce('three nodes run', async (dir) => {
+    const nodes = (await commandsWith(dir)).filter((command) => command.includes('--data'));
     return nodes.length === 3;
   });
 });
@@ -42,26 +42,23 @@ test('a script that is killed under load leaves no mounted disk, running node or
 test('a script that is killed while it mounts its disks leaves nothing behind either', {
   tags: ['long'],
 }, async () => {
-  await killedOnce('it mounts the first', (folder) => existsSync(`${folder}/rack-1-disk-1`));
+  await killedOnce('it mounts the first', (dir) => existsSync(`${dir}/rack-1-disk-1`));
 });
 
 /** Fails unless everything that the script has started is cleaned up. */
-async function killedOnce(
-  what: string,
-  reached: (folder: string) => boolean | Promise<boolean>,
-): Promise<void> {
+async function killedOnce(what: string, reached: (dir: string) => boolean | Promise<boolean>): Promise<void> {
   const script = spawn(process.execPath, [SCRIPT, '--cuts', '1000'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const said: string[] = [];
   createInterface({ input: script.stdout }).on('line', (line) => said.push(line));
-  const folder = await waitFor('its disks', () => /disks in (\S+)$/u.exec(said.join('\n'))?.[1], 60_000);
-  await waitFor(what, async () => (await reached(folder)) || undefined, 30_000);
+  const dir = await waitFor('its disks', () => /disks in (\S+)$/u.exec(said.join('\n'))?.[1], 60_000);
+  await waitFor(what, async () => (await reached(dir)) || undefined, 30_000);
   script.kill('SIGKILL');
   await once(script, 'exit');
-  await waitFor('the end of what it ran', async () => (await commandsWith(folder)).length === 0 || undefined);
-  await waitFor('the end of the files', () => !existsSync(folder) || undefined);
-  await waitFor('the end of the disks', () => devicesWith(folder) === '' || undefined);
+  await waitFor('the end of what it ran', async () => (await commandsWith(dir)).length === 0 || undefined);
+  await waitFor('the end of the files', () => !existsSync(dir) || undefined);
+  await waitFor('the end of the disks', () => devicesWith(dir) === '' || undefined);
 }
 
 async function play(plan: Plan): Promise<readonly Verdict[]> {
@@ -84,8 +81,8 @@ async function commandsWith(argument: string): Promise<readonly string[]> {
   return commands.filter((command) => command.includes(argument));
 }
 
-/** The disks are on one device whose file is in the folder. The device disappears after all disks have been removed. */
-function devicesWith(folder: string): string {
+/** The disks are on one device whose file is in the directory. The device disappears after all disks have been removed. */
+function devicesWith(dir: string): string {
   const devices = spawnSync('losetup', ['--all'], { encoding: 'utf8' }).stdout.split('\n');
-  return devices.filter((line) => line.includes(folder)).join('\n');
+  return devices.filter((line) => line.includes(dir)).join('\n');
 }

@@ -30,7 +30,7 @@ let pkgDir = '';
 
 beforeAll(async () => {
   installed = await installClient();
-  pkgDir = path.join(installed.folder, 'node_modules/quorate-client');
+  pkgDir = path.join(installed.dir, 'node_modules/quorate-client');
 });
 
 afterAll(async () => {
@@ -38,7 +38,7 @@ afterAll(async () => {
 });
 
 test('it installs two packages, no native module, and less than 1.5 MB', async () => {
-  const modules = path.join(installed.folder, 'node_modules');
+  const modules = path.join(installed.dir, 'node_modules');
   expect((await readdir(modules)).filter((name) => !name.startsWith('.'))).toEqual(['quorate-client', 'ws']);
   expect(
     (await readdir(modules, { recursive: true })).filter((name) => /\.(?:node|gyp|map)$/u.test(name)),
@@ -69,7 +69,7 @@ test('the code of msgpackr comes with its license, and the list of packages name
 });
 
 test('the example of its README runs', async () => {
-  await using demo = await startDemo(path.join(ROOT, 'dist/bin/quorate.js'), installed.folder);
+  await using demo = await startDemo(path.join(ROOT, 'dist/bin/quorate.js'), installed.dir);
   await installed.write(
     'example.mjs',
     (await examplesIn('scripts/build/client-package.md', demo.endpoints)).join('\n'),
@@ -142,7 +142,7 @@ test('errors, objects and types of both packages work together, on a test cluste
 
 test('npm pack builds first, and leaves out what an earlier build has left', async () => {
   // In a copy, because other tests use `dist/` meanwhile.
-  const copy = path.join(installed.folder, 'clone');
+  const copy = path.join(installed.dir, 'clone');
   for (const file of paths().filter((name) => !name.startsWith('test/')))
     await cp(path.join(ROOT, file), path.join(copy, file));
   await symlink(path.join(ROOT, 'node_modules'), path.join(copy, 'node_modules'));

@@ -21,7 +21,7 @@ let installed: InstalledPackage;
 beforeAll(async () => {
   installed = await installPackage();
   await installed.run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', 'jest@30.5.2']);
-  await symlink(path.join(ROOT, 'node_modules/vitest'), path.join(installed.folder, 'node_modules/vitest'));
+  await symlink(path.join(ROOT, 'node_modules/vitest'), path.join(installed.dir, 'node_modules/vitest'));
 });
 
 afterAll(async () => {

@@ -27,7 +27,7 @@ let installed: InstalledPackage;
 beforeAll(async () => {
   installed = await installPackage();
   // A dependency of `@grpc/grpc-js` brings the types of Node.js. The tests of types decide whether those are present.
-  await rm(path.join(installed.folder, 'node_modules/@types'), { recursive: true });
+  await rm(path.join(installed.dir, 'node_modules/@types'), { recursive: true });
 });
 
 afterAll(async () => {
@@ -56,23 +56,23 @@ test('the package contains no tests, planted bugs or failpoints', async () => {
   const run = installed.files.filter((name) => /\.m?js$/u.test(name) && !name.startsWith('dist/sim/'));
   expect(run.length).toBeGreaterThan(100);
   const telling = /failpoint|planted|QUORATE_TEST|crashAt|machine-faults|from 'vitest'|from '[^']*\/test\//iu;
-  const folder = path.join(installed.folder, 'node_modules/quorate');
+  const dir = path.join(installed.dir, 'node_modules/quorate');
   const texts = await Promise.all(
-    run.map(async (name) => [name, await readFile(path.join(folder, name), 'utf8')]),
+    run.map(async (name) => [name, await readFile(path.join(dir, name), 'utf8')]),
   );
   expect(texts.filter(([, text = '']) => telling.test(text)).map(([name]) => name)).toEqual([]);
 });
 
 test('the package has no internal documents, and its pages link only to what it has', () => {
   expect(installed.files.filter((name) => /decisions|architecture|CONTRIBUTING/u.test(name))).toEqual([]);
-  expect(brokenLinksIn(path.join(installed.folder, 'node_modules/quorate'), installed.files)).toEqual([]);
+  expect(brokenLinksIn(path.join(installed.dir, 'node_modules/quorate'), installed.files)).toEqual([]);
 });
 
 test('each bundle ends with the licenses of the packages in it, and names no source map', () => {
-  const folder = path.join(installed.folder, 'node_modules/quorate');
+  const dir = path.join(installed.dir, 'node_modules/quorate');
   const licensed = new Set<string>();
   for (const name of installed.files.filter((each) => /\.(?:[cm]?js|css)$/u.test(each))) {
-    const [code = '', licenses = ''] = readFileSync(path.join(folder, name), 'utf8').split(
+    const [code = '', licenses = ''] = readFileSync(path.join(dir, name), 'utf8').split(
       '/*! This file contains:',
     );
     // esbuild begins the code of each input with its path, unless it minifies.
@@ -110,7 +110,7 @@ test('the list of packages of a release contains dependencies and bundled packag
 });
 
 test('publint reports no problem', async () => {
-  const pkgDir = path.join(installed.folder, 'node_modules/quorate');
+  const pkgDir = path.join(installed.dir, 'node_modules/quorate');
   const { messages, pkg } = await publint({ pkgDir, pack: false, strict: true });
   expect(messages.map((message) => formatMessage(message, pkg))).toEqual([]);
 });
@@ -152,7 +152,7 @@ for (const page of [
 ]) {
   const title = `the examples of ${page} print what their comments say, in JavaScript and in TypeScript`;
   test(title, { tags: page === 'README.md' ? [] : ['long'] }, async () => {
-    await using demo = await startDemo('node_modules/.bin/quorate', installed.folder);
+    await using demo = await startDemo('node_modules/.bin/quorate', installed.dir);
     const examples = (await examplesIn(page, demo.endpoints)).join('\n');
     // Deletes all keys first, so that the second run does not find those of the first one.
     const program = examples.replace(
@@ -246,7 +246,7 @@ test('programs that are compiled to CommonJS or to modules find the types in the
 test('the types of an embedded node require those of Node.js, and no others', {
   tags: ['long'],
 }, async () => {
-  const types = path.join(installed.folder, 'node_modules/@types');
+  const types = path.join(installed.dir, 'node_modules/@types');
   await mkdir(types, { recursive: true });
   await symlink(path.join(ROOT, 'node_modules/@types/node'), path.join(types, 'node'));
   await installed.write('server.ts', `export * from 'quorate/server';\nexport * from 'quorate/testing';`);

@@ -20,7 +20,7 @@ test('the stores for express-session, express-rate-limit and Keyv pass their tes
     .filter(([name]) => name !== 'quorate')
     .map(([name, version]) => `${name}@${String(version)}`);
   await installed.run('npm', ['install', '--prefer-offline', '--no-audit', '--ignore-scripts', ...libraries]);
-  await cp(path.join(ROOT, 'examples/stores'), path.join(installed.folder, 'stores'), {
+  await cp(path.join(ROOT, 'examples/stores'), path.join(installed.dir, 'stores'), {
     recursive: true,
     filter: (file) => !/(?:node_modules|\.json)$/u.test(file),
   });

@@ -20,10 +20,10 @@ export class ClusterOnDisks implements AsyncDisposable {
 
   /** Resolves when all nodes are ready. */
   static async start(...args: readonly string[]): Promise<ClusterOnDisks> {
-    const folder = await mkdtemp(path.join(tmpdir(), 'quorate-disks-'));
+    const dir = await mkdtemp(path.join(tmpdir(), 'quorate-disks-'));
     const leftovers = new Leftovers();
-    leftovers.folder(folder);
-    const disks = await SmallDisk.mountAll(['n1', 'n2', 'n3'], folder);
+    leftovers.dir(dir);
+    const disks = await SmallDisk.mountAll(['n1', 'n2', 'n3'], dir);
     if (typeof disks === 'string') {
       await leftovers.close();
       throw new Error(disks);

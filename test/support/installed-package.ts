@@ -9,10 +9,10 @@ const run = promisify(execFile);
 
 /** This repository's packages, installed in an empty project. */
 export interface InstalledPackage extends AsyncDisposable {
-  readonly folder: string;
+  readonly dir: string;
   /** The paths in the first package. */
   readonly files: readonly string[];
-  /** Runs a program in the project's folder. Rejects with its output unless it exits with 0. */
+  /** Runs a program in the project's directory. Rejects with its output unless it exits with 0. */
   run(command: string, args: readonly string[], env?: Readonly<Record<string, string>>): Promise<string>;
   write(name: string, text: string): Promise<void>;
 }
@@ -30,43 +30,41 @@ export async function installBothPackages(parent = tmpdir()): Promise<InstalledP
   return await install(parent, [pack, packClient]);
 }
 
-/** Writes the file of a package to `folder`, and returns its name. */
-type Pack = (folder: string) => Promise<string>;
+/** Writes the file of a package to `dir`, and returns its name. */
+type Pack = (dir: string) => Promise<string>;
 
 /** Without `--ignore-scripts`, npm would build again while other tests use `dist/`. */
-async function pack(folder: string): Promise<string> {
-  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder];
+async function pack(dir: string): Promise<string> {
+  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', dir];
   return (await run('npm', args, { cwd: ROOT })).stdout.trim();
 }
 
-async function packClient(folder: string): Promise<string> {
-  return (
-    await run(process.execPath, ['scripts/build/pack-client.mjs', folder], { cwd: ROOT })
-  ).stdout.trim();
+async function packClient(dir: string): Promise<string> {
+  return (await run(process.execPath, ['scripts/build/pack-client.mjs', dir], { cwd: ROOT })).stdout.trim();
 }
 
 async function install(parent: string, packs: readonly [Pack, ...Pack[]]): Promise<InstalledPackage> {
-  const folder = await mkdtemp(path.join(parent, 'quorate-package-'));
-  const archives = await Promise.all(packs.map(async (each) => path.join(folder, await each(folder))));
+  const dir = await mkdtemp(path.join(parent, 'quorate-package-'));
+  const archives = await Promise.all(packs.map(async (each) => path.join(dir, await each(dir))));
   const { stdout: listing } = await run('tar', ['-tf', archives[0] ?? '']);
   const files = listing
     .trim()
     .split('\n')
     .map((name) => name.replace('package/', ''));
   await writeFile(
-    path.join(folder, 'package.json'),
+    path.join(dir, 'package.json'),
     JSON.stringify({ name: 'empty', private: true, type: 'module' }),
   );
   // This project has just installed all dependencies, so they are in the cache.
   await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...archives], {
-    cwd: folder,
+    cwd: dir,
   });
   return {
-    folder,
+    dir,
     files,
     async run(command, args, env = {}) {
       try {
-        return (await run(command, args, { cwd: folder, env: { ...process.env, ...env } })).stdout;
+        return (await run(command, args, { cwd: dir, env: { ...process.env, ...env } })).stdout;
       } catch (error) {
         // The message has only stderr, and tsc reports on stdout.
         if (error instanceof Error && 'stdout' in error) error.message += String(error.stdout);
@@ -74,11 +72,11 @@ async function install(parent: string, packs: readonly [Pack, ...Pack[]]): Promi
       }
     },
     async write(name, text) {
-      await mkdir(path.dirname(path.join(folder, name)), { recursive: true });
-      await writeFile(path.join(folder, name), text);
+      await mkdir(path.dirname(path.join(dir, name)), { recursive: true });
+      await writeFile(path.join(dir, name), text);
     },
     async [Symbol.asyncDispose]() {
-      await rm(folder, { recursive: true, force: true });
+      await rm(dir, { recursive: true, force: true });
     },
   };
 }

@@ -44,7 +44,7 @@ const HEALTHY: NodeStatus = {
   isImporting: false,
   digest: '',
   integrity: { agreedIndex: 0, undecided: null, scrubbedMsAgo: -1, scrubbedBytes: 0, damaged: [] },
-  keptFolders: [],
+  keptDirectories: [],
   oldNodesWithLostWrites: [],
   freeBytes: null,
   freeBytesInADay: null,
@@ -95,12 +95,12 @@ export interface StatusChanges {
   readonly values?: object;
   readonly members?: readonly object[];
   readonly forks?: readonly object[];
-  readonly keptFolders?: readonly object[];
+  readonly keptDirectories?: readonly object[];
 }
 
 /** Returns the status of a healthy node with n1 as the leader, with these changes. */
 export function knownStatus(id: string, changes: StatusChanges = {}): NodeStatus {
-  const { integrity, values, members = [], forks = [], keptFolders = [] } = changes;
+  const { integrity, values, members = [], forks = [], keptDirectories = [] } = changes;
   return v.parse(statusSchema, {
     ...HEALTHY,
     id,
@@ -110,6 +110,6 @@ export function knownStatus(id: string, changes: StatusChanges = {}): NodeStatus
     values: { ...HEALTHY.values, ...values },
     members: members.map((member) => ({ ...VOTER, ...member })),
     forks: forks.map((fork) => ({ peer: '', index: 1, ...fork })),
-    keptFolders: keptFolders.map((folder) => ({ clusterId: null, fromIndex: null, ...folder })),
+    keptDirectories: keptDirectories.map((dir) => ({ clusterId: null, fromIndex: null, ...dir })),
   });
 }

@@ -45,7 +45,7 @@ export async function listOfPackages(root, part) {
   const dependencies = graph
     .filter(({ ref }) => refs.has(ref))
     .map(({ ref, dependsOn }) => ({ ref, dependsOn: dependsOn.filter((each) => refs.has(each)) }));
-  // npm uses the folder name as the package name.
+  // npm uses the directory name as the package name.
   const ownName = part?.name ?? 'quorate';
   const purl = `pkg:npm/${ownName}@${own.version}`;
   const metadata = { ...list.metadata, component: { ...own, name: ownName, purl } };
@@ -59,8 +59,8 @@ export async function listOfPackages(root, part) {
  */
 function neverInstalled(packages) {
   return new Set(
-    Object.entries(packages).flatMap(([folder, { devDependencies = {}, peerDependenciesMeta = {} }]) => {
-      const name = folder.split('node_modules/').at(-1);
+    Object.entries(packages).flatMap(([dir, { devDependencies = {}, peerDependenciesMeta = {} }]) => {
+      const name = dir.split('node_modules/').at(-1);
       const peers = Object.keys(peerDependenciesMeta).filter((peer) => peerDependenciesMeta[peer]?.optional);
       return [...Object.keys(devDependencies), ...peers].map((each) => `${name} > ${each}`);
     }),

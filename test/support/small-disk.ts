@@ -18,15 +18,15 @@ export class SmallDisk {
   }
 
   /**
-   * Creates one disk per name in `folder`, which the leftovers clean up. Returns the reason if that is not possible.
+   * Creates one disk per name in `dir`, which the leftovers clean up. Returns the reason if that is not possible.
    */
   static async mountAll(
     names: readonly string[],
-    folder: string,
+    dir: string,
   ): Promise<ReadonlyMap<string, SmallDisk> | string> {
     const disks = new Map<string, SmallDisk>();
     for (const name of names) {
-      const mountPoint = path.join(folder, `disk-${name}`);
+      const mountPoint = path.join(dir, `disk-${name}`);
       await mkdir(mountPoint);
       const rejection = mount('-t', 'tmpfs', '-o', `size=${ROOMY_BYTES},mode=700`, 'tmpfs', mountPoint);
       if (rejection !== null) return `a disk for each node takes root on Linux: ${rejection}`;

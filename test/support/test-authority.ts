@@ -25,7 +25,7 @@ export class TestAuthority {
     );
   }
 
-  /** The CA's certificate and key, to be stored in the folder of `quorate certs`. */
+  /** The CA's certificate and key, to be stored in the directory of `quorate certs`. */
   get authority(): ExternalAuthority {
     return { cert: this.#own.certificate.toString(), key: toPem(this.#own.key) };
   }
@@ -46,11 +46,11 @@ export class TestAuthority {
   }
 }
 
-/** Writes the files that a node or a client expects in its TLS folder. */
-export async function writeKeys(folder: string, { ca, cert, key }: TlsKeys): Promise<string> {
-  await mkdir(folder, { recursive: true });
-  await writeFile(path.join(folder, TLS_FILES.ca), ca);
-  await writeFile(path.join(folder, TLS_FILES.key), key, { mode: 0o600 });
-  await writeFile(path.join(folder, TLS_FILES.cert), cert);
-  return folder;
+/** Writes the files that a node or a client expects in its TLS directory. */
+export async function writeKeys(dir: string, { ca, cert, key }: TlsKeys): Promise<string> {
+  await mkdir(dir, { recursive: true });
+  await writeFile(path.join(dir, TLS_FILES.ca), ca);
+  await writeFile(path.join(dir, TLS_FILES.key), key, { mode: 0o600 });
+  await writeFile(path.join(dir, TLS_FILES.cert), cert);
+  return dir;
 }

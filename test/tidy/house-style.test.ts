@@ -4,7 +4,7 @@ import path from 'node:path';
 
 import { expect, test } from 'vitest';
 
-import { codeFiles, foldersIn, paths, ROOT } from './repository.ts';
+import { codeFiles, directoriesIn, paths, ROOT } from './repository.ts';
 
 const KEBAB_CASE = /^[a-z0-9]+(?:[-.][a-z0-9]+)*$/u;
 const BY_CUSTOM = /^(?:\.|README|LICENSE|Dockerfile)/u;
@@ -22,9 +22,9 @@ test('file names are kebab-case and name a subject', () => {
   expect(['docs/log_store.md', 'src/utils.ts'].every(isBadName)).toBe(true);
 });
 
-test('each folder of src and of src/server has a README.md', () => {
-  const folders = ['src', 'src/server'].flatMap((top) => foldersIn(top).map((name) => `${top}/${name}`));
-  expect(folders.filter((folder) => !existsSync(path.join(ROOT, folder, 'README.md')))).toEqual([]);
+test('each directory of src and of src/server has a README.md', () => {
+  const dirs = ['src', 'src/server'].flatMap((top) => directoriesIn(top).map((name) => `${top}/${name}`));
+  expect(dirs.filter((dir) => !existsSync(path.join(ROOT, dir, 'README.md')))).toEqual([]);
 });
 
 /** The option `retry` between the title of a test and its function. */

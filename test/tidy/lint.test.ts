@@ -10,7 +10,7 @@ const IMPORTS = 'no-restricted-imports';
 const GLOBALS = 'no-restricted-globals';
 const VITEST = `import { test } from 'vitest';`;
 
-type Example = readonly [folder: string, text: string, rule: string];
+type Example = readonly [dir: string, text: string, rule: string];
 
 const REFUSED: readonly Example[] = [
   ['src/raft', `import type { B } from '../wire/b.ts';`, IMPORTS],
@@ -51,7 +51,7 @@ const REFUSED: readonly Example[] = [
 
 /** Returns the examples that their rule does not refuse. */
 function accepted(examples: readonly Example[]): readonly Example[] {
-  const files = examples.map(([folder, text], at) => ({ path: `${folder}/a${at}.test.ts`, text }));
+  const files = examples.map(([dir, text], at) => ({ path: `${dir}/a${at}.test.ts`, text }));
   const found = lint(files);
   return examples.filter(
     ([, , rule], at) =>
@@ -82,14 +82,14 @@ function importOf(from: string, to: string): Example {
   return [from, `import { b } from '${path.posix.relative(from, to)}/b.ts';`, IMPORTS];
 }
 
-test('each folder of src/server may import those below it and src/admin, and none above it', () => {
-  const folders = new Set(codeFiles('src/server').map((file) => path.posix.dirname(file.path)));
-  folders.delete('src/server');
+test('each directory of src/server may import those below it and src/admin, and none above it', () => {
+  const dirs = new Set(codeFiles('src/server').map((file) => path.posix.dirname(file.path)));
+  dirs.delete('src/server');
   const [up, down]: [Example[], Example[]] = [[], []];
-  for (const folder of folders) {
-    const place = SERVER_ORDER.findIndex((each) => folder.startsWith(each));
-    up.push(...[...SERVER_ORDER.slice(0, place), 'src/client'].map((to) => importOf(folder, to)));
-    down.push(...[...SERVER_ORDER.slice(place + 1), 'src/admin'].map((to) => importOf(folder, to)));
+  for (const dir of dirs) {
+    const place = SERVER_ORDER.findIndex((each) => dir.startsWith(each));
+    up.push(...[...SERVER_ORDER.slice(0, place), 'src/client'].map((to) => importOf(dir, to)));
+    down.push(...[...SERVER_ORDER.slice(place + 1), 'src/admin'].map((to) => importOf(dir, to)));
   }
   expect(accepted([...up, ...down])).toEqual(down);
 });

@@ -14,23 +14,23 @@ interface Diagnostic {
 
 /** Returns what the linter would report if the repository consisted of these files. */
 export function lint(files: readonly SourceFile[]): readonly Diagnostic[] {
-  const folder = mkdtempSync(path.join(tmpdir(), 'quorate-lint-'));
+  const dir = mkdtempSync(path.join(tmpdir(), 'quorate-lint-'));
   try {
     for (const { path: name, text } of [
       ...files,
       { path: '.oxlintrc.json', text: readText('.oxlintrc.json') },
     ]) {
-      mkdirSync(path.dirname(path.join(folder, name)), { recursive: true });
-      writeFileSync(path.join(folder, name), text);
+      mkdirSync(path.dirname(path.join(dir, name)), { recursive: true });
+      writeFileSync(path.join(dir, name), text);
     }
     const args = [path.join(ROOT, 'node_modules/oxlint/bin/oxlint'), '--format=json'];
     const { stdout } = spawnSync(process.execPath, args, {
-      cwd: folder,
+      cwd: dir,
       encoding: 'utf8',
       maxBuffer: Infinity,
     });
     return JSON.parse(stdout).diagnostics;
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(dir, { recursive: true });
   }
 }

@@ -78,16 +78,20 @@ test.each([
   ]);
 });
 
-test('a lock entry with an address, without integrity, or to a folder is refused', () => {
+test('a lock entry with an address, without integrity, or to a directory is refused', () => {
   const packages = {
     '': {},
     good: { integrity: 'sha512-a' },
     bound: { resolved: 'https://example.org/a.tgz', integrity: 'sha512-a' },
     bare: {},
-    folder: { link: true },
+    dir: { link: true },
     'another platform': { optional: true, os: ['darwin'] },
   };
-  expect(boundLockEntries({ packages })).toEqual(['bound: resolved', 'bare: no integrity', 'folder: a link']);
+  expect(boundLockEntries({ packages })).toEqual([
+    'bound: resolved',
+    'bare: no integrity',
+    'directory: a link',
+  ]);
 });
 
 test('a build that the lock names and lacks is found', () => {

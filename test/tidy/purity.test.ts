@@ -7,10 +7,10 @@ import { codeFiles, type SourceFile } from './repository.ts';
 
 const LOOP = 'src/server/loop/node-loop.ts';
 const ENGINE = 'src/client/engine/';
-const PURE_FOLDER = 'src/raft/';
+const PURE_DIRECTORY = 'src/raft/';
 const PURITY_RULES = /no-restricted-(?:globals|properties|types)|no-async-await|no-top-level-await/u;
 
-/** Lints all that the files below `start` load, as if it lay in a pure folder. */
+/** Lints all that the files below `start` load, as if it lay in a pure directory. */
 function impurities(files: readonly SourceFile[], start: string): readonly string[] {
   const loads = new Map(
     files.map((file) => [
@@ -24,10 +24,10 @@ function impurities(files: readonly SourceFile[], start: string): readonly strin
   return lint(
     files
       .filter(({ path }) => reached.has(path))
-      .map(({ path, text }) => ({ path: PURE_FOLDER + path, text })),
+      .map(({ path, text }) => ({ path: PURE_DIRECTORY + path, text })),
   )
     .filter(({ code }) => PURITY_RULES.test(code))
-    .map(({ filename, message }) => `${filename.slice(PURE_FOLDER.length)}: ${message}`);
+    .map(({ filename, message }) => `${filename.slice(PURE_DIRECTORY.length)}: ${message}`);
 }
 
 test.each([LOOP, ENGINE])('%s loads nothing with a clock, a timer, a promise or randomness', (start) => {

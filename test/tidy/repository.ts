@@ -9,38 +9,38 @@ export interface SourceFile {
 
 export const ROOT = path.resolve(import.meta.dirname, '../..');
 
-const SKIPPED_FOLDERS = new Set(['.git', 'node_modules', 'dist', 'tmp']);
+const SKIPPED_DIRECTORIES = new Set(['.git', 'node_modules', 'dist', 'tmp']);
 const TEXT_EXTENSIONS = new Set(
   '.ts .tsx .mjs .js .json .md .yml .yaml .toml .sh .html .css .conf .cfg'.split(' '),
 );
 const TEXT_NAMES = /^(?:Dockerfile.*|\.npmrc|\.gitignore|run)$/u;
 
-/** All text files in `folder` and its subfolders, sorted by path. */
-export function textFiles(folder = ''): readonly SourceFile[] {
-  return paths(folder)
+/** All text files in `dir` and its subdirectories, sorted by path. */
+export function textFiles(dir = ''): readonly SourceFile[] {
+  return paths(dir)
     .filter((name) => TEXT_EXTENSIONS.has(path.extname(name)) || TEXT_NAMES.test(path.basename(name)))
     .map((name) => ({ path: name, text: readFileSync(path.join(ROOT, name), 'utf8') }));
 }
 
-/** All TypeScript and JavaScript files in `folder` and its subfolders. */
-export function codeFiles(folder = ''): readonly SourceFile[] {
-  return textFiles(folder).filter((file) => /\.(?:tsx?|mjs|js)$/u.test(file.path));
+/** All TypeScript and JavaScript files in `dir` and its subdirectories. */
+export function codeFiles(dir = ''): readonly SourceFile[] {
+  return textFiles(dir).filter((file) => /\.(?:tsx?|mjs|js)$/u.test(file.path));
 }
 
-/** The paths of all files in `folder` and its subfolders. */
-export function paths(folder = ''): readonly string[] {
+/** The paths of all files in `dir` and its subdirectories. */
+export function paths(dir = ''): readonly string[] {
   const found: string[] = [];
-  for (const entry of readdirSync(path.join(ROOT, folder), { withFileTypes: true })) {
-    const name = path.posix.join(folder, entry.name);
+  for (const entry of readdirSync(path.join(ROOT, dir), { withFileTypes: true })) {
+    const name = path.posix.join(dir, entry.name);
     if (entry.isFile()) found.push(name);
-    else if (entry.isDirectory() && !SKIPPED_FOLDERS.has(entry.name)) found.push(...paths(name));
+    else if (entry.isDirectory() && !SKIPPED_DIRECTORIES.has(entry.name)) found.push(...paths(name));
   }
   return found.toSorted();
 }
 
-/** The names of the direct subfolders. */
-export function foldersIn(folder: string): readonly string[] {
-  return readdirSync(path.join(ROOT, folder), { withFileTypes: true })
+/** The names of the direct subdirectories. */
+export function directoriesIn(dir: string): readonly string[] {
+  return readdirSync(path.join(ROOT, dir), { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map((entry) => entry.name)
     .toSorted();

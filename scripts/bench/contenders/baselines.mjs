@@ -23,7 +23,7 @@ export async function startEcho() {
 export async function startCopies() {
   const group = await ProcessGroup.create();
   const copying = (/** @type {string} */ id, /** @type {string[]} */ ...followers) =>
-    begin(group, id, [COPYING_SERVER, path.join(group.folder, id), ...followers]);
+    begin(group, id, [COPYING_SERVER, path.join(group.dir, id), ...followers]);
   const followers = [await copying('n2'), await copying('n3')];
   const leader = await copying('n1', ...followers.map(({ address }) => address));
   return instanceOf(group, [leader, ...followers]);
@@ -57,14 +57,14 @@ function instanceOf(group, begun) {
 
 /** LevelDB runs in the measuring process, without a server. @returns {Promise<import('./list.mjs').Instance>} */
 export async function startLevel() {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-bench-'));
-  const server = { id: 'level', pid: process.pid, dataDir: path.join(folder, 'level'), ...unstoppable };
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-bench-'));
+  const server = { id: 'level', pid: process.pid, dataDir: path.join(dir, 'level'), ...unstoppable };
   return {
     servers: [],
     leader: async () => server,
     addressOf: () => server.dataDir,
     holds: async () => false,
-    stop: () => rm(folder, { recursive: true, force: true }),
+    stop: () => rm(dir, { recursive: true, force: true }),
   };
 }
 

@@ -1,5 +1,5 @@
 /**
- * The minimum that a replicated put needs: node copying-server.mjs FOLDER [FOLLOWER …]. Writes each message to its own
+ * The minimum that a replicated put needs: node copying-server.mjs DIRECTORY [FOLLOWER …]. Writes each message to its own
  * disk with a sync, sends it to its followers, and answers when it and one follower have stored it. It has no
  * elections, state or limits.
  */
@@ -8,8 +8,8 @@ import { WebSocketServer } from 'ws';
 
 import { open } from '../drivers/echo.mjs';
 
-const [, , folder = '', ...addresses] = process.argv;
-const level = new Level(folder, { valueEncoding: 'view' });
+const [, , dir = '', ...addresses] = process.argv;
+const level = new Level(dir, { valueEncoding: 'view' });
 await level.open();
 const followers = await Promise.all(addresses.map((address) => open([address])));
 let written = 0;

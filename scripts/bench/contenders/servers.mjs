@@ -29,13 +29,13 @@ export async function launchServers({ servers: count, portsEach }, commandOf) {
   const ports = await freePorts(count * portsEach);
   const places = Array.from({ length: count }, (_, index) => ({
     id: `n${index + 1}`,
-    dataDir: path.join(group.folder, `n${index + 1}`),
+    dataDir: path.join(group.dir, `n${index + 1}`),
     ports: ports.slice(index * portsEach, (index + 1) * portsEach),
   }));
   const servers = await Promise.all(
     places.map(async (place) => {
       await mkdir(place.dataDir);
-      const command = { ...(await commandOf(place, places)), cwd: group.folder };
+      const command = { ...(await commandOf(place, places)), cwd: group.dir };
       const server = new SupervisedProcess(place.id, group);
       const launch = (/** @type {readonly string[]} */ ...moreArgs) =>
         server.spawn({ ...command, args: [...command.args, ...moreArgs] });

@@ -32,20 +32,20 @@ const DAMAGES = [
 /**
  * Applies each damage to a fresh copy, and returns how often each outcome occurred. An outcome that begins with WRONG
  * violates a guarantee.
- * @param {{ readonly folder: string, readonly id: string, readonly isClosed: boolean, readonly times: number, readonly seed: string }} plan
+ * @param {{ readonly dir: string, readonly id: string, readonly isClosed: boolean, readonly times: number, readonly seed: string }} plan
  * @returns {Promise<ReadonlyMap<string, number>>}
  */
-export async function damageFiles({ folder, id, isClosed, times, seed }) {
-  const before = await inCopy(folder, async (copy) => await look(copy, id));
-  const files = await filesIn(folder);
+export async function damageFiles({ dir, id, isClosed, times, seed }) {
+  const before = await inCopy(dir, async (copy) => await look(copy, id));
+  const files = await filesIn(dir);
   /** @type {Map<string, number>} */
   const outcomes = new Map();
   for (let time = 0; time < times; time += 1) {
     const draw = dice(`${seed} ${time}`);
     const damage = DAMAGES[draw(DAMAGES.length)];
     const file = files[draw(files.length)];
-    if (damage === undefined || file === undefined) throw new Error(`no file in ${folder}`);
-    const outcome = await inCopy(folder, async (copy) => {
+    if (damage === undefined || file === undefined) throw new Error(`no file in ${dir}`);
+    const outcome = await inCopy(dir, async (copy) => {
       const others = files.filter((each) => each !== file).map((each) => path.join(copy, each));
       await damage.inflict(path.join(copy, file), others, draw);
       return await judge(copy, id, before, isClosed ? 0 : WINDOW_WRITES);
@@ -88,13 +88,13 @@ function schedule(delayMs, task) {
 }
 
 /**
- * Reads everything that a node reads when it starts. @param {string} folder @param {string} id @returns
+ * Reads everything that a node reads when it starts. @param {string} dir @param {string} id @returns
  * {Promise<Found>}
  */
-async function look(folder, id) {
+async function look(dir, id) {
   /** @type {typeof import('../../../src/storage/index.ts')} */
   const { openDataDirectory } = await built('storage/index.js');
-  const directory = await openDataDirectory({ path: folder, nodeId: id, randomBytes, schedule });
+  const directory = await openDataDirectory({ path: dir, nodeId: id, randomBytes, schedule });
   try {
     const log = await directory.openLog({ voters: [], outgoing: [], learners: [] });
     const { snapshots } = directory;
@@ -142,20 +142,20 @@ async function swap(file, others, draw) {
   await rename(`${file}.aside`, other);
 }
 
-/** All files except LevelDB's lock and its info log. @param {string} folder @returns {Promise<readonly string[]>} */
-async function filesIn(folder) {
-  const found = await readdir(folder, { recursive: true, withFileTypes: true });
+/** All files except LevelDB's lock and its info log. @param {string} dir @returns {Promise<readonly string[]>} */
+async function filesIn(dir) {
+  const found = await readdir(dir, { recursive: true, withFileTypes: true });
   return found
     .filter((each) => each.isFile() && !each.name.startsWith('LO'))
-    .map((each) => path.relative(folder, path.join(each.parentPath, each.name)))
+    .map((each) => path.relative(dir, path.join(each.parentPath, each.name)))
     .toSorted();
 }
 
-/** @template T @param {string} folder @param {(copy: string) => Promise<T>} use @returns {Promise<T>} */
-async function inCopy(folder, use) {
-  const copy = await mkdtemp(`${folder}-`);
+/** @template T @param {string} dir @param {(copy: string) => Promise<T>} use @returns {Promise<T>} */
+async function inCopy(dir, use) {
+  const copy = await mkdtemp(`${dir}-`);
   try {
-    await cp(folder, copy, { recursive: true });
+    await cp(dir, copy, { recursive: true });
     return await use(copy);
   } finally {
     await rm(copy, { recursive: true });

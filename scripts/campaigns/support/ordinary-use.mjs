@@ -29,7 +29,7 @@ export async function runOrdinaryUse(options) {
     (await attempt('git', ['describe', '--always', '--dirty'], { cwd: ROOT }))?.trim() ?? 'unknown';
   const group = await ProcessGroup.create();
   try {
-    const copy = await copyProject(path.join(group.folder, 'project'));
+    const copy = await copyProject(path.join(group.dir, 'project'));
     const missing = await provide([COMPILER, ...GO], (line) => process.stdout.write(`${line}\n`));
     if (missing.length > 0) throw new Error(howToInstall(missing));
     const goProgram = await buildGoProgram(path.join(copy, RUN, 'programs/etcd-client.go'));

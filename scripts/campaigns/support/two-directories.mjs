@@ -5,7 +5,7 @@ import { connect } from 'quorate';
 import { Cluster } from '../../../test/support/harness/cluster.mjs';
 import { waitFor } from '../../../test/support/harness/wait-for.mjs';
 
-/** @typedef {{ readonly folder: string, readonly id: string, readonly isClosed: boolean }} LeftDirectory */
+/** @typedef {{ readonly dir: string, readonly id: string, readonly isClosed: boolean }} LeftDirectory */
 
 /** Enough for snapshots, a trimmed log, and LevelDB tables in addition to its log. */
 const PUTS = 1_500;
@@ -40,8 +40,8 @@ export async function withTwoDirectories(use) {
     await db.close();
     await node.stop();
     await use([
-      { folder: node.dataDir, id: node.id, isClosed: true },
-      { folder: killed, id: node.id, isClosed: false },
+      { dir: node.dataDir, id: node.id, isClosed: true },
+      { dir: killed, id: node.id, isClosed: false },
     ]);
   } finally {
     await cluster.dispose();

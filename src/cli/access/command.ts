@@ -152,7 +152,7 @@ function addCredentialCommands(access: Command, io: Io): void {
     .description(
       'Revoke certificates of clients, nodes or intermediate CAs for good, and close the connections that use them.',
     )
-    .argument('<CERTIFICATE...>', 'a file, a folder of quorate certs, or a serial number')
+    .argument('<CERTIFICATE...>', 'a file, a directory of quorate certs, or a serial number')
     .addOption(flagWithoutEnv('--yes', 'do not ask'))
     .action((names: readonly string[], flags: { readonly yes?: boolean }, command: Command) =>
       run(command, io, (context, { revokeCertificates }) => revokeCertificates(context, names, flags)),

@@ -149,7 +149,7 @@ async function certificateOf(argument: string): Promise<NamedCertificate> {
   const details = {
     hint: 'quorate certs --dir DIR --serials NAME prints the serial numbers of a name; write a short one as serial=1F',
   };
-  throw new QuorateError('INVALID_ARGUMENT', `${argument} is not a file, a folder or a serial number`, {
+  throw new QuorateError('INVALID_ARGUMENT', `${argument} is not a file, a directory or a serial number`, {
     details,
   });
 }

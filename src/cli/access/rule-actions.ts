@@ -134,9 +134,9 @@ export async function readRulesFile(file: string, { stdin, stderr }: Io): Promis
   });
   for (const [role, grants] of rules.roles)
     for (const grant of grants.values()) {
-      const isFolder =
+      const isDirectory =
         'keys' in grant && grant.keys.start.endsWith('/') && grant.keys.end === `${grant.keys.start}\0`;
-      if (isFolder)
+      if (isDirectory)
         stderr.write(`warning: ${role} gets a single key that ends with /; a prefix ends with /*\n`);
     }
   return rules;

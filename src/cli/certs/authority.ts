@@ -1,5 +1,5 @@
 /**
- * Loads or creates the certificate authority (CA) in the output folder of `quorate certs`. An existing CA may come from
+ * Loads or creates the certificate authority (CA) in the output directory of `quorate certs`. An existing CA may come from
  * an earlier run, or may have been put there by the operator.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -26,23 +26,23 @@ export interface CertificateAuthority extends CertificateWithKey {
 }
 
 /**
- * Returns the CA in the folder, and creates one if there is none. Rejects with INVALID_ARGUMENT if the existing one
+ * Returns the CA in the directory, and creates one if there is none. Rejects with INVALID_ARGUMENT if the existing one
  * cannot be used.
  */
-export async function loadOrCreateAuthority(folder: string, now: number): Promise<CertificateAuthority> {
-  return (await readAuthority(folder, now)) ?? (await createAuthority(folder, now));
+export async function loadOrCreateAuthority(dir: string, now: number): Promise<CertificateAuthority> {
+  return (await readAuthority(dir, now)) ?? (await createAuthority(dir, now));
 }
 
-/** Returns the CA in the folder. Rejects with INVALID_ARGUMENT if there is none, or it cannot be used. */
-export async function loadAuthority(folder: string, now: number): Promise<CertificateAuthority> {
-  const authority = await readAuthority(folder, now);
+/** Returns the CA in the directory. Rejects with INVALID_ARGUMENT if there is none, or it cannot be used. */
+export async function loadAuthority(dir: string, now: number): Promise<CertificateAuthority> {
+  const authority = await readAuthority(dir, now);
   if (authority !== null) return authority;
-  const hint = `--dir names the folder with the cluster's ${CA_KEY_FILE}; for a new cluster, add --peers`;
-  throw unusableCaError(`${folder} has no CA`, { hint });
+  const hint = `--dir names the directory with the cluster's ${CA_KEY_FILE}; for a new cluster, add --peers`;
+  throw unusableCaError(`${dir} has no CA`, { hint });
 }
 
-async function readAuthority(folder: string, now: number): Promise<CertificateAuthority | null> {
-  const [caFile, keyFile] = [path.join(folder, TLS_FILES.ca), path.join(folder, CA_KEY_FILE)];
+async function readAuthority(dir: string, now: number): Promise<CertificateAuthority | null> {
+  const [caFile, keyFile] = [path.join(dir, TLS_FILES.ca), path.join(dir, CA_KEY_FILE)];
   const [ca, keyText] = await Promise.all([readTextIfExists(caFile), readTextIfExists(keyFile)]);
   if (ca === null && keyText === null) return null;
   if (ca === null || keyText === null) {
@@ -51,7 +51,7 @@ async function readAuthority(folder: string, now: number): Promise<CertificateAu
       'put the file back, or use another --dir and copy the new certificates to all nodes and clients';
     throw unusableCaError(`${missing} is missing: certificates cannot be renewed without it`, { hint });
   }
-  const { key, certificates } = parseAuthority(folder, ca, keyText);
+  const { key, certificates } = parseAuthority(dir, ca, keyText);
   const certificate = certificates.find((each) => each.checkPrivateKey(key));
   if (certificate === undefined) throw unusableCaError(`${keyFile} is not the key of ${caFile}`);
   if (!certificate.ca) throw unusableCaError(`${caFile} is not the certificate of a CA (basic constraints)`);
@@ -73,7 +73,7 @@ async function readAuthority(folder: string, now: number): Promise<CertificateAu
 }
 
 function parseAuthority(
-  folder: string,
+  dir: string,
   ca: string,
   key: string,
 ): { readonly key: KeyObject; readonly certificates: readonly X509Certificate[] } {
@@ -81,19 +81,19 @@ function parseAuthority(
     const certificates = (ca.match(PEM) ?? []).map((each) => new X509Certificate(each));
     return { key: createPrivateKey(key), certificates };
   } catch (cause) {
-    throw unusableCaError(`the CA in ${folder} cannot be read`, {}, cause);
+    throw unusableCaError(`the CA in ${dir} cannot be read`, {}, cause);
   }
 }
 
-async function createAuthority(folder: string, now: number): Promise<CertificateAuthority> {
+async function createAuthority(dir: string, now: number): Promise<CertificateAuthority> {
   const made = issueCertificate(
     { name: 'Quorate CA', use: 'authority', hosts: [], expiresAt: now + CA_LIFETIME_MS },
     now,
   );
   const trusted = made.certificate.toString();
-  await mkdir(folder, { recursive: true, mode: 0o700 }).catch(throwWriteError);
-  await writeAtomically(path.join(folder, CA_KEY_FILE), toPem(made.key));
-  await writeAtomically(path.join(folder, TLS_FILES.ca), trusted);
+  await mkdir(dir, { recursive: true, mode: 0o700 }).catch(throwWriteError);
+  await writeAtomically(path.join(dir, CA_KEY_FILE), toPem(made.key));
+  await writeAtomically(path.join(dir, TLS_FILES.ca), trusted);
   return { ...made, trusted, expiresAt: Date.parse(made.certificate.validTo) };
 }
 

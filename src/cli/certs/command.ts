@@ -1,7 +1,7 @@
-/** Defines `certs`, which writes the folders of nodes and clients. */
+/** Defines `certs`, which writes the directories of nodes and clients. */
 import type { Command } from 'commander';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
-import { applyEnvVariables, flagWithoutEnv, parseFolderPath, integerParser } from '../command/flags.ts';
+import { applyEnvVariables, flagWithoutEnv, parseDirectoryPath, integerParser } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './owners.ts';
 
@@ -14,7 +14,7 @@ export function addCertsCommand(parent: Command, io: Io): void {
     .command('certs')
     .summary('make the certificates, settings and services of a cluster')
     .description(
-      'Create a CA, and a folder for each node and client with its certificate, its key and the CA certificate. ' +
+      'Create a CA, and a directory for each node and client with its certificate, its key and the CA certificate. ' +
         'The client root has all rights; it is made if it is missing. If the CA already exists, the certificates of ' +
         'the given nodes and clients are renewed, and keep all their names: copy them over the old ones. The nodes ' +
         'load them without a restart.',
@@ -31,7 +31,11 @@ export function addCertsCommand(parent: Command, io: Io): void {
         'also write settings, units for systemd, install.sh and restore.sh for a cluster of this name',
       ),
     )
-    .requiredOption('--dir <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client, DIR/root', parseFolderPath)
+    .requiredOption(
+      '--dir <DIR>',
+      'parent directory: DIR/n1, DIR/n2, …, DIR/client, DIR/root',
+      parseDirectoryPath,
+    )
     .addOption(
       flagWithoutEnv(
         '--names <HOST,…>',
@@ -41,7 +45,7 @@ export function addCertsCommand(parent: Command, io: Io): void {
     .addOption(
       flagWithoutEnv(
         '--clients <NAME,…>',
-        'make a folder for each of these clients; for a new cluster the default is client',
+        'make a directory for each of these clients; for a new cluster the default is client',
       ),
     )
     .addOption(
@@ -78,11 +82,11 @@ export function addCertsCommand(parent: Command, io: Io): void {
 const HELP = `
 Keep DIR/ca.key away from nodes and clients: anyone who has it can issue certificates. The metric
 quorate_certificate_valid_seconds at /metrics shows how long the certificates in use remain valid. A renewal
-does not end the old certificate. To drop a host name from a certificate, remove its folder and make it again.
+does not end the old certificate. To drop a host name from a certificate, remove its directory and make it again.
 
 With --cluster, each node gets a node.json, with the client port one below its peer port. The clients backup and
 drill get the units of their jobs. Later runs need no --cluster, and keep your edits of node.json and the units:
---peers changes only addresses, and --renew only certificates. Delete the folder of a node that you have removed.
+--peers changes only addresses, and --renew only certificates. Delete the directory of a node that you have removed.
 
 Example:
   quorate certs --dir certs --cluster prod --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401

@@ -11,7 +11,7 @@ export async function readTextIfExists(file: string): Promise<string | null> {
   });
 }
 
-export async function listFolders(output: string): Promise<readonly string[]> {
+export async function listDirectories(output: string): Promise<readonly string[]> {
   const entries = await readdir(output, { withFileTypes: true }).catch((cause: NodeJS.ErrnoException) =>
     cause.code === 'ENOENT' ? [] : throwWriteError(cause),
   );

@@ -1,4 +1,4 @@
-/** `certs`: creates a folder for each node and client, with its certificate, its key and the CA certificate. */
+/** `certs`: creates a directory for each node and client, with its certificate, its key and the CA certificate. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { TLS_FILES } from '../../wire/defaults.ts';
@@ -21,7 +21,7 @@ export async function makeCertificates(out: Output, flags: CertsFlags): Promise<
   const isAddingNodes = nodes.length > 0 && flags.peers !== undefined && flags.cluster === undefined;
   const owners = await chooseOwners(isAddingNodes ? { clients: '', ...flags } : flags);
   const now = Date.now();
-  // Only `--peers` creates a CA. Otherwise a misspelled folder would yield certificates that no node trusts.
+  // Only `--peers` creates a CA. Otherwise a misspelled directory would yield certificates that no node trusts.
   const authority = await (flags.peers === undefined ? loadAuthority : loadOrCreateAuthority)(output, now);
   // A certificate must not outlive the CA that signed it.
   const expiresAt = Math.min(now + flags.days * DAY_MS, authority.expiresAt);
@@ -34,22 +34,22 @@ export async function makeCertificates(out: Output, flags: CertsFlags): Promise<
     made.map(({ owner, certificate }) => ({ name: owner.name, certificate })),
   );
   for (const { owner, certificate, key } of made) {
-    const folder = path.join(output, owner.name);
-    await mkdir(folder, { recursive: true, mode: 0o700 }).catch(throwWriteError);
-    await writeAtomically(path.join(folder, TLS_FILES.ca), authority.trusted);
-    await writeAtomically(path.join(folder, TLS_FILES.key), toPem(key));
-    await writeAtomically(path.join(folder, TLS_FILES.cert), certificate.toString());
+    const dir = path.join(output, owner.name);
+    await mkdir(dir, { recursive: true, mode: 0o700 }).catch(throwWriteError);
+    await writeAtomically(path.join(dir, TLS_FILES.ca), authority.trusted);
+    await writeAtomically(path.join(dir, TLS_FILES.key), toPem(key));
+    await writeAtomically(path.join(dir, TLS_FILES.cert), certificate.toString());
   }
   if (nodes.length > 0) await writeServiceFiles(output, nodes);
   const validUntil = new Date(expiresAt).toISOString().slice(0, 10);
   await out.printMany(
-    ['FOLDER', 'FOR', 'VALID UNTIL'],
+    ['DIRECTORY', 'FOR', 'VALID UNTIL'],
     owners.map(({ name: owner, use }) => {
-      const folder = path.join(output, owner);
+      const dir = path.join(output, owner);
       return {
-        json: { folder, use, name: owner, validUntil },
-        raw: folder,
-        cells: [folder, `${use} ${owner}`, validUntil],
+        json: { dir, use, name: owner, validUntil },
+        raw: dir,
+        cells: [dir, `${use} ${owner}`, validUntil],
       };
     }),
   );

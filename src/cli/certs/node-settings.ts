@@ -1,4 +1,4 @@
-/** Decides what `node.json` of each node contains. The folders that have this file are the members of the cluster. */
+/** Decides what `node.json` of each node contains. The directories that have this file are the members of the cluster. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -8,12 +8,12 @@ import type { HostPort, NodeSettings, PeerAddress } from '../../server/config/se
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
-import { listFolders } from './file-io.ts';
+import { listDirectories } from './file-io.ts';
 import type { CertsFlags } from './owners.ts';
 
 export const SETTINGS_FILE = 'node.json';
-/** The folders of cluster/systemd/quorate.service. */
-const SERVICE_FOLDERS = { data: '/var/lib/quorate', tls: '/etc/quorate' };
+/** The directories of cluster/systemd/quorate.service. */
+const SERVICE_DIRECTORIES = { data: '/var/lib/quorate', tls: '/etc/quorate' };
 
 type SettingsJson = Readonly<Record<string, unknown>>;
 
@@ -31,7 +31,7 @@ interface ExistingNode {
 }
 
 /**
- * Returns all members, or none if the folder is only for certificates. `--peers` adds members or changes their
+ * Returns all members, or none if the directory is only for certificates. `--peers` adds members or changes their
  * addresses, and all other settings stay. Changes no file.
  */
 export async function planNodes(flags: CertsFlags): Promise<readonly PlannedNode[]> {
@@ -46,7 +46,7 @@ export async function planNodes(flags: CertsFlags): Promise<readonly PlannedNode
   return members.map(({ id, address }) => {
     const node = existing.find(({ settings }) => settings.id === id);
     const content = {
-      ...(node?.content ?? { id, cluster, ...SERVICE_FOLDERS }),
+      ...(node?.content ?? { id, cluster, ...SERVICE_DIRECTORIES }),
       ...((node === undefined || hasDefaultClient(node)) && { client: defaultClient(address) }),
       ...(given.length > 0 && { peers }),
     };
@@ -60,14 +60,14 @@ export async function planNodes(flags: CertsFlags): Promise<readonly PlannedNode
 
 async function readNodes(output: string): Promise<readonly ExistingNode[]> {
   const nodes: ExistingNode[] = [];
-  for (const folder of await listFolders(output)) {
-    const filePath = path.join(output, folder, SETTINGS_FILE);
+  for (const dir of await listDirectories(output)) {
+    const filePath = path.join(output, dir, SETTINGS_FILE);
     if (!existsSync(filePath)) continue;
     const file = await readSettingsFile(filePath);
     const { settings } = resolveSettings({ file });
-    if (settings.id !== folder) {
-      throw new QuorateError('INVALID_ARGUMENT', `${filePath} has the id ${settings.id}, not ${folder}`, {
-        details: { hint: `correct the id, or move that folder out of ${output}` },
+    if (settings.id !== dir) {
+      throw new QuorateError('INVALID_ARGUMENT', `${filePath} has the id ${settings.id}, not ${dir}`, {
+        details: { hint: `correct the id, or move that directory out of ${output}` },
       });
     }
     nodes.push({ content: Object(file.content), settings });

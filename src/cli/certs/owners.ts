@@ -7,7 +7,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { parseFlagValue } from '../command/commander-setup.ts';
 import { isServerCertificate } from './certificate.ts';
 import type { CertificateSubject } from './certificate.ts';
-import { listFolders, readTextIfExists } from './file-io.ts';
+import { listDirectories, readTextIfExists } from './file-io.ts';
 
 /** Host names that every node's certificate includes, so that programs on the node's own machine can connect. */
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
@@ -15,17 +15,17 @@ const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
 const ROOT = 'root';
 const NAMES = listOf(name, 'NAME,…');
 
-/** A node or client. Its `name` is also the name of its folder. */
+/** A node or client. Its `name` is also the name of its directory. */
 export type CertificateOwner = Omit<CertificateSubject, 'expiresAt'>;
 
 export interface CertsFlags {
   readonly peers?: string;
-  /** The folder that holds the CA and a subfolder for each node and client. */
+  /** The directory that holds the CA and a subdirectory for each node and client. */
   readonly dir: string;
   readonly cluster?: string;
   readonly names?: string;
   readonly clients?: string;
-  /** The folders to renew, separated by commas; true for all. */
+  /** The directories to renew, separated by commas; true for all. */
   readonly renew?: string | true;
   /** The nodes and clients whose serial numbers are printed, separated by commas. */
   readonly serials?: string;
@@ -83,7 +83,7 @@ async function withPrevious(output: string, owner: CertificateOwner): Promise<Ce
     'INVALID_ARGUMENT',
     `${file} is the certificate of a ${use}, not of a ${owner.use}`,
     {
-      details: { hint: `choose another name for the ${owner.use}, or remove that folder` },
+      details: { hint: `choose another name for the ${owner.use}, or remove that directory` },
     },
   );
 }
@@ -93,32 +93,32 @@ async function ownersToRenew(
   renew: string | true,
   more: readonly string[],
 ): Promise<CertificateOwner[]> {
-  const folders = renew === true ? await listFolders(output) : parseFlagValue('--renew', NAMES, renew);
+  const dirs = renew === true ? await listDirectories(output) : parseFlagValue('--renew', NAMES, renew);
   const owners: CertificateOwner[] = [];
-  for (const folder of new Set(folders)) {
-    const previous = await readPrevious(output, folder);
+  for (const dir of new Set(dirs)) {
+    const previous = await readPrevious(output, dir);
     if (previous === null && renew === true) continue;
-    if (previous === null) throw nothingToRenewError(path.join(output, folder));
+    if (previous === null) throw nothingToRenewError(path.join(output, dir));
     const use = useOf(previous);
-    owners.push({ name: folder, use, hosts: use === 'node' ? more : [], previous });
+    owners.push({ name: dir, use, hosts: use === 'node' ? more : [], previous });
   }
   if (owners.length === 0) throw nothingToRenewError(output);
   return owners;
 }
 
-function nothingToRenewError(folder: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', `${folder} has no certificate to renew`, {
-    details: { hint: '--dir names the folder with ca.key; --peers and --clients make new certificates' },
+function nothingToRenewError(dir: string): QuorateError {
+  return new QuorateError('INVALID_ARGUMENT', `${dir} has no certificate to renew`, {
+    details: { hint: '--dir names the directory with ca.key; --peers and --clients make new certificates' },
   });
 }
 
-async function readPrevious(output: string, folder: string): Promise<X509Certificate | null> {
-  const file = path.join(output, folder, TLS_FILES.cert);
+async function readPrevious(output: string, dir: string): Promise<X509Certificate | null> {
+  const file = path.join(output, dir, TLS_FILES.cert);
   const text = await readTextIfExists(file);
   try {
     return text === null ? null : new X509Certificate(text);
   } catch (cause) {
-    const details = { hint: 'remove its folder, and make it again with --peers or --clients' };
+    const details = { hint: 'remove its directory, and make it again with --peers or --clients' };
     throw new QuorateError('INVALID_ARGUMENT', `${file} is not a certificate`, { cause, details });
   }
 }

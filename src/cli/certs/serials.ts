@@ -13,22 +13,22 @@ import { readTextIfExists, writeAtomically } from './file-io.ts';
 const ISSUED_FILE = 'issued.txt';
 
 export async function recordIssuedCertificates(
-  folder: string,
+  dir: string,
   made: readonly { readonly name: string; readonly certificate: X509Certificate }[],
 ): Promise<void> {
-  const file = path.join(folder, ISSUED_FILE);
+  const file = path.join(dir, ISSUED_FILE);
   const lines = made.map(({ name, certificate }) => `${certificate.serialNumber} ${name}\n`);
   await writeAtomically(file, `${(await readTextIfExists(file)) ?? ''}${lines.join('')}`);
 }
 
 /** `certs --serials`: prints the serial numbers of all certificates that were ever issued for the names. */
-export async function printSerials(out: Output, folder: string, listed: string): Promise<void> {
+export async function printSerials(out: Output, dir: string, listed: string): Promise<void> {
   const names = parseFlagValue('--serials', listOf(nameKind, 'NAME,…'), listed);
-  const issued = ((await readTextIfExists(path.join(folder, ISSUED_FILE))) ?? '').split('\n');
+  const issued = ((await readTextIfExists(path.join(dir, ISSUED_FILE))) ?? '').split('\n');
   const rows = names.flatMap((name) => {
     const own = issued.filter((line) => line.endsWith(` ${name}`));
     if (own.length === 0) {
-      throw new QuorateError('INVALID_ARGUMENT', `no certificate of "${name}" was made in ${folder}`, {
+      throw new QuorateError('INVALID_ARGUMENT', `no certificate of "${name}" was made in ${dir}`, {
         details: { hint: 'to revoke a certificate from elsewhere, give its file to quorate access revoke' },
       });
     }

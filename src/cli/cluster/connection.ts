@@ -6,7 +6,7 @@ import { hasTlsScheme } from '../../wire/names/endpoints.ts';
 
 export interface ConnectionSettings {
   readonly endpoints: string;
-  /** The path of a folder with TLS certificates. */
+  /** The path of a directory with TLS certificates. */
   readonly tls?: string;
   readonly accessToken?: string;
   /** `NAME:PASSWORD`. */

@@ -4,7 +4,7 @@ import { request as requestSecurely } from 'node:https';
 import { AdminClient, type SendRequest } from '../../admin/client.ts';
 import { unreachableError, withOutcome } from '../../admin/failures.ts';
 import { lookup } from '../../client/dns-lookup.ts';
-import { readTlsFolder } from '../../client/tls-folder.ts';
+import { readTlsDirectory } from '../../client/tls-directory.ts';
 import { type Outcome, QuorateError } from '../../wire/errors.ts';
 import { errorFromTlsFailure } from '../../wire/tls-failures.ts';
 import { TLS_PROBE_TARGET } from '../../wire/versions.ts';
@@ -52,7 +52,7 @@ function directSenderFor(
   return ({ node, method, target, headers, body, signal, onProgress }) =>
     new Promise((resolve, reject) => {
       const options = { method, signal, headers: { ...headers, ...login }, lookup, agent };
-      const { ca, cert, key } = tls === undefined ? {} : readTlsFolder(tls);
+      const { ca, cert, key } = tls === undefined ? {} : readTlsDirectory(tls);
       const request = isSecure(connection)
         ? requestSecurely(`https://${node}${target}`, { ...options, ca, cert, key })
         : requestPlainly(`http://${node}${target}`, options);

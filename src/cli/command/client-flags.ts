@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { DEFAULT_ENDPOINTS } from '../../wire/names/endpoints.ts';
-import { applyEnvVariables, parseDuration, parseFolderPath, envFlag, choiceParser } from './flags.ts';
+import { applyEnvVariables, parseDuration, parseDirectoryPath, envFlag, choiceParser } from './flags.ts';
 import { withCliUnavailableHint, hasColor } from '../terminal/format-error.ts';
 import type { Io } from '../terminal/io.ts';
 import { readAll } from '../terminal/io.ts';
@@ -39,8 +39,8 @@ export function addEndpointsFlag(command: Command): Command {
     .addOption(
       envFlag(
         '--tls <DIR>',
-        'use TLS with the certificates in this folder (quorate certs makes it)',
-        parseFolderPath,
+        'use TLS with the certificates in this directory (quorate certs makes it)',
+        parseDirectoryPath,
       ),
     )
     .addOption(

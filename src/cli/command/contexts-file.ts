@@ -37,12 +37,12 @@ const fileSchema = v.object({
 
 const NO_CONTEXTS: Contexts = { current: undefined, contexts: new Map() };
 
-/** Returns null if the environment names no folder for a user's settings, as in many services. */
+/** Returns null if the environment names no directory for a user's settings, as in many services. */
 export function contextsPath(env: Io['env']): string | null {
   const home = env['HOME'] ?? '';
-  const folders = [env['XDG_CONFIG_HOME'], env['APPDATA'], path.join(home, '.config')];
-  const folder = folders.find((each) => each !== undefined && path.isAbsolute(each));
-  return folder === undefined ? null : path.join(folder, 'quorate', 'contexts.json');
+  const dirs = [env['XDG_CONFIG_HOME'], env['APPDATA'], path.join(home, '.config')];
+  const dir = dirs.find((each) => each !== undefined && path.isAbsolute(each));
+  return dir === undefined ? null : path.join(dir, 'quorate', 'contexts.json');
 }
 
 /** Throws CONFIG_INVALID if the file is damaged, or if other users have access to it. */
@@ -72,7 +72,7 @@ export function findContext({ contexts }: Contexts, name: string): NamedContext 
   throw new QuorateError('INVALID_ARGUMENT', `there is no context "${name}"`, { details: { hint } });
 }
 
-/** Returns null if the file is absent, or in a folder that this user cannot enter, as after `sudo -u`. */
+/** Returns null if the file is absent, or in a directory that this user cannot enter, as after `sudo -u`. */
 function modeOf(file: string): number | null {
   try {
     return statSync(file).mode;

@@ -3,7 +3,7 @@
 /** A pattern for the names of some flags, and the advice for them. The first match counts. */
 const COUNTERPARTS: readonly (readonly [pattern: string, advice: string])[] = [
   ['name', 'use --id'],
-  ['data-dir|wal-dir', 'use --data with a new folder; quorate import etcd copies the keys'],
+  ['data-dir|wal-dir', 'use --data with a new directory; quorate import etcd copies the keys'],
   ['config-file', 'use --config with a JSON file; quorate config print lists its keys'],
   ['listen-client(-http)?-urls', 'use --client HOST:PORT'],
   ['advertise-client-urls', 'use --advertise HOST:PORT'],
@@ -32,7 +32,7 @@ const COUNTERPARTS: readonly (readonly [pattern: string, advice: string])[] = [
   ['client-cert-auth', 'use --require-client-certificate, with --tls'],
   [
     '(peer-)?((client-)?(cert|key)-file|trusted-ca-file|auto-tls|client-cert-auth)|self-signed-cert-validity',
-    'use --tls with a folder of certificates, which quorate certs makes',
+    'use --tls with a directory of certificates, which quorate certs makes',
   ],
   ['(client|peer)-crl-file', 'use quorate access revoke'],
   ['cors', 'use --allowed-origins'],

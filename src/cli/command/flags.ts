@@ -83,10 +83,10 @@ export function parseFilePath(text: string): string {
   throw new InvalidArgumentError('it must be a path, not empty.');
 }
 
-/** Parses the path of a folder. Rejects `-`, which stands for standard input or output wherever a file is named. */
-export function parseFolderPath(text: string): string {
+/** Parses the path of a directory. Rejects `-`, which stands for standard input or output wherever a file is named. */
+export function parseDirectoryPath(text: string): string {
   if (text !== '-') return parseFilePath(text);
-  throw new InvalidArgumentError('it must be a folder, and - means standard input or output.');
+  throw new InvalidArgumentError('it must be a directory, and - means standard input or output.');
 }
 
 /** For each kind of argument, the hint that is shown when the argument is not valid UTF-8. */

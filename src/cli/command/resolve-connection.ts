@@ -22,7 +22,7 @@ type ConnectionFlags = Partial<NamedContext> & { readonly context?: string; read
 export async function resolveConnection(command: Command, io: Io): Promise<void> {
   if (!command.options.some(({ long }) => long === '--context')) return;
   const typed = { ...command.opts<ConnectionFlags>() };
-  // With `--data`, a command reads a folder instead of a cluster.
+  // With `--data`, a command reads a directory instead of a cluster.
   if (typed.data !== undefined) return;
   applyEnvVariables(command, io.env);
   const given = typed.context === undefined ? command.opts<ConnectionFlags>() : typed;

@@ -85,7 +85,7 @@ async function readSecret(io: Io, flag: string, given: string): Promise<string> 
 async function writeContexts({ env }: Io, { current, contexts }: Contexts): Promise<void> {
   const file = contextsPath(env);
   if (file === null)
-    throw new QuorateError('INVALID_ARGUMENT', 'contexts need a folder: set HOME or XDG_CONFIG_HOME');
+    throw new QuorateError('INVALID_ARGUMENT', 'contexts need a directory: set HOME or XDG_CONFIG_HOME');
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 }).catch((cause: unknown) => {
     throw fileError('IO_FAILED', `${file} cannot be written`, cause);
   });

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { addOutputFlag, type ClientFlags, createOutput } from '../command/client-flags.ts';
 import type { NamedContext } from '../command/contexts-file.ts';
-import { applyEnvVariables, flagWithoutEnv, parseFolderPath } from '../command/flags.ts';
+import { applyEnvVariables, flagWithoutEnv, parseDirectoryPath } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 export function addContextCommands(parent: Command, io: Io): void {
@@ -20,7 +20,7 @@ export function addContextCommands(parent: Command, io: Io): void {
     .description('Make a context, or replace all of it. Only the flags are stored, and no variables.')
     .argument('<NAME>', '', parseName)
     .requiredOption('--endpoints <URL>', 'addresses of the nodes')
-    .addOption(flagWithoutEnv('--tls <DIR>', 'the folder with the certificates', parseFolderPath))
+    .addOption(flagWithoutEnv('--tls <DIR>', 'the directory with the certificates', parseDirectoryPath))
     .addOption(
       flagWithoutEnv('--access-token <TOKEN>', 'a token, or - to read it from standard input').conflicts(
         'user',

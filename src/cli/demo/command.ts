@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { addOutputFlag } from '../command/client-flags.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import { applyEnvVariables, parseFolderPath, flagWithoutEnv, integerParser } from '../command/flags.ts';
+import { applyEnvVariables, parseDirectoryPath, flagWithoutEnv, integerParser } from '../command/flags.ts';
 import { readContexts } from '../command/contexts-file.ts';
 import type { Io } from '../terminal/io.ts';
 import type { DemoFlags } from './demo.ts';
@@ -33,8 +33,8 @@ export function addDemoCommand(parent: Command, io: Io, setExitCode: (code: Exit
     .addOption(
       flagWithoutEnv(
         '--data <DIR>',
-        'keep the data in this folder for the next start; by default the data is temporary',
-        parseFolderPath,
+        'keep the data in this directory for the next start; by default the data is temporary',
+        parseDirectoryPath,
       ),
     )
     .addOption(

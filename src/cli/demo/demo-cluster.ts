@@ -38,7 +38,7 @@ interface DemoClusterOptions {
   readonly plans: readonly NodePorts[];
   /** The zone of each node, in the order of `plans`; empty for a cluster without zones. */
   readonly zones: readonly string[];
-  readonly folder: string;
+  readonly dir: string;
   readonly env: NodeJS.ProcessEnv;
   readonly onExit: (node: NodeProcess, death: ExitStatus) => void;
 }
@@ -47,11 +47,11 @@ export class DemoCluster {
   readonly nodes: readonly NodeProcess[];
   readonly #env: NodeJS.ProcessEnv;
 
-  constructor({ plans, zones, folder, env, onExit }: DemoClusterOptions) {
+  constructor({ plans, zones, dir, env, onExit }: DemoClusterOptions) {
     const peers = plans.map(({ id, peerPort }) => `${id}=127.0.0.1:${peerPort}`).join(',');
     const args = ['--cluster', 'demo', '--peers', peers];
     this.nodes = plans.map(
-      (plan, index) => new NodeProcess({ plan, zone: zones[index] ?? null, folder, args, onExit }),
+      (plan, index) => new NodeProcess({ plan, zone: zones[index] ?? null, dir, args, onExit }),
     );
     this.#env = nodeEnvironment(env, plans.length);
   }

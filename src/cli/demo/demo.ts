@@ -10,13 +10,13 @@ import type { Io } from '../terminal/io.ts';
 import { StopSignals } from '../terminal/stop-signals.ts';
 import { DemoCluster, SITES } from './demo-cluster.ts';
 import {
-  deleteFolderIfTemporary,
-  prepareDataFolder,
+  deleteDirectoryIfTemporary,
+  prepareDataDirectory,
   readMarkerFile,
-  deleteFolderIfTemporarySync,
+  deleteDirectoryIfTemporarySync,
   writeMarkerFile,
-} from './data-folder.ts';
-import type { DemoFolder, MarkerFileContent } from './data-folder.ts';
+} from './data-directory.ts';
+import type { DemoDirectory, MarkerFileContent } from './data-directory.ts';
 import type { ExitStatus, NodeProcess } from './node-process.ts';
 import { assertPortsFree, assignPorts } from './ports.ts';
 import { Shell } from './shell.ts';
@@ -31,13 +31,13 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   const { nodes, hasSites } = layout;
   const plans = assignPorts(nodes, flags.port ?? DEFAULT_CLIENT_PORT);
   await assertPortsFree(plans);
-  const folder = await prepareDataFolder(flags.data, marker ?? { ...layout, isFounded: false });
+  const dir = await prepareDataDirectory(flags.data, marker ?? { ...layout, isFounded: false });
   let printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
   let started = false;
   const cluster = new DemoCluster({
     plans,
     zones: hasSites ? SITES.zones : [],
-    folder: folder.path,
+    dir: dir.path,
     env: process.env,
     onExit: (node, death) => {
       // Report a node's exit only after startup. During startup, `cluster.start` rejects with the reason instead.
@@ -47,34 +47,34 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   using stopping = new StopSignals({
     onForcedExit: () => {
       cluster.killNow();
-      deleteFolderIfTemporarySync(folder);
+      deleteDirectoryIfTemporarySync(dir);
     },
   });
   try {
     printNotice(`Starting ${nodes} ${nodes === 1 ? 'node' : 'nodes'} …`);
-    if ((await Promise.race([startCluster(cluster, folder, printNotice), stopping.received])) !== undefined)
+    if ((await Promise.race([startCluster(cluster, dir, printNotice), stopping.received])) !== undefined)
       return EXIT.ok;
     started = true;
-    if (!flags.shell) return await printReadyAndWaitForStop(cluster, folder, io, stopping);
-    io.stderr.write(formatBanner(cluster, folder, hasColor(io.stderr, io.env)));
+    if (!flags.shell) return await printReadyAndWaitForStop(cluster, dir, io, stopping);
+    io.stderr.write(formatBanner(cluster, dir, hasColor(io.stderr, io.env)));
     const shell = new Shell(io);
     printNotice = (line) => shell.printNotice(line);
-    return await runShell(shell, { cluster, folder, io, stopping, format: flags.output });
+    return await runShell(shell, { cluster, dir, io, stopping, format: flags.output });
   } finally {
     printNotice = (line) => void io.stderr.write(`${line}\n`);
-    await stopClusterAndCleanUp(cluster, folder, printNotice);
+    await stopClusterAndCleanUp(cluster, dir, printNotice);
   }
 }
 
-/** Starts the nodes, and founds their cluster unless the folder has had one. Resolves when all serve. */
+/** Starts the nodes, and founds their cluster unless the directory has had one. Resolves when all serve. */
 async function startCluster(
   cluster: DemoCluster,
-  folder: DemoFolder,
+  dir: DemoDirectory,
   printNotice: (line: string) => void,
 ): Promise<void> {
-  if (!folder.isFounded) {
+  if (!dir.isFounded) {
     await cluster.startAndInit();
-    return await writeMarkerFile(folder.path, {
+    return await writeMarkerFile(dir.path, {
       nodes: cluster.nodes.length,
       hasSites: cluster.hasZones,
       isFounded: true,
@@ -97,7 +97,7 @@ async function startCluster(
   }
 }
 
-/** Returns which nodes to start. An existing data folder fixes that; flags that say otherwise are an error. */
+/** Returns which nodes to start. An existing data directory fixes that; flags that say otherwise are an error. */
 function resolveLayout(
   { data, nodes, sites = false }: DemoFlags,
   marker: MarkerFileContent | null,
@@ -121,7 +121,7 @@ function resolveLayout(
 
 interface DemoContext {
   readonly cluster: DemoCluster;
-  readonly folder: DemoFolder;
+  readonly dir: DemoDirectory;
   readonly io: Io;
   readonly stopping: StopSignals;
   readonly format: DemoFlags['output'];
@@ -129,7 +129,7 @@ interface DemoContext {
 
 async function runShell(
   shell: Shell,
-  { cluster, folder, io, stopping, format }: DemoContext,
+  { cluster, dir, io, stopping, format }: DemoContext,
 ): Promise<ExitCode> {
   const { connect } = await import('../../client/index.ts');
   const db = await connect(cluster.url);
@@ -143,7 +143,7 @@ async function runShell(
     // If standard input was empty, the demo was probably started in the background. Keep the cluster running.
     if (end.commands === 0 && io.stdin.isTTY !== true) {
       io.stderr.write('no commands on standard input: running until SIGTERM\n');
-      return await printReadyAndWaitForStop(cluster, folder, io, stopping);
+      return await printReadyAndWaitForStop(cluster, dir, io, stopping);
     }
     return end.code;
   } finally {
@@ -153,7 +153,7 @@ async function runShell(
 
 async function printReadyAndWaitForStop(
   cluster: DemoCluster,
-  folder: DemoFolder,
+  dir: DemoDirectory,
   io: Io,
   stopping: StopSignals,
 ): Promise<ExitCode> {
@@ -162,8 +162,8 @@ async function printReadyAndWaitForStop(
     event: 'ready',
     endpoints,
     console: consoleUrl(cluster),
-    data: folder.path,
-    temporary: folder.temporary,
+    data: dir.path,
+    temporary: dir.temporary,
     nodes: nodes.map(({ id, pid, client, peer }) => ({ id, pid, client, peer })),
   };
   io.stdout.write(`${JSON.stringify(line)}\n`);
@@ -176,10 +176,10 @@ function consoleUrl({ endpoints }: DemoCluster): string {
   return `http://${endpoints[0]}/`;
 }
 
-function formatBanner(cluster: DemoCluster, folder: DemoFolder, color: boolean): string {
+function formatBanner(cluster: DemoCluster, dir: DemoDirectory, color: boolean): string {
   const bold = (text: string): string => colorize(color, 'bold', text);
   const dim = (text: string): string => colorize(color, 'dim', text);
-  const kept = folder.temporary ? 'temporary: it is removed at the end; --data DIR keeps it' : 'kept';
+  const kept = dir.temporary ? 'temporary: it is removed at the end; --data DIR keeps it' : 'kept';
   const fault = cluster.hasZones ? 'partition a' : 'kill leader';
   return [
     '',
@@ -191,7 +191,7 @@ function formatBanner(cluster: DemoCluster, folder: DemoFolder, color: boolean):
     ),
     '',
     `  console    ${consoleUrl(cluster)} ${dim(`(watch it survive: ${fault})`)}`,
-    `  data, logs ${folder.path} ${dim(`(${kept})`)}`,
+    `  data, logs ${dir.path} ${dim(`(${kept})`)}`,
     '',
     `  Try: ${dim(`put greeting hello · get greeting · status · ${fault} · get greeting`)}`,
     '',
@@ -208,16 +208,14 @@ function describeExit(node: NodeProcess, { code, signal }: ExitStatus): string {
 
 async function stopClusterAndCleanUp(
   cluster: DemoCluster,
-  folder: DemoFolder,
+  dir: DemoDirectory,
   printNotice: (line: string) => void,
 ): Promise<void> {
   if (cluster.nodes.some(({ alive }) => alive)) printNotice('Stopping the nodes …');
   const late = await cluster.stop();
   if (late.length > 0) printNotice(`${late.join(', ')} did not stop in time and was killed`);
-  await deleteFolderIfTemporary(folder);
-  printNotice(
-    folder.temporary ? 'Stopped; the data is removed.' : `Stopped; the data is kept in ${folder.path}.`,
-  );
+  await deleteDirectoryIfTemporary(dir);
+  printNotice(dir.temporary ? 'Stopped; the data is removed.' : `Stopped; the data is kept in ${dir.path}.`);
 }
 
 export interface DemoFlags {

@@ -36,7 +36,7 @@ interface SpawnedProcess {
 interface NodeProcessOptions {
   readonly plan: NodePorts;
   readonly zone: string | null;
-  readonly folder: string;
+  readonly dir: string;
   readonly args: readonly string[];
   readonly onExit: (node: NodeProcess, exitStatus: ExitStatus) => void;
 }
@@ -52,18 +52,18 @@ export class NodeProcess {
   #spawned: SpawnedProcess | null = null;
   #cutOff: readonly string[] = [];
 
-  constructor({ plan, zone, folder, args, onExit }: NodeProcessOptions) {
+  constructor({ plan, zone, dir, args, onExit }: NodeProcessOptions) {
     this.id = plan.id;
     this.zone = zone;
     this.client = `127.0.0.1:${plan.clientPort}`;
     this.peer = `127.0.0.1:${plan.peerPort}`;
-    this.logFile = path.join(folder, `${plan.id}.log`);
+    this.logFile = path.join(dir, `${plan.id}.log`);
     this.#onExit = onExit;
     this.#args = [
       '--id',
       plan.id,
       '--data',
-      path.join(folder, plan.id),
+      path.join(dir, plan.id),
       ...args,
       ...(zone === null ? [] : ['--zone', zone]),
     ];

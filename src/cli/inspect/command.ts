@@ -6,7 +6,7 @@ import {
   flagWithoutEnv,
   integerParser,
   parseFilePath,
-  parseFolderPath,
+  parseDirectoryPath,
 } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
@@ -40,7 +40,7 @@ export function addInspectCommands(parent: Command, io: Io): void {
       .command(name)
       .summary(summary)
       .description(about)
-      .argument(target, '', target === '<DIR>' ? parseFolderPath : parseFilePath);
+      .argument(target, '', target === '<DIR>' ? parseDirectoryPath : parseFilePath);
     return addOutputFlag(command).action(async (path: string) => {
       applyEnvVariables(command, io.env);
       const flags = command.opts<InspectFlags>();

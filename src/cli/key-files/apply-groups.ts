@@ -169,7 +169,7 @@ function stepsOf(db: Db, write: GroupWrite): readonly TxnStep[] {
 /** Returns the keys of the given job states if `key` is the payload of a job. */
 function jobKeysOf(key: Uint8Array, statuses: readonly JobStatus[]): readonly Uint8Array[] {
   const text = Buffer.from(key).toString('latin1');
-  return parseQueueKey(text)?.folder === 'item'
+  return parseQueueKey(text)?.dir === 'item'
     ? statuses.map((status) => Buffer.from(jobKey(text, status), 'latin1'))
     : [];
 }

@@ -6,7 +6,7 @@ import {
   flagWithoutEnv,
   integerParser,
   parseFilePath,
-  parseFolderPath,
+  parseDirectoryPath,
   utf8Parser,
 } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
@@ -28,8 +28,8 @@ export function addExportKeysCommand(parent: Command, run: RunWithClient): Comma
     .addOption(
       flagWithoutEnv(
         '--lost <DIR>',
-        'the writes that the cluster lacks, from the folder lost of a node',
-        parseFolderPath,
+        'the writes that the cluster lacks, from the directory lost of a node',
+        parseDirectoryPath,
       ).conflicts('revision'),
     )
     .addHelpText('after', LOST_HELP)

@@ -28,14 +28,14 @@ const DIFFERENCES = {
 export async function exportLostKeys(
   context: CommandContext,
   file: string,
-  { lost: folder, prefix = '' }: { readonly lost: string; readonly prefix?: string },
+  { lost: dir, prefix = '' }: { readonly lost: string; readonly prefix?: string },
 ): Promise<void> {
   const { db, out, printNotice, interrupt } = context;
   if (file !== '-') for (const name of [file, `${file}.conflicts`]) requireNewFile(name);
   // The client learns the id of the cluster with its first request.
   await db.txn({ do: [] });
-  using state = await readLostState(folder, db.status().clusterId).catch((error: unknown) =>
-    rethrowWithFolderHint(folder, error),
+  using state = await readLostState(dir, db.status().clusterId).catch((error: unknown) =>
+    rethrowWithDirectoryHint(dir, error),
   );
   const sinceRevision = await findSinceRevision(context, state);
   const maxBytes = (db.status().limits ?? DEFAULT_LIMITS).maxRequestBytes;
@@ -57,7 +57,7 @@ export async function exportLostKeys(
   if (file === '-') for await (const line of lines()) await out.write(line);
   else await replaceFile(file, lines());
   printNotice(
-    `locks, job attempts and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(folder)} saves everything`,
+    `locks, job attempts and access rules are not exported; quorate snapshot save FILE --data ${shellQuote(dir)} saves everything`,
   );
   const report = file === '-' ? null : `${file}.conflicts`;
   const counts = await applyGroups(context, groups(), { report, isDryRun: true });
@@ -70,7 +70,7 @@ export async function exportLostKeys(
       raw: String(applicable),
       cells: [sentence],
     });
-  if (state.damage.length > 0) throw damageError(folder, state.damage);
+  if (state.damage.length > 0) throw damageError(dir, state.damage);
   requireNoConflicts(counts, report);
 }
 
@@ -141,31 +141,30 @@ async function* compareStates(
   }
 }
 
-/** An earlier export may be the last copy of the writes of a folder that was removed. */
+/** An earlier export may be the last copy of the writes of a directory that was removed. */
 function requireNewFile(name: string): void {
   if (!existsSync(name)) return;
-  const hint = 'name another FILE, or move this one away: it may have the writes of another folder';
+  const hint = 'name another FILE, or move this one away: it may have the writes of another directory';
   throw new QuorateError('INVALID_ARGUMENT', `${name} exists already`, { details: { hint } });
 }
 
 /** Replaces the hints that are meant for the data directory of a stopped node. */
-async function rethrowWithFolderHint(folder: string, error: unknown): Promise<never> {
+async function rethrowWithDirectoryHint(dir: string, error: unknown): Promise<never> {
   if (
     !QuorateError.is(error) ||
     (error.code !== 'DATA_LOCKED' && error.details.hint !== NOT_A_DATA_DIRECTORY_HINT)
   )
     throw error;
   const isEmptied =
-    /^lost(?:\.\d+)?$/u.test(path.basename(folder)) &&
-    (await readdir(folder).catch(() => null))?.length === 0;
+    /^lost(?:\.\d+)?$/u.test(path.basename(dir)) && (await readdir(dir).catch(() => null))?.length === 0;
   const hint = isEmptied
-    ? `it is empty; remove the folder itself, so that quorate doctor stops reporting it: rmdir ${shellQuote(folder)}`
-    : 'leave the node running, and name the folder DIR/lost in its data directory DIR; quorate doctor shows which nodes keep one';
+    ? `it is empty; remove the directory itself, so that quorate doctor stops reporting it: rmdir ${shellQuote(dir)}`
+    : 'leave the node running, and name the directory DIR/lost in its data directory DIR; quorate doctor shows which nodes keep one';
   throw new QuorateError(error.code, error.message, { details: { hint }, cause: error });
 }
 
-function damageError(folder: string, damage: readonly string[]): QuorateError {
+function damageError(dir: string, damage: readonly string[]): QuorateError {
   const hint =
-    'the export has what could be read, and may be incomplete or wrong; prefer the folder of another old node';
-  return new QuorateError('CORRUPT', `${folder} is damaged: ${damage.join('; ')}`, { details: { hint } });
+    'the export has what could be read, and may be incomplete or wrong; prefer the directory of another old node';
+  return new QuorateError('CORRUPT', `${dir} is damaged: ${damage.join('; ')}`, { details: { hint } });
 }

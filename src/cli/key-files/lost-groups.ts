@@ -32,8 +32,8 @@ export interface LostGroup {
 
 /** Returns false for locks, workers and job attempts, which belong to clients of the original cluster. */
 export function isReapplied(text: string): boolean {
-  const folder = parseQueueKey(text)?.folder;
-  return folder === 'item' || folder === 'dedup' || parseWaitQueue(text) === null;
+  const dir = parseQueueKey(text)?.dir;
+  return dir === 'item' || dir === 'dedup' || parseWaitQueue(text) === null;
 }
 
 /** Returns the groups in the order of their first revisions. `endMs` is the cluster time at the end of the log. */
@@ -80,7 +80,7 @@ function rootOf(start: KeyNode): KeyNode {
 /** Returns true for a worker's take or a TTL expiry, whose changes share a revision only for efficiency. */
 function isServerBatch(changes: readonly Change[], endMs: number): boolean {
   return (
-    changes.some(({ text, isDeletion }) => !isDeletion && parseQueueKey(text)?.folder === 'worker') ||
+    changes.some(({ text, isDeletion }) => !isDeletion && parseQueueKey(text)?.dir === 'worker') ||
     changes.every(
       (each) =>
         !isReapplied(each.text) || (each.isDeletion && (each.before()?.deadlineMs ?? Infinity) <= endMs),
@@ -102,7 +102,7 @@ export function reconstruct(
     const record = state.get(text);
     const parsed = parseQueueKey(text);
     const job =
-      record !== null && parsed?.folder === 'dedup'
+      record !== null && parsed?.dir === 'dedup'
         ? `${parsed.queue}item/${Buffer.from(record.value).toString()}`
         : '';
     const isPushed = newJobs.has(job) && state.get(job) !== null;
@@ -126,7 +126,7 @@ export function reconstruct(
 }
 
 function isNewJob({ text, modRevision }: LostKey): boolean {
-  return modRevision === 0 && parseQueueKey(text)?.folder === 'item';
+  return modRevision === 0 && parseQueueKey(text)?.dir === 'item';
 }
 
 /** Converts the key of a job's payload to the key of one of its states. */

@@ -1,8 +1,8 @@
 /**
- * Compares the keys of a lost folder with those of the cluster. The conflict report uses this comparison when the lost
+ * Compares the keys of a lost directory with those of the cluster. The conflict report uses this comparison when the lost
  * revisions cannot be reconstructed.
  *
- *   in the folder, since the two parted    in the cluster, since then    result
+ *   in the directory, since the two parted    in the cluster, since then    result
  *   put                                    unchanged                     lost
  *   put                                    put or deleted                conflict
  *   deleted                                unchanged                     deleted
@@ -17,7 +17,7 @@ export interface Difference {
   readonly key: Uint8Array;
 }
 
-/** Both sequences must be in key order. `revision` is that of the folder. */
+/** Both sequences must be in key order. `revision` is that of the directory. */
 export async function* compareKeys(
   records: Iterator<LostRecord, undefined>,
   cluster: AsyncIterable<CurrentKey> | Iterable<CurrentKey>,
@@ -37,7 +37,7 @@ export async function* compareKeys(
   for (; old !== undefined; old = records.next().value) yield* compareRecord(old, null, point);
 }
 
-/** Returns the revision after which a change in the cluster is unknown to the folder. */
+/** Returns the revision after which a change in the cluster is unknown to the directory. */
 function baseOf({ sharedRevision, takenRevision }: Divergence): number {
   return sharedRevision ?? takenRevision ?? 0;
 }

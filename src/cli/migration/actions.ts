@@ -68,7 +68,7 @@ async function fromFile(job: ImportJob, path: string, name: string): Promise<Mig
   rejectOtherDataDirectory(path, existsSync);
   await using file = await openFile(path);
   if (!(await file.stat()).isFile())
-    throw invalid(`${name} is not a file; in a folder of etcd, the data is in member/snap/db`);
+    throw invalid(`${name} is not a file; in a directory of etcd, the data is in member/snap/db`);
   rejectUnclosedMember(path);
   try {
     return await importSnapshot(job, file.fd, name);

@@ -19,7 +19,7 @@ Examples:
   quorate import etcd --from-snapshot etcd.db`;
 
 const EXPORT_HELP = `
-Start a new etcd and save its snapshot. Stop it, and start each member from a folder that etcdutl has restored, with
+Start a new etcd and save its snapshot. Stop it, and start each member from a directory that etcdutl has restored, with
 the member's --name, --initial-cluster and --initial-advertise-peer-urls. Then export. The new etcd needs no login
 until you add the users and run etcdctl auth enable.
 

@@ -1,7 +1,7 @@
 /** Makes the address of an etcd, or of this cluster's etcd API, from flags. */
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
-import { readTlsFolder } from '../../client/tls-folder.ts';
+import { readTlsDirectory } from '../../client/tls-directory.ts';
 import type { EtcdAddress } from '../../migration/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
@@ -43,7 +43,7 @@ export function ownAddressOf(connection: ConnectionSettings): EtcdAddress {
   const scheme = isSecure(connection) ? 'https' : 'http';
   return {
     urls: parseEndpoints(endpoints).map((endpoint) => `${scheme}://${formatEndpoint(endpoint)}`),
-    tls: tls === undefined ? {} : readTlsFolder(tls),
+    tls: tls === undefined ? {} : readTlsDirectory(tls),
     login: accessToken === undefined ? loginOf(user) : { token: accessToken },
   };
 }

@@ -1,14 +1,14 @@
-/** Measures the share of CPU time of each source folder over all seeds, with V8's sampling profiler. */
+/** Measures the share of CPU time of each source directory over all seeds, with V8's sampling profiler. */
 import { Session } from 'node:inspector/promises';
 import type { Profiler } from 'node:inspector/promises';
 
-export interface FolderCpuShare {
-  readonly folder: string;
+export interface DirectoryCpuShare {
+  readonly dir: string;
   readonly percent: number;
 }
 
 const SAMPLE_EVERY_US = 1_000;
-/** Folders with a smaller percentage of the CPU time are not shown. */
+/** Directories with a smaller percentage of the CPU time are not shown. */
 const MIN_PERCENT = 0.5;
 
 export class CpuProfile {
@@ -21,30 +21,30 @@ export class CpuProfile {
     await this.#session.post('Profiler.start');
   }
 
-  async stop(): Promise<readonly FolderCpuShare[]> {
+  async stop(): Promise<readonly DirectoryCpuShare[]> {
     const { profile } = await this.#session.post('Profiler.stop');
     this.#session.disconnect();
-    return cpuSharesByFolder(profile);
+    return cpuSharesByDirectory(profile);
   }
 }
 
-function cpuSharesByFolder({ nodes }: Profiler.Profile): readonly FolderCpuShare[] {
+function cpuSharesByDirectory({ nodes }: Profiler.Profile): readonly DirectoryCpuShare[] {
   const hits = new Map<string, number>();
   let total = 0;
   for (const { callFrame, hitCount = 0 } of nodes) {
     if (hitCount === 0 || callFrame.functionName === '(idle)') continue;
     total += hitCount;
-    const folder = folderOfFrame(callFrame.url, callFrame.functionName);
-    hits.set(folder, (hits.get(folder) ?? 0) + hitCount);
+    const dir = directoryOfFrame(callFrame.url, callFrame.functionName);
+    hits.set(dir, (hits.get(dir) ?? 0) + hitCount);
   }
   return [...hits]
-    .map(([folder, count]) => ({ folder, percent: Number(((100 * count) / total).toFixed(1)) }))
+    .map(([dir, count]) => ({ dir, percent: Number(((100 * count) / total).toFixed(1)) }))
     .filter(({ percent }) => percent >= MIN_PERCENT)
     .toSorted((a, b) => b.percent - a.percent);
 }
 
-/** Returns the group of a stack frame: a source folder such as `raft`, a package, the garbage collector, or Node.js. */
-function folderOfFrame(url: string, functionName: string): string {
+/** Returns the group of a stack frame: a source directory such as `raft`, a package, the garbage collector, or Node.js. */
+function directoryOfFrame(url: string, functionName: string): string {
   const dependency = /\/node_modules\/((?:@[^/]+\/)?[^/]+)\/(?!dist\/(?:cli|sim|raft)\/)/.exec(url)?.[1];
   if (dependency !== undefined) return `package ${dependency}`;
   const own = /\/(?:dist|src)\/((?:sim\/)?[^/]+)\//.exec(url)?.[1];

@@ -2,7 +2,7 @@
 import type { RunTotals } from '../../sim/index.ts';
 import { columnWidths, formatTableRow } from '../terminal/table.ts';
 import { toCliFaultName } from './fault-names.ts';
-import type { FolderCpuShare } from './cpu-profile.ts';
+import type { DirectoryCpuShare } from './cpu-profile.ts';
 
 export interface SimSummary {
   readonly firstSeed: number;
@@ -12,7 +12,7 @@ export interface SimSummary {
   readonly tally: RunTotals;
   readonly cpuMs: number;
   readonly elapsedMs: number;
-  readonly cpuShares: readonly FolderCpuShare[] | null;
+  readonly cpuShares: readonly DirectoryCpuShare[] | null;
 }
 
 export function toSummaryJson(summary: SimSummary): Readonly<Record<string, unknown>> {
@@ -38,7 +38,7 @@ export function toSummaryJson(summary: SimSummary): Readonly<Record<string, unkn
     hoursPerCoreMinute: Number(hoursPerCoreMinute(summary).toFixed(3)),
     ...(cpuShares === null
       ? {}
-      : { cpuPercent: Object.fromEntries(cpuShares.map((each) => [each.folder, each.percent])) }),
+      : { cpuPercent: Object.fromEntries(cpuShares.map((each) => [each.dir, each.percent])) }),
   };
 }
 
@@ -68,7 +68,7 @@ export function formatSummary(summary: SimSummary): string {
   ];
   const faults = sortByCount(tally.faults).map(([kind, count]) => [toCliFaultName(kind), String(count)]);
   const situations = sortByCount(tally.situations).map(([name, count]) => [name, String(count)]);
-  const shares = (cpuShares ?? []).map(({ folder, percent }) => [folder, `${percent.toFixed(1)} %`]);
+  const shares = (cpuShares ?? []).map(({ dir, percent }) => [dir, `${percent.toFixed(1)} %`]);
   return [
     ...formatTable(rows),
     ...formatSection('faults that took effect', faults),

@@ -19,7 +19,7 @@ const LAST_STEP_MS = 2_000;
 export function createLogArchiver(
   reporter: FailureReporter,
   options: DownloadOptions,
-  job: Pick<LogArchiverOptions, 'folder' | 'maxSnapshotPauseMs' | 'saveSnapshot'>,
+  job: Pick<LogArchiverOptions, 'dir' | 'maxSnapshotPauseMs' | 'saveSnapshot'>,
 ): LogArchiver {
   const admin = nodeClient(keptAlive(options.connection));
   const interrupt = delayed(options.interrupt, LAST_STEP_MS);

@@ -1,16 +1,16 @@
-/** `snapshot verify` and `snapshot restore` for the folder of `snapshot save --every`. */
+/** `snapshot verify` and `snapshot restore` for the directory of `snapshot save --every`. */
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
-import { filesOfKind } from '../../server/restore/archive/archive-folder.ts';
+import { filesOfKind } from '../../server/restore/archive/archive-directory.ts';
 import {
   type ArchiveRange,
   damageError,
   findRanges,
   readCatalog,
 } from '../../server/restore/archive/catalog.ts';
-import { LocalArchiveFolder } from '../../server/restore/archive/local-folder.ts';
+import { LocalArchiveDirectory } from '../../server/restore/archive/local-directory.ts';
 import { loadRestorePoint, type RestoreTarget } from '../../server/restore/archive/restore-point.ts';
 import type { BackupSource } from '../../server/restore/backups/new-cluster.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -22,8 +22,8 @@ import { rejectOtherDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 const USUAL_LAG_MS = 5_000;
 
 /** Prints the ranges that can be restored. Then rejects if a file is damaged or missing. */
-export async function verifyArchive(out: Output, folder: string, interrupt: AbortSignal): Promise<void> {
-  const catalog = await readCatalog(new LocalArchiveFolder(folder), { check: 'every byte', interrupt });
+export async function verifyArchive(out: Output, dir: string, interrupt: AbortSignal): Promise<void> {
+  const catalog = await readCatalog(new LocalArchiveDirectory(dir), { check: 'every byte', interrupt });
   const ranges = findRanges(catalog);
   const columns = ['FROM REVISION', 'TO REVISION', 'FROM TIME', 'TO TIME', 'CLUSTER', 'SNAPSHOTS'];
   await out.printMany(columns, ranges.map(toRow), Number.POSITIVE_INFINITY);
@@ -32,9 +32,9 @@ export async function verifyArchive(out: Output, folder: string, interrupt: Abor
   const damage = damageError(catalog.damage, hint);
   if (damage !== null) throw damage;
   if (ranges.length > 0) return;
-  rejectOtherDataDirectory(folder, existsSync);
-  throw new QuorateError('INVALID_ARGUMENT', `${folder} has no snapshot`, {
-    details: { hint: 'name the folder of quorate snapshot save --every, or a snapshot file' },
+  rejectOtherDataDirectory(dir, existsSync);
+  throw new QuorateError('INVALID_ARGUMENT', `${dir} has no snapshot`, {
+    details: { hint: 'name the directory of quorate snapshot save --every, or a snapshot file' },
   });
 }
 
@@ -50,7 +50,7 @@ function toRow({ first, snapshots, logs, lastRevision, times }: ArchiveRange): O
 export interface ArchiveLocation {
   readonly path: string;
   /** A snapshot file is restored with the log files beside it. */
-  readonly kind: 'folder' | 'snapshot file';
+  readonly kind: 'directory' | 'snapshot file';
   /** The id of the cluster to restore. */
   readonly history: string | undefined;
 }
@@ -61,12 +61,12 @@ export function archiveSource(
   target: RestoreTarget,
   interrupt: AbortSignal,
 ): BackupSource {
-  const isFolder = location.kind === 'folder';
-  const folder = new LocalArchiveFolder(isFolder ? location.path : path.dirname(location.path));
-  const snapshot = isFolder ? undefined : path.basename(location.path);
+  const isDirectory = location.kind === 'directory';
+  const dir = new LocalArchiveDirectory(isDirectory ? location.path : path.dirname(location.path));
+  const snapshot = isDirectory ? undefined : path.basename(location.path);
   const warn = (message: string): void => line.notice(`warning: ${message}`);
   return async (state) => {
-    const point = await loadRestorePoint(folder, {
+    const point = await loadRestorePoint(dir, {
       target,
       history: location.history,
       state,
@@ -75,7 +75,7 @@ export function archiveSource(
       warn,
     }).catch(async (error: unknown) => {
       const isRefused = QuorateError.is(error) && error.code === 'INVALID_ARGUMENT';
-      if (isRefused && filesOfKind(await folder.list(), 'snapshot').length === 0)
+      if (isRefused && filesOfKind(await dir.list(), 'snapshot').length === 0)
         rejectOtherDataDirectory(location.path, existsSync);
       throw error;
     });
@@ -101,14 +101,14 @@ export async function warnOfNewerWrites(
 ): Promise<void> {
   // A named pipe can be read only once.
   if ((await stat(file).catch(() => null))?.isFile() !== true) return;
-  const folder = new LocalArchiveFolder(path.dirname(file));
+  const dir = new LocalArchiveDirectory(path.dirname(file));
   const options = { check: 'summaries', snapshot: path.basename(file), interrupt } as const;
-  // The restore needs only the file, so a folder that cannot be read must not stop it.
-  const [range] = await readCatalog(folder, options).then(findRanges, () => []);
+  // The restore needs only the file, so a directory that cannot be read must not stop it.
+  const [range] = await readCatalog(dir, options).then(findRanges, () => []);
   if (range === undefined || range.lastRevision <= range.first.revision) return;
   stderr.write(
     `warning: the log beside this file has newer writes, up to revision ${range.lastRevision}, which are not restored. ` +
-      `To get them, name the folder ${folder.path} instead of the file\n`,
+      `To get them, name the directory ${dir.path} instead of the file\n`,
   );
 }
 

@@ -4,7 +4,7 @@ import { lstat, realpath, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { deleteAtExit } from '../../server/restore/backups/delete-at-exit.ts';
 import type { SnapshotManifest } from '../../server/restore/backups/new-cluster.ts';
-import { syncFolder } from '../../server/restore/backups/staging-folder.ts';
+import { syncDirectory } from '../../server/restore/backups/staging-directory.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { printNamedValues } from '../terminal/named-values.ts';
 import type { Output } from '../terminal/output.ts';
@@ -22,7 +22,7 @@ export async function saveAtomically(
   try {
     const manifest = await write(tempPath);
     await rename(tempPath, file);
-    await syncFolder(path.dirname(file));
+    await syncDirectory(path.dirname(file));
     await printNamedValues(out, { file, ...manifestFields(manifest) });
     return manifest;
   } finally {
@@ -42,7 +42,7 @@ async function resolveTargetPath(file: string): Promise<string> {
   });
   const there = await stat(resolved);
   if (there.isFile()) return resolved;
-  throw invalidTargetError(file, there.isDirectory() ? 'it is a folder' : 'it is not a regular file');
+  throw invalidTargetError(file, there.isDirectory() ? 'it is a directory' : 'it is not a regular file');
 }
 
 export function invalidTargetError(file: string, why: string, cause?: unknown): QuorateError {

@@ -10,7 +10,7 @@ import {
   parseDuration,
   parseFilePath,
   envFlag,
-  parseFolderPath,
+  parseDirectoryPath,
   integerParser,
 } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
@@ -95,7 +95,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
       flagWithoutEnv(
         '--data <DIR>',
         'read the data directory of a stopped node instead of the cluster, without changing it',
-        parseFolderPath,
+        parseDirectoryPath,
       ).conflicts(['context', 'endpoints', 'timeout', 'every']),
     )
     .addOption(flagWithoutEnv('--accept-loss', ACCEPT_LOSS_HELP))
@@ -108,7 +108,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
     .addOption(
       flagWithoutEnv(
         '--every <TIME>',
-        'keep running, and save a snapshot at this interval, such as 30m, 6h or 1d; FILE is then an existing folder',
+        'keep running, and save a snapshot at this interval, such as 30m, 6h or 1d; FILE is then an existing directory',
         parseInterval,
       ),
     )
@@ -164,17 +164,20 @@ function checkSaveFlags(file: string, { every, keep, log, data, acceptLoss }: Sa
   if (every === undefined && keep !== undefined)
     throw new QuorateError('INVALID_ARGUMENT', '--keep requires --every');
   if (every !== undefined && file === '-')
-    throw new QuorateError('INVALID_ARGUMENT', '--every needs a folder, and cannot write to standard output');
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      '--every needs a directory, and cannot write to standard output',
+    );
 }
 
 function addVerifyCommand(parent: Command, io: Io, interruptible: RunInterruptible): void {
   const verify = parent
     .command('verify')
-    .summary('check a snapshot file, or list what can be restored from a folder')
+    .summary('check a snapshot file, or list what can be restored from a directory')
     .description(
       'Check every byte of a snapshot file, and that its state matches its digest. If the file is damaged, list ' +
         'the damaged chunks and exit with code 7. Needs memory for all keys, but not for their values.\n\n' +
-        'For a folder, check the checksums of all its snapshots and log files, and print the ranges of revisions and ' +
+        'For a directory, check the checksums of all its snapshots and log files, and print the ranges of revisions and ' +
         'times that can be restored. Between two ranges is a gap. If a file is damaged or missing, exit with code 7.',
     )
     .argument('<FILE>', SOURCE_HELP);
@@ -197,12 +200,12 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     )
     .argument('[FILE]', SOURCE_HELP)
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')
-    .option('--dir <DIR>', 'parent folder: DIR/n1, DIR/n2, …', parseFolderPath)
+    .option('--dir <DIR>', 'parent directory: DIR/n1, DIR/n2, …', parseDirectoryPath)
     .addOption(
       flagWithoutEnv(
         '--data <DIR>',
         'instead of --dir: restore a single node in place. Without FILE, salvage its data',
-        parseFolderPath,
+        parseDirectoryPath,
       ).conflicts('dir'),
     )
     .addOption(flagWithoutEnv('--accept-loss', ACCEPT_LOSS_HELP).conflicts('dir'))
@@ -223,7 +226,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .addOption(
       flagWithoutEnv(
         '--history <CLUSTER_ID>',
-        'from a folder with several clusters: the one to restore, as verify lists it',
+        'from a directory with several clusters: the one to restore, as verify lists it',
       ),
     )
     .addOption(
@@ -259,7 +262,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
 }
 
 const ACCEPT_LOSS_HELP = 'with --data: continue even if acknowledged writes may be lost';
-const SOURCE_HELP = 'a snapshot file, the folder of save --every, or - for standard input';
+const SOURCE_HELP = 'a snapshot file, the directory of save --every, or - for standard input';
 
 const EXAMPLES = `
 Backup and restore in three commands:
@@ -281,11 +284,11 @@ on SIGTERM:
   quorate snapshot save /var/backups/quorate --every 6h --keep 28
 
 The job follows a recovery, and never returns to the replaced cluster. If its newest files are deleted or changed, it
-saves a new snapshot. quorate doctor warns while the job cannot write its folder.
+saves a new snapshot. quorate doctor warns while the job cannot write its directory.
 
-With --log it also copies every write to that folder, usually within half a second. Log files are deleted with the
+With --log it also copies every write to that directory, usually within half a second. Log files are deleted with the
 snapshot before them. If the job was away until the nodes had deleted that part of their log, or the cluster was
-replaced, it saves a snapshot at once and reports the gap. Only one such job can use a folder.
+replaced, it saves a snapshot at once and reports the gap. Only one such job can use a directory.
 
 After the loss of a majority, save with --local, and use quorate recover. If no node with data can be started any more,
 create a new cluster from the data directory of a stopped node:
@@ -297,9 +300,9 @@ directories remain, restore the one with the highest term, then the highest inde
 salvages the longest consistent prefix. If acknowledged writes may be lost, it exits with code 7 unless --accept-loss is given.`;
 
 const RESTORE_HELP = `
-From a folder, the newest state is restored unless --revision or --time is given. quorate snapshot verify lists what
-the folder has; a target in a gap is refused. With one of these flags, a snapshot file is restored with the log files
-beside it. A folder with several clusters, as after a recovery, needs --history, or a revision that only one has.
+From a directory, the newest state is restored unless --revision or --time is given. quorate snapshot verify lists what
+the directory has; a target in a gap is refused. With one of these flags, a snapshot file is restored with the log files
+beside it. A directory with several clusters, as after a recovery, needs --history, or a revision that only one has.
 
 A restore preserves every key with its value, revisions and version. These change:
   revisions   begin at the number of microseconds since 2026, so above all that the old cluster or an earlier
@@ -317,7 +320,7 @@ The old and the new cluster reject each other's nodes and clients.
 With --data, the directory must be corrupt or empty, and may be a mount point. Its old files move to DIR/lost, and its
 access rules are preserved. If the command is interrupted, repeat it.
 
-For nodes from quorate certs --cluster, restore.sh in its folder runs this command and replaces the data of all nodes.
+For nodes from quorate certs --cluster, restore.sh in its directory runs this command and replaces the data of all nodes.
 
 Example:
   quorate snapshot restore monday.snapshot --dir restored --cluster prod \\

@@ -9,7 +9,7 @@ import type {
 import { nullIfDataLoss, readIdentity } from '../../server/restore/inspection/offline-directory.ts';
 import { salvageState } from '../../server/restore/inspection/salvage.ts';
 import { keepStoredRules } from '../../server/restore/inspection/stored-rules.ts';
-import { listFolder } from '../../storage/disk/local-disk.ts';
+import { listDirectory } from '../../storage/disk/local-disk.ts';
 import type { IdentityRecord } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { incarnationOf } from '../../wire/names/member-id.ts';
@@ -31,7 +31,7 @@ export async function restoreDataDirectory(
   const { output, backup, members, clusterName, interrupt } = options;
   if (members.length !== 1)
     throw new QuorateError('INVALID_ARGUMENT', '--data requires exactly one member in --peers');
-  if (backup === null && ((await listFolder(output)) ?? []).length === 0) {
+  if (backup === null && ((await listDirectory(output)) ?? []).length === 0) {
     const details = { hint: 'check --data and that the volume is mounted, or name a backup to restore' };
     throw new QuorateError('DATA_DIR_UNUSABLE', `${output} is missing or empty`, { details });
   }

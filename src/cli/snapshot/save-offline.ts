@@ -36,7 +36,7 @@ export async function saveFromDataDirectory(
   const { data, interrupt } = source;
   let description = '';
   await saveAtomically(out, file, async (beside) => {
-    if (await isInsideFolder(data, beside))
+    if (await isInsideDirectory(data, beside))
       throw invalidTargetError(file, `it is in ${data}, which this command must not change`);
     return await withScratchFile(path.dirname(beside), async (options) => {
       const copy = await salvageDataDirectory(source, options, stderr);
@@ -125,10 +125,10 @@ async function* stopOnAbort(
   }
 }
 
-async function isInsideFolder(folder: string, file: string): Promise<boolean> {
+async function isInsideDirectory(dir: string, file: string): Promise<boolean> {
   // Resolve symbolic links. If a path does not exist, use it unresolved; opening it later reports the error.
   const [outer, inner] = await Promise.all(
-    [folder, path.dirname(file)].map((each) => realpath(each).catch(() => path.resolve(each))),
+    [dir, path.dirname(file)].map((each) => realpath(each).catch(() => path.resolve(each))),
   );
   const [first] = path.relative(outer ?? '', inner ?? '').split(path.sep);
   return first !== '..';

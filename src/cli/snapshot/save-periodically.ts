@@ -1,8 +1,8 @@
-/** `snapshot save --every`: saves snapshots in a folder at an interval, and with `--log` the log, until interrupted. */
+/** `snapshot save --every`: saves snapshots in a directory at an interval, and with `--log` the log, until interrupted. */
 import path from 'node:path';
 import type { Writable } from 'node:stream';
-import { archiveFileName, filesOfKind, timeOfFile } from '../../server/restore/archive/archive-folder.ts';
-import { LocalArchiveFolder } from '../../server/restore/archive/local-folder.ts';
+import { archiveFileName, filesOfKind, timeOfFile } from '../../server/restore/archive/archive-directory.ts';
+import { LocalArchiveDirectory } from '../../server/restore/archive/local-directory.ts';
 import { lineagesOf, readCatalog, type SnapshotInfo } from '../../server/restore/archive/catalog.ts';
 import { RestorableCheck } from '../../server/restore/archive/restorable-check.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
@@ -32,31 +32,28 @@ export interface BackupSchedule {
 const RETRY_MS = 30_000;
 
 /**
- * Saves snapshots until it is interrupted. Rejects only if the folder cannot be used at the start. Later failures are
+ * Saves snapshots until it is interrupted. Rejects only if the directory cannot be used at the start. Later failures are
  * retried, and reported once for each error code.
  */
 export async function savePeriodically(
   out: Output,
   stderr: Writable,
-  folderPath: string,
+  directoryPath: string,
   given: DownloadOptions,
   schedule: BackupSchedule,
 ): Promise<void> {
-  const folder = new LocalArchiveFolder(folderPath);
-  const names = await folder.list().catch(throwUnusableFolder(folderPath));
-  await rejectOtherFormats(folder);
-  if (schedule.archivesLog) await folder.createLockFile().catch(throwUnusableFolder(folderPath));
-  await using _ = await folder.lock();
-  const catalog = await readCatalog(folder, { check: 'summaries', names: filesOfKind(names, 'snapshot') });
+  const dir = new LocalArchiveDirectory(directoryPath);
+  const names = await dir.list().catch(throwUnusableDirectory(directoryPath));
+  await rejectOtherFormats(dir);
+  if (schedule.archivesLog) await dir.createLockFile().catch(throwUnusableDirectory(directoryPath));
+  await using _ = await dir.lock();
+  const catalog = await readCatalog(dir, { check: 'summaries', names: filesOfKind(names, 'snapshot') });
   const follower = new ClusterFollower(keptAlive(given.connection), lineagesOf(catalog));
   const options = { ...given, follower, archivesLog: schedule.archivesLog };
   const newReporter = (): FailureReporter => new FailureReporter(stderr, out.format);
   const newest = catalog.snapshots.findLast(({ last }) => !follower.isReplaced(last.clusterId));
-  const snapshots = new ScheduledSnapshots(
-    { out, failures: newReporter(), folder, options, schedule },
-    newest,
-  );
-  const job = { folder, maxSnapshotPauseMs: schedule.everyMs, saveSnapshot: () => snapshots.saveNow() };
+  const snapshots = new ScheduledSnapshots({ out, failures: newReporter(), dir, options, schedule }, newest);
+  const job = { dir, maxSnapshotPauseMs: schedule.everyMs, saveSnapshot: () => snapshots.saveNow() };
   const archiver = schedule.archivesLog ? createLogArchiver(newReporter(), options, job) : null;
   // If this fails, as on a full disk, the first step repeats it and reports the failure.
   await archiver?.open().catch(() => {});
@@ -67,21 +64,21 @@ export async function savePeriodically(
   ]);
 }
 
-/** If the job added its files to those of another format, neither version could verify the folder. */
-async function rejectOtherFormats(folder: LocalArchiveFolder): Promise<void> {
-  const { damage } = await readCatalog(folder, { check: 'summaries' });
+/** If the job added its files to those of another format, neither version could verify the directory. */
+async function rejectOtherFormats(dir: LocalArchiveDirectory): Promise<void> {
+  const { damage } = await readCatalog(dir, { check: 'summaries' });
   const other = damage.find(({ error }) => error.code === 'FORMAT_UNSUPPORTED');
   if (other === undefined) return;
   throw withHint(
     other.error,
-    'give this job an empty folder, or run the version of Quorate that wrote this one',
+    'give this job an empty directory, or run the version of Quorate that wrote this one',
   );
 }
 
-function throwUnusableFolder(folder: string): (cause: Error) => never {
+function throwUnusableDirectory(dir: string): (cause: Error) => never {
   return (cause) => {
-    const details = { hint: 'with --every, name a folder that exists, and that this user may write' };
-    const message = `no snapshots can be saved in ${folder}: ${cause.message}`;
+    const details = { hint: 'with --every, name a directory that exists, and that this user may write' };
+    const message = `no snapshots can be saved in ${dir}: ${cause.message}`;
     throw new QuorateError('INVALID_ARGUMENT', message, { cause, details });
   };
 }
@@ -89,7 +86,7 @@ function throwUnusableFolder(folder: string): (cause: Error) => never {
 interface ScheduledSnapshotsParts {
   readonly out: Output;
   readonly failures: FailureReporter;
-  readonly folder: LocalArchiveFolder;
+  readonly dir: LocalArchiveDirectory;
   readonly options: DownloadOptions;
   readonly schedule: BackupSchedule;
 }
@@ -115,7 +112,7 @@ class ScheduledSnapshots {
     if (newest !== undefined)
       this.#newest = {
         clusterId: newest.last.clusterId,
-        check: new RestorableCheck(parts.folder, newest.name),
+        check: new RestorableCheck(parts.dir, newest.name),
       };
   }
 
@@ -179,25 +176,28 @@ class ScheduledSnapshots {
   }
 
   async #save(): Promise<SnapshotManifest> {
-    const { out, failures, folder, options, schedule } = this.#parts;
+    const { out, failures, dir, options, schedule } = this.#parts;
     const { everyMs, keep } = schedule;
     const [begunAt, timeOfDayMs] = [performance.now(), Date.now()];
     const newest = archiveFileName('snapshot', timeOfDayMs);
-    const manifest = await saveSnapshot(out, path.join(folder.path, newest), { ...options, everyMs }).catch(
+    const manifest = await saveSnapshot(out, path.join(dir.path, newest), { ...options, everyMs }).catch(
       (error: unknown) => {
         this.#saveFailure = toJobError(error);
         throw error;
       },
     );
-    this.#newest = { clusterId: manifest.clusterId, check: new RestorableCheck(folder, newest) };
+    this.#newest = { clusterId: manifest.clusterId, check: new RestorableCheck(dir, newest) };
     this.#saveFailure = null;
     this.#loss = null;
     this.#dueAt = begunAt + everyMs;
     try {
-      await deleteOldFiles(folder, { newest, keep, unfinishedBeforeMs: timeOfDayMs - everyMs });
+      await deleteOldFiles(dir, { newest, keep, unfinishedBeforeMs: timeOfDayMs - everyMs });
       failures.forget();
     } catch (error) {
-      failures.report(error, 'snapshots are saved, but older ones are not deleted: make room in the folder');
+      failures.report(
+        error,
+        'snapshots are saved, but older ones are not deleted: make room in the directory',
+      );
     }
     return manifest;
   }

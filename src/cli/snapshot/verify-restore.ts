@@ -23,7 +23,7 @@ import { archiveSource, verifyArchive, warnOfNewerWrites } from './archive-range
 import { restoreDataDirectory } from './restore-in-place.ts';
 import { standardInputSource } from './standard-streams.ts';
 
-async function isFolder(file: string): Promise<boolean> {
+async function isDirectory(file: string): Promise<boolean> {
   return file !== '-' && (await stat(file).catch(() => null))?.isDirectory() === true;
 }
 
@@ -36,8 +36,8 @@ async function restoreSourceOf(
 ): Promise<BackupSource> {
   const target = targetOf(flags);
   const { history } = flags;
-  if (await isFolder(file))
-    return archiveSource(line, { path: file, kind: 'folder', history }, target, interrupt);
+  if (await isDirectory(file))
+    return archiveSource(line, { path: file, kind: 'directory', history }, target, interrupt);
   if (target.type === 'end' && history === undefined) {
     if (file !== '-') await warnOfNewerWrites(io.stderr, file, interrupt);
     return sourceOf(io, file, interrupt);
@@ -45,7 +45,7 @@ async function restoreSourceOf(
   if (file === '-')
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      '--revision, --time and --history need the folder of a log archive',
+      '--revision, --time and --history need the directory of a log archive',
     );
   // Reports a file that is missing or is no snapshot.
   await using _ = await openBackup(file);
@@ -68,7 +68,7 @@ export async function verifySnapshot(
   file: string,
   interrupt: AbortSignal,
 ): Promise<void> {
-  if (await isFolder(file)) return await verifyArchive(out, file, interrupt);
+  if (await isDirectory(file)) return await verifyArchive(out, file, interrupt);
   const { machine, manifest } = await sourceOf(io, file, interrupt)(WITHOUT_VALUES);
   const { keyCount, leaseCount } = machine;
   await printNamedValues(out, { file, ...manifestFields(manifest), keys: keyCount, leases: leaseCount });

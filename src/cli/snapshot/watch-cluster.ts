@@ -1,14 +1,14 @@
-/** The loop of a backup job that looks for a successor cluster, and tells the nodes whether its folder is usable. */
+/** The loop of a backup job that looks for a successor cluster, and tells the nodes whether its directory is usable. */
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
 import type { DownloadOptions } from './download.ts';
 import { findSources, reportOutcome } from './save.ts';
 
-/** The pause between two checks of the cluster, and between two of the folder. */
+/** The pause between two checks of the cluster, and between two of the directory. */
 export const CHECK_EVERY_MS = 2_000;
 
-/** The failures of the folder. `doctor` sees those of the cluster without the job. */
-const FOLDER_CODES: ReadonlySet<ErrorCode> = new Set(['IO_FAILED', 'CORRUPT', 'INVALID_ARGUMENT']);
+/** The failures of the directory. `doctor` sees those of the cluster without the job. */
+const DIRECTORY_CODES: ReadonlySet<ErrorCode> = new Set(['IO_FAILED', 'CORRUPT', 'INVALID_ARGUMENT']);
 
 /** Runs until it is interrupted. Each search for nodes updates the follower in `options`. */
 export async function watchCluster(
@@ -30,7 +30,8 @@ export async function watchCluster(
     });
     if (nodes.length === 0) continue;
     reporter.forget();
-    const outcome = failures().find((each) => each !== null && FOLDER_CODES.has(each.code))?.code ?? 'usable';
+    const outcome =
+      failures().find((each) => each !== null && DIRECTORY_CODES.has(each.code))?.code ?? 'usable';
     if (outcome === 'usable' && isReportedUsable) continue;
     const sent = await Promise.all(nodes.map((node) => reportOutcome(node, outcome, brief)));
     isReportedUsable = outcome === 'usable' && sent.includes(true);

@@ -43,7 +43,7 @@ function dataRecoveryHint(settings: NodeSettings, commandLine: string): string {
   // A damaged directory may not show that it has belonged to a member.
   const ifMember =
     standalone === true
-      ? 'if this folder belongs to a cluster with other members, start it with its --peers instead: it then repairs itself.\nOtherwise '
+      ? 'if this directory belongs to a cluster with other members, start it with its --peers instead: it then repairs itself.\nOtherwise '
       : '';
   const own = peers.filter((peer) => peer.id === id);
   return (

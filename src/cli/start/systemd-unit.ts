@@ -7,9 +7,11 @@ import path from 'node:path';
 import { split } from 'shlex';
 import { QuorateError } from '../../wire/errors.ts';
 
-/** A file in an earlier folder hides those of the same name in later folders. */
-const UNIT_FOLDERS = ['/etc', '/run', '/usr/local/lib', '/usr/lib'].map((root) => `${root}/systemd/system`);
-const PROGRAM_FOLDERS = ['/usr/local', '/usr', ''].flatMap((root) => [`${root}/sbin`, `${root}/bin`]);
+/** A file in an earlier directory hides those of the same name in later directories. */
+const UNIT_DIRECTORIES = ['/etc', '/run', '/usr/local/lib', '/usr/lib'].map(
+  (root) => `${root}/systemd/system`,
+);
+const PROGRAM_DIRECTORIES = ['/usr/local', '/usr', ''].flatMap((root) => [`${root}/sbin`, `${root}/bin`]);
 /** The escapes, specifiers and variables that systemd replaces, and this reader does not. */
 const EXPANDED = /[\\%$]/u;
 /** The directives that decide which files and ports a process can use. */
@@ -19,7 +21,7 @@ const PRIVATE_PATH = /^-?(?:\/var)?\/tmp\//u;
 
 export interface Unit {
   readonly name: string;
-  readonly folders: readonly string[];
+  readonly dirs: readonly string[];
 }
 
 export interface Invocation {
@@ -35,7 +37,7 @@ type Directives = ReadonlyMap<string, readonly string[]>;
 export async function findOwnUnit(): Promise<Unit | null> {
   const groups = await readFile('/proc/self/cgroup', 'utf8').catch(() => '');
   const name = /:(?:\/[^/\n]+\.slice)+\/([^/\n]+\.service)$/mu.exec(groups)?.[1];
-  return name === undefined ? null : { name, folders: UNIT_FOLDERS };
+  return name === undefined ? null : { name, dirs: UNIT_DIRECTORIES };
 }
 
 /**
@@ -67,15 +69,13 @@ export function unitError({ name }: Unit, problem: string): QuorateError {
 
 /** Returns the texts of the unit and its drop-ins, in the order in which they apply. */
 async function readUnitFiles(unit: Unit): Promise<readonly string[] | null> {
-  const main = await findFile(unit.folders, unit.name);
+  const main = await findFile(unit.dirs, unit.name);
   if (main === null) throw unitError(unit, 'was deleted');
   const dropIns = new Map<string, string>();
-  for (const folder of unit.folders.toReversed().map((each) => path.join(each, `${unit.name}.d`))) {
-    const names = await readdir(folder).catch((error: NodeJS.ErrnoException) =>
-      isMissing(error) ? [] : null,
-    );
+  for (const dir of unit.dirs.toReversed().map((each) => path.join(each, `${unit.name}.d`))) {
+    const names = await readdir(dir).catch((error: NodeJS.ErrnoException) => (isMissing(error) ? [] : null));
     if (names === null) return null;
-    for (const name of names) if (/^[^.].*\.conf$/u.test(name)) dropIns.set(name, path.join(folder, name));
+    for (const name of names) if (/^[^.].*\.conf$/u.test(name)) dropIns.set(name, path.join(dir, name));
   }
   const texts: string[] = [];
   for (const file of [main, ...[...dropIns.keys()].toSorted().flatMap((name) => dropIns.get(name) ?? [])]) {
@@ -108,7 +108,7 @@ async function requireProgram(unit: Unit, line: string): Promise<void> {
   if (/^[-@:+!|]/u.test(line) || EXPANDED.test(line)) return;
   const [program] = wordsOf(line);
   if (program === undefined) throw unitError(unit, 'has a command with a quote that is not closed');
-  if ((await findFile(PROGRAM_FOLDERS, program)) === null)
+  if ((await findFile(PROGRAM_DIRECTORIES, program)) === null)
     throw unitError(unit, `runs ${program}, which does not exist`);
 }
 
@@ -161,8 +161,8 @@ export function wordsOf(line: string): readonly string[] {
 }
 
 /** Returns the first path that exists, or that this user cannot examine. `name` may be absolute. */
-async function findFile(folders: readonly string[], name: string): Promise<string | null> {
-  for (const file of folders.map((folder) => path.resolve(folder, name)))
+async function findFile(dirs: readonly string[], name: string): Promise<string | null> {
+  for (const file of dirs.map((dir) => path.resolve(dir, name)))
     if (!(await stat(file).then(() => false, isMissing))) return file;
   return null;
 }

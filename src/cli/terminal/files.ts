@@ -24,15 +24,15 @@ export async function withInputFile<Result>(
   if (name !== '-' && found?.isFIFO() !== true) return await use(name);
   if (name === '-' && stdin.isTTY === true)
     throw new QuorateError('INVALID_ARGUMENT', 'standard input is a terminal; name a file, or use a pipe');
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-')).catch(throwCopyError);
-  using _ = deleteAtExit(folder);
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-')).catch(throwCopyError);
+  using _ = deleteAtExit(dir);
   try {
-    const copy = path.join(folder, 'input');
+    const copy = path.join(dir, 'input');
     const source = name === '-' ? stdin : createReadStream(name);
     await pipeline(source, createWriteStream(copy), signal === null ? {} : { signal }).catch(throwCopyError);
     return await use(copy);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 }
 

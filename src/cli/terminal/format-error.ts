@@ -43,7 +43,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
   UNAVAILABLE: UNAVAILABLE_HINT,
   UNAUTHENTICATED:
     'log in with QUORATE_USER=NAME:PASSWORD or --user, with --access-token, or with a client certificate. If the cluster has TLS, ' +
-    '--tls DIR or QUORATE_TLS names a folder with the ca.crt of the cluster and the certificate, which quorate certs makes',
+    '--tls DIR or QUORATE_TLS names a directory with the ca.crt of the cluster and the certificate, which quorate certs makes',
   NO_QUORUM:
     'quorate doctor shows the cause and what to do; get --level local reads without a majority; ' +
     'quorate recover --dry-run shows how to go on if the majority is lost permanently',
@@ -53,7 +53,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
   LOCK_LOST:
     'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is refused once the lock is lost',
   COMPACTED: 'history keeps at most a million revisions or 1 GiB unless settings say otherwise',
-  DATA_LOCKED: 'another process uses this folder; every node needs its own --data',
+  DATA_LOCKED: 'another process uses this directory; every node needs its own --data',
   MEMBER_RUNNING:
     'two processes run with the same --id: stop one of them; its data directory was not changed',
   INTERNAL: 'this is a bug in Quorate; please report it with the lines above',

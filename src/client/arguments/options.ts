@@ -270,7 +270,7 @@ export interface TlsOptions {
 
 export interface ConnectOptions {
   /**
-   * Enables TLS, as a `quorates://` URL does. The value is either the path of a folder created by `quorate certs`, or
+   * Enables TLS, as a `quorates://` URL does. The value is either the path of a directory created by `quorate certs`, or
    * the certificates themselves. Not allowed in browsers, which use their own certificate store.
    *
    * @default none

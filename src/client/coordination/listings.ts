@@ -91,8 +91,8 @@ export async function listLocks(
   const kind = checkLockKind(given);
   return await listPage(context, names, kind, options, async (name, limits) => {
     const prefix = waitQueuePrefixText(kind, names.fullName(kind, name));
-    const read = (folder: string, limit: number) =>
-      [{ scan: { prefix: prefix + folder }, limit }, { count: { prefix: prefix + folder } }] as const;
+    const read = (dir: string, limit: number) =>
+      [{ scan: { prefix: prefix + dir }, limit }, { count: { prefix: prefix + dir } }] as const;
     const summarize = async (
       held: readonly Entry[],
       holderCount: number,

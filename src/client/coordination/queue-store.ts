@@ -4,7 +4,7 @@ import {
   JOB_STATUSES,
   parseJobState,
   parseStoredJobId,
-  type QueueFolder,
+  type QueueDirectory,
 } from '../../wire/keys/queue-keys.ts';
 import { waitQueuePrefix } from '../../wire/keys/wait-queue-keys.ts';
 import type { TimeoutAndSignal } from '../arguments/checked-options.ts';
@@ -38,8 +38,8 @@ export class QueueStore<Out> {
     this.#keys = context.store.withCodec(codec);
   }
 
-  key(folder: QueueFolder, id = ''): string {
-    return `${this.prefix}${folder}/${id}`;
+  key(dir: QueueDirectory, id = ''): string {
+    return `${this.prefix}${dir}/${id}`;
   }
 
   async counts(limits: TimeoutAndSignal): Promise<QueueCounts> {
@@ -62,12 +62,12 @@ export class QueueStore<Out> {
   }
 
   async *list(status: JobStatus, after: string, limits: TimeoutAndSignal): AsyncGenerator<JobInfo<Out>> {
-    const folder = this.key(status);
+    const dir = this.key(status);
     for (let last: string | undefined = after; last !== undefined; ) {
-      const range = { start: `${folder}${last}\0`, end: `${folder}~` };
+      const range = { start: `${dir}${last}\0`, end: `${dir}~` };
       const ids: string[] = [];
       for await (const { key } of this.#keys.scan(range, { ...limits, limit: PAGE_JOBS, keysOnly: true }))
-        ids.push(key.slice(folder.length));
+        ids.push(key.slice(dir.length));
       const reads = ids.filter((id) => parseStoredJobId(id) !== null).map((id) => this.get(id, limits));
       for (const job of await Promise.all(reads)) if (job?.status === status) yield job;
       last = ids[PAGE_JOBS - 1];
@@ -78,7 +78,7 @@ export class QueueStore<Out> {
   async delete(id: string, statuses: readonly JobStatus[], limits: TimeoutAndSignal): Promise<boolean> {
     const others = JOB_STATUSES.filter((status) => !statuses.includes(status));
     const when = others.map((status) => ({ key: this.key(status, id), version: 0 }));
-    const steps = ['item' as const, ...statuses].map((folder) => ({ delete: this.key(folder, id) }));
+    const steps = ['item' as const, ...statuses].map((dir) => ({ delete: this.key(dir, id) }));
     const { results } = await this.#keys.txn({ when, do: steps }, limits);
     return results.some(({ deleted }) => deleted > 0);
   }

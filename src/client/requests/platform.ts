@@ -59,7 +59,7 @@ export interface TracedCall {
 
 /** How a connection is encrypted, and how it logs in. */
 export interface ClientCredentials {
-  /** The path of a certificate folder, or the certificates themselves; null connects without TLS. */
+  /** The path of a certificate directory, or the certificates themselves; null connects without TLS. */
   readonly tls: string | TlsOptions | null;
   readonly token: string | null;
 }

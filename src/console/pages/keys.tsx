@@ -7,7 +7,7 @@ import { useLive, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
 import { type Address, linkTo } from '../store/address.ts';
-import { listFolder, SEARCHED_KEYS, searchKeys } from '../store/key-listing.ts';
+import { listDirectory, SEARCHED_KEYS, searchKeys } from '../store/key-listing.ts';
 import { readOptions } from '../store/session.ts';
 import { KeyChanges } from './key-changes.tsx';
 import { KeyDetails } from './key-details.tsx';
@@ -39,7 +39,7 @@ export function KeysPage({ params }: Props): VNode {
         <SearchForm params={params} />
         <div class="tree" onKeyDown={moveFocus}>
           {q === '' ? (
-            <Folder key={`${prefix}\n${from}`} prefix={prefix} params={params} />
+            <Directory key={`${prefix}\n${from}`} prefix={prefix} params={params} />
           ) : (
             <Matches params={params} />
           )}
@@ -116,7 +116,7 @@ function SearchForm({ params }: Props): VNode {
   );
 }
 
-/** Lets the arrow keys move through the tree, and open and close its folders. */
+/** Lets the arrow keys move through the tree, and open and close its directories. */
 function moveFocus(event: KeyboardEvent): void {
   const { currentTarget: tree, target, key } = event;
   if (!(tree instanceof HTMLElement && target instanceof HTMLElement) || event.altKey) return;
@@ -129,13 +129,13 @@ function moveFocus(event: KeyboardEvent): void {
   event.preventDefault();
 }
 
-/** One page of a folder. The next page of an inner folder makes that folder the root, so that it has an address. */
-function Folder({ prefix, params }: Props & { readonly prefix: string }): VNode {
+/** One page of a directory. The next page of an inner directory makes that directory the root, so that it has an address. */
+function Directory({ prefix, params }: Props & { readonly prefix: string }): VNode {
   const { db } = useSession();
   const isRoot = prefix === (params['prefix'] ?? '');
   const from = isRoot ? (params['from'] ?? '') : '';
   const live = useLive(
-    (signal) => listFolder(db, { prefix, from }, readOptions(db, signal)),
+    (signal) => listDirectory(db, { prefix, from }, readOptions(db, signal)),
     { watch: { prefix } },
     [prefix, from],
   );
@@ -157,7 +157,7 @@ function Folder({ prefix, params }: Props & { readonly prefix: string }): VNode 
                 type === 'key' ? (
                   <KeyRow key={path} path={path} label={path.slice(nameAt) || path} params={params} />
                 ) : (
-                  <FolderRow key={path} path={path} label={path.slice(nameAt)} params={params} />
+                  <DirectoryRow key={path} path={path} label={path.slice(nameAt)} params={params} />
                 ),
               )}
             </ul>
@@ -174,21 +174,21 @@ function Folder({ prefix, params }: Props & { readonly prefix: string }): VNode 
 
 type RowProps = Props & Readonly<Record<'path' | 'label', string>>;
 
-/** Folders open by themselves down to the chosen key, but no deeper than this: each needs a watch. */
+/** Directories open by themselves down to the chosen key, but no deeper than this: each needs a watch. */
 const MAX_OPENED_DEPTH = 12;
 
-function FolderRow({ path, label, params }: RowProps): VNode {
+function DirectoryRow({ path, label, params }: RowProps): VNode {
   const hasChosen = params['key']?.startsWith(path) === true && path.split('/').length <= MAX_OPENED_DEPTH;
   const [isOpen, setOpen] = useState(hasChosen);
   useEffect(() => setOpen((old) => old || hasChosen), [hasChosen]);
   return (
     <li>
-      <button type="button" class="item folder" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+      <button type="button" class="item directory" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
         <Name text={label} />
       </button>
       {isOpen && (
         <div class="inner">
-          <Folder prefix={path} params={params} />
+          <Directory prefix={path} params={params} />
         </div>
       )}
     </li>

@@ -3,9 +3,9 @@ import { rangeBoundBytes } from '../../client/arguments/keys.ts';
 import type { Db, ReadOptions } from '../../client/exports.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 
-/** A key, or a folder: the common prefix of some keys, up to a slash. */
+/** A key, or a directory: the common prefix of some keys, up to a slash. */
 export interface TreeItem {
-  readonly type: 'key' | 'folder';
+  readonly type: 'key' | 'directory';
   readonly path: string;
 }
 
@@ -24,13 +24,13 @@ export interface ListingStart {
 type Store = Pick<Db, 'scan'>;
 
 const PAGE_ITEMS = 100;
-/** The keys that are read after a jump over a folder, because the next folder is probably large, too. */
+/** The keys that are read after a jump over a directory, because the next directory is probably large, too. */
 const KEYS_AFTER_JUMP = 8;
 /** The keys that one search looks at. */
 export const SEARCHED_KEYS = 200_000;
 
-/** Returns one page of the keys and folders directly below a prefix. It jumps over the contents of folders. */
-export async function listFolder(
+/** Returns one page of the keys and directories directly below a prefix. It jumps over the contents of directories. */
+export async function listDirectory(
   store: Store,
   { prefix, from }: ListingStart,
   options: ReadOptions,
@@ -49,12 +49,12 @@ export async function listFolder(
       const path = slash === -1 ? key : key.slice(0, slash + 1);
       if (items.at(-1)?.path === path) continue;
       if (items.length === PAGE_ITEMS) return { items, next: path };
-      items.push({ type: slash === -1 ? 'key' : 'folder', path });
+      items.push({ type: slash === -1 ? 'key' : 'directory', path });
     }
     const last = items.at(-1);
     if (count < limit || last === undefined) return { items, next: null };
-    start = last.type === 'folder' ? endOf(last.path) : Uint8Array.of(...rangeBoundBytes(last.path), 0);
-    limit = last.type === 'folder' ? KEYS_AFTER_JUMP : PAGE_ITEMS + 1;
+    start = last.type === 'directory' ? endOf(last.path) : Uint8Array.of(...rangeBoundBytes(last.path), 0);
+    limit = last.type === 'directory' ? KEYS_AFTER_JUMP : PAGE_ITEMS + 1;
   }
 }
 

@@ -22,15 +22,15 @@ function* moveJobsAndRemove(
     if (key === null) continue;
     yield* records.order.sortInSteps();
     yield;
-    const { folder, id } = key;
+    const { dir, id } = key;
     const queue = queues.get(key.queue) ?? new StoredQueue(state, key.queue);
     queues.set(key.queue, queue);
     // Workers often die together, so waking only the next one could take as long again for each of them.
-    if (folder === 'woken') queue.wakeCount += MAX_JOBS_PER_TAKE;
+    if (dir === 'woken') queue.wakeCount += MAX_JOBS_PER_TAKE;
     // A worker can finish a job by deleting its payload in a transaction.
     if (parseStoredJobId(id) === null || queue.find('item', id) === undefined) continue;
-    if (folder === 'delayed') queue.enqueue(id, queue.job(folder, id));
-    if (folder === 'running') {
+    if (dir === 'delayed') queue.enqueue(id, queue.job(dir, id));
+    if (dir === 'running') {
       const worker = queue.worker(records.lease(records.rowOf(text)));
       queue.fail(id, 'abandoned', { error: ABANDONED_ERROR }, worker);
     }

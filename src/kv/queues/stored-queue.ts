@@ -8,7 +8,7 @@ import {
   maxAttemptsOf,
   parseJobState,
   parseWorkerState,
-  type QueueFolder,
+  type QueueDirectory,
   workerIdOf,
   type WorkerState,
 } from '../../ops/queue-records.ts';
@@ -47,24 +47,24 @@ export class StoredQueue {
     return this.ids('waiting', 1).length > 0;
   }
 
-  key(folder: QueueFolder, id: string): string {
+  key(dir: QueueDirectory, id: string): string {
     // Unlike `+`, `join` makes a flat string, which does not keep its parts in memory.
-    return [this.#prefix, folder, '/', id].join('');
+    return [this.#prefix, dir, '/', id].join('');
   }
 
-  find(folder: QueueFolder, id: string): RowNumber | undefined {
-    return this.#records.find(this.key(folder, id));
+  find(dir: QueueDirectory, id: string): RowNumber | undefined {
+    return this.#records.find(this.key(dir, id));
   }
 
-  ids(folder: QueueFolder, max: number, from: 'first' | 'last' = 'first'): string[] {
-    const start = this.key(folder, '');
+  ids(dir: QueueDirectory, max: number, from: 'first' | 'last' = 'first'): string[] {
+    const start = this.key(dir, '');
     const keys = this.#records.keys(prefixTextRange(start), from === 'last', max);
     return keys.map((key) => key.slice(start.length));
   }
 
   /** Returns a small value as text; an empty text if it is missing or too large. */
-  text(folder: QueueFolder, id: string, maxBytes = MAX_STATE_BYTES): string {
-    const row = this.find(folder, id);
+  text(dir: QueueDirectory, id: string, maxBytes = MAX_STATE_BYTES): string {
+    const row = this.find(dir, id);
     if (row === undefined || this.#records.valueBytes(row) > maxBytes) return '';
     return this.decode(this.#records.value(row));
   }
@@ -75,8 +75,8 @@ export class StoredQueue {
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
   }
 
-  job(folder: QueueFolder, id: string): JobState {
-    return parseJobState(this.text(folder, id));
+  job(dir: QueueDirectory, id: string): JobState {
+    return parseJobState(this.text(dir, id));
   }
 
   /** Returns the stored state of the worker with this lease. Parses it once, however many jobs the worker holds. */
@@ -88,21 +88,21 @@ export class StoredQueue {
     return worker;
   }
 
-  put(folder: QueueFolder, id: string, value: Bytes, lifetime: Lifetime): void {
-    const text = this.key(folder, id);
+  put(dir: QueueDirectory, id: string, value: Bytes, lifetime: Lifetime): void {
+    const text = this.key(dir, id);
     const revision = this.#state.allocateRevision();
     this.#records.put(text, this.#records.find(text), Buffer.from(text, 'latin1'), value, revision, lifetime);
   }
 
   /** Puts a key unless it exists or has just been deleted, because a revision may change each key only once. */
-  create(folder: QueueFolder, id: string, value: Bytes, lifetime: Lifetime): void {
-    const text = this.key(folder, id);
+  create(dir: QueueDirectory, id: string, value: Bytes, lifetime: Lifetime): void {
+    const text = this.key(dir, id);
     if (this.#records.find(text) === undefined && this.#records.lastEvent(text) < this.#firstEvent)
-      this.put(folder, id, value, lifetime);
+      this.put(dir, id, value, lifetime);
   }
 
-  remove(folder: QueueFolder, id: string): void {
-    const text = this.key(folder, id);
+  remove(dir: QueueDirectory, id: string): void {
+    const text = this.key(dir, id);
     const row = this.#records.find(text);
     if (row !== undefined) this.#records.remove(text, row, this.#state.allocateRevision());
   }

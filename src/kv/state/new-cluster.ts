@@ -80,7 +80,7 @@ export function resetStateForNewCluster(
 /** Deletes the keys that are due, and counts the jobs that are. The first leader moves those. */
 function expireUntil({ tables: { records } }: KvState, clusterTimeMs: number, revision: Revision): DueCounts {
   const due = records.expiring.dueKeys(clusterTimeMs, records.expiring.size);
-  const keys = due.filter((key) => parseQueueKey(key)?.folder !== 'delayed');
+  const keys = due.filter((key) => parseQueueKey(key)?.dir !== 'delayed');
   for (const key of keys) records.remove(key, records.rowOf(key), revision);
   return { keys: keys.length, jobs: due.length - keys.length };
 }

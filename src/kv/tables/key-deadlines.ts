@@ -49,7 +49,7 @@ export class KeyDeadlines {
 
   #addWeight(text: string, weight: number): void {
     this.weight += weight;
-    if (text.startsWith('~') && parseQueueKey(text)?.folder === 'woken') this.wokenWeight += weight;
+    if (text.startsWith('~') && parseQueueKey(text)?.dir === 'woken') this.wokenWeight += weight;
   }
 
   /** Returns at most `max` keys whose deadline is `timeMs` or earlier, in the order of their deadlines. */

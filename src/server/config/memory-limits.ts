@@ -20,7 +20,7 @@ export const MEMORY_BUDGET_BYTES: Setting<number> = {
   group: 'limits',
   about:
     'Memory limit for current and earlier values. Above the limit, the oldest values move to a scratch file in the ' +
-    '--data folder. Keys always stay in memory, about 250 bytes each. 0 keeps all values in memory.',
+    '--data directory. Keys always stay in memory, about 250 bytes each. 0 keeps all values in memory.',
   fallback: {
     type: 'derived',
     from: '64 MiB on a machine or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or more',

@@ -37,9 +37,9 @@ export const ID: Setting<string> = {
 
 export const DATA: Setting<string> = {
   key: 'data',
-  kind: kinds.folder,
+  kind: kinds.dir,
   group: 'node',
-  about: 'Folder for the data, created if it does not exist. Relative to the working directory.',
+  about: 'Directory for the data, created if it does not exist. Relative to the working directory.',
   fallback: { type: 'required' },
 };
 

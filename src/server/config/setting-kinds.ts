@@ -41,13 +41,13 @@ export const name: SettingKind<string> = {
   show: (value) => value,
 };
 
-/** The path of a folder. Trailing slashes are removed, so that a suffix such as `.lost` can be appended to the path. */
-export const folder: SettingKind<string> = {
+/** The path of a directory. Trailing slashes are removed, so that a suffix such as `.lost` can be appended to the path. */
+export const dir: SettingKind<string> = {
   metavar: 'DIR',
   parse: (raw) =>
     typeof raw === 'string' && raw.length > 0 && !raw.includes('\0')
       ? accept(raw.replace(/(?<=.)\/+$/u, ''))
-      : reject('the path of a folder'),
+      : reject('the path of a directory'),
   show: (value) => value,
 };
 

@@ -4,7 +4,7 @@ import type { LogLevel } from './settings.ts';
 export interface NodeSettingOptions {
   /** Name of this node in the cluster. */
   readonly id: string;
-  /** Folder for the data, created if it does not exist. */
+  /** Directory for the data, created if it does not exist. */
   readonly data: string;
   /** Name of the cluster. Required with `peers`. @default 'standalone' */
   readonly cluster?: string | undefined;
@@ -35,7 +35,7 @@ export interface NodeSettingOptions {
   readonly allowedHosts?: readonly string[] | undefined;
   /** Proxies in front of the client port, as addresses or networks. */
   readonly trustedProxies?: readonly string[] | undefined;
-  /** Folder with this node's certificate, its key and the CA certificate. */
+  /** Directory with this node's certificate, its key and the CA certificate. */
   readonly tls?: string | undefined;
   /** Refuses every client without a valid certificate. @default false */
   readonly requireClientCertificate?: boolean | undefined;

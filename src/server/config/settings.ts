@@ -25,7 +25,7 @@ export interface NodeSettings {
   /** Allows the ports to listen on non-loopback addresses without TLS and authentication. */
   readonly insecure: boolean;
   /**
-   * The folder with this node's certificate, its key and the CA certificate. If it is set, both ports use TLS.
+   * The directory with this node's certificate, its key and the CA certificate. If it is set, both ports use TLS.
    * @default null: no encryption and no authentication
    */
   readonly tls?: string | null;

@@ -5,10 +5,10 @@ import type { Setting } from './setting-types.ts';
 
 export const TLS: Setting<string> = {
   key: 'tls',
-  kind: kinds.folder,
+  kind: kinds.dir,
   group: 'security',
   about:
-    'Use TLS on the client and peer ports, with the files in this folder (quorate certs creates them): ' +
+    'Use TLS on the client and peer ports, with the files in this directory (quorate certs creates them): ' +
     `${TLS_FILES.cert}, ${TLS_FILES.key} and ${TLS_FILES.ca}. The common name in ${TLS_FILES.cert} must equal --id. ` +
     `The node accepts certificates signed by ${TLS_FILES.ca}, unless quorate access revoke has named them. ` +
     `CAs in an optional ${TLS_FILES.clientCa} are trusted for clients only. ` +

@@ -59,7 +59,7 @@ export interface StatusSources {
   readonly connections: number;
   readonly freeBytes: number | null;
   readonly freeBytesInADay: number | null;
-  readonly keptFolders: NodeStatus['keptFolders'];
+  readonly keptDirectories: NodeStatus['keptDirectories'];
   readonly heap: HeapStatus | null;
   readonly access: Pick<NodeAccess, 'state' | 'needsLogin'>;
   readonly caFingerprints: Readonly<Record<string, string>> | null;
@@ -114,7 +114,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
       ...(sources.lifecycle?.comparison ?? { agreedIndex: 0, undecided: null }),
       ...(core?.scrubber.status ?? NEVER_SCRUBBED),
     },
-    keptFolders: sources.keptFolders,
+    keptDirectories: sources.keptDirectories,
     oldNodesWithLostWrites: sources.peers?.canvasser.oldNodesWithLostWrites ?? [],
     freeBytes: sources.freeBytes,
     freeBytesInADay: sources.freeBytesInADay,

@@ -375,7 +375,7 @@ export class RunningNode {
   #joinCluster(directory: NodeDirectory): void {
     if (this.#state.type === 'closing') return;
     const { replaces } = directory.identity;
-    const retirement = describeRetirement(directory.identity, directory.keptFolders);
+    const retirement = describeRetirement(directory.identity, directory.keptDirectories);
     if (retirement !== null) this.#log.warn({ code: 'REPAIRING', event: 'retired' }, retirement);
     else if (replaces !== null)
       this.#log.warn(
@@ -529,7 +529,7 @@ export class RunningNode {
       connections: this.#clients.port.count,
       freeBytes: this.#disk.freeBytes,
       freeBytesInADay: this.#disk.freeBytesInADay,
-      keptFolders: this.#directory?.keptFolders ?? [],
+      keptDirectories: this.#directory?.keptDirectories ?? [],
       heap: this.#heap?.status ?? null,
       access: this.#access,
       caFingerprints: this.#host.caFingerprints?.() ?? null,

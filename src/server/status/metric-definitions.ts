@@ -309,7 +309,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_backup_failing',
     type: 'gauge',
-    help: '1 while a backup job reports that it cannot write its folder, or that files in it are lost.',
+    help: '1 while a backup job reports that it cannot write its directory, or that files in it are lost.',
     value: ({ status }) => Number(status.backupFailure !== null),
   },
   {

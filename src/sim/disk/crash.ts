@@ -9,7 +9,7 @@
  */
 import { type DiskDevice, type WriteOutcome, SECTOR_BYTES } from './device.ts';
 import type { DiskChange } from './image.ts';
-import { temporaryName } from '../../storage/directory/folder-inspection.ts';
+import { temporaryName } from '../../storage/directory/directory-inspection.ts';
 
 export type ProcessEnd = 'exit' | 'power cut';
 

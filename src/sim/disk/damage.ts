@@ -30,7 +30,7 @@ export type Damage =
    */
   | { readonly kind: 'lost end'; readonly beyond: number }
   | { readonly kind: 'lost file' }
-  /** Removes the folder of the log's database, but keeps all other files of the data directory. */
+  /** Removes the directory of the log's database, but keeps all other files of the data directory. */
   | { readonly kind: 'lost log' }
   | { readonly kind: 'wiped' };
 

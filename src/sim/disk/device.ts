@@ -11,7 +11,7 @@ import {
 import { type DiskChange, DiskImage } from './image.ts';
 import { UndoJournal } from './journal.ts';
 import { keyText } from './ordered-records.ts';
-import { temporaryName } from '../../storage/directory/folder-inspection.ts';
+import { temporaryName } from '../../storage/directory/directory-inspection.ts';
 
 /** What will happen to a disk write. It is drawn at random when the write begins. */
 export type WriteOutcome =
@@ -84,7 +84,7 @@ export class DiskDevice {
     const isMisdirected = this.streams.misdirected.chance(this.#faults.misdirectedWritePercent);
     if (this.#faults.full && this.#takesSpace(change)) return 'no space';
     if (isFailing) return 'write error';
-    if (change.kind !== 'folder' && isLost) return 'lost';
+    if (change.kind !== 'directory' && isLost) return 'lost';
     if ((change.kind === 'batch' || change.kind === 'overwrite') && isMisdirected) return 'misdirected';
     return this.#faults.lying ? 'unsynced' : 'stored';
   }

@@ -21,7 +21,7 @@ export type DiskChange =
   | { readonly kind: 'replace'; readonly name: string; readonly content: Uint8Array | null }
   /** Replaces the log's whole database; `records` of null deletes the database. */
   | { readonly kind: 'log'; readonly records: OrderedRecords | null }
-  | { readonly kind: 'folder'; readonly folder: 'directory' | 'log'; readonly exists: boolean };
+  | { readonly kind: 'directory'; readonly dir: 'directory' | 'log'; readonly exists: boolean };
 
 /** A change that does nothing. `DiskImage.apply` returns it as the inverse of a change that had no effect. */
 const NO_CHANGE: DiskChange = { kind: 'batch', deletes: [], puts: [] };
@@ -56,11 +56,11 @@ export class DiskImage {
     this.records = other.records.copy();
   }
 
-  /** Applies the change and returns its inverse. A write into a folder that does not exist has no effect. */
+  /** Applies the change and returns its inverse. A write into a directory that does not exist has no effect. */
   apply(change: DiskChange): DiskChange {
     switch (change.kind) {
-      case 'folder':
-        return this.#setFolderExists(change.folder, change.exists);
+      case 'directory':
+        return this.#setDirectoryExists(change.dir, change.exists);
       case 'log': {
         const records = this.hasLog ? this.records : null;
         this.hasLog = change.records !== null;
@@ -98,11 +98,11 @@ export class DiskImage {
     flipBit(file, bit);
   }
 
-  #setFolderExists(folder: 'directory' | 'log', exists: boolean): DiskChange {
-    const was = folder === 'log' ? this.hasLog : this.exists;
-    if (folder === 'log') this.hasLog = exists;
+  #setDirectoryExists(dir: 'directory' | 'log', exists: boolean): DiskChange {
+    const was = dir === 'log' ? this.hasLog : this.exists;
+    if (dir === 'log') this.hasLog = exists;
     else this.exists = exists;
-    return { kind: 'folder', folder, exists: was };
+    return { kind: 'directory', dir, exists: was };
   }
 
   #applyBatch(deletes: readonly Uint8Array[], puts: readonly EngineRecord[]): DiskChange {

@@ -6,16 +6,16 @@ import type {
   Disk,
   FileEngine,
   KeyValueEngine,
-  LogFolderStatus,
+  LogDirectoryStatus,
   OpenEngineOptions,
   DirectoryHandle,
 } from '../../storage/index.ts';
 import {
-  LOG_FOLDER,
-  LOST_FOLDER,
-  nextLostFolder,
-  UNFINISHED_LOST_FOLDER,
-} from '../../storage/directory/folder-inspection.ts';
+  LOG_DIRECTORY,
+  LOST_DIRECTORY,
+  nextLostDirectory,
+  UNFINISHED_LOST_DIRECTORY,
+} from '../../storage/directory/directory-inspection.ts';
 import { IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { ACCESS_FILE } from '../../storage/directory/access-file.ts';
 import { corruptError, lockedError } from '../../storage/contract/errors.ts';
@@ -160,8 +160,8 @@ function deletesNewestBlock({ records }: DiskImage, change: DiskChange): boolean
   return newest !== undefined && change.deletes.some((key) => keyText(key) === keyText(newest.key));
 }
 
-function isInLostFolder(name: string): boolean {
-  return name.startsWith(LOST_FOLDER) && name.includes('/');
+function isInLostDirectory(name: string): boolean {
+  return name.startsWith(LOST_DIRECTORY) && name.includes('/');
 }
 
 class SimulatedDirectory implements DirectoryHandle {
@@ -181,14 +181,14 @@ class SimulatedDirectory implements DirectoryHandle {
     const { image } = this.#device;
     return this.#process.after(this.#device.drawReadLatencyMs(), () =>
       image.exists
-        ? [...(image.hasLog ? [LOG_FOLDER] : []), ...image.files.keys()].filter(
-            (name) => !isInLostFolder(name),
+        ? [...(image.hasLog ? [LOG_DIRECTORY] : []), ...image.files.keys()].filter(
+            (name) => !isInLostDirectory(name),
           )
         : null,
     );
   }
 
-  inspectLog(): Promise<LogFolderStatus> {
+  inspectLog(): Promise<LogDirectoryStatus> {
     const { image } = this.#device;
     return this.#process.after(this.#device.drawReadLatencyMs(), () => ({
       kind: image.records.size > 0 ? 'records' : 'empty',
@@ -200,7 +200,7 @@ class SimulatedDirectory implements DirectoryHandle {
       this.#device.drawReadLatencyMs(),
       () => this.#device.image.exists,
     );
-    if (!isThere) await this.#process.writeAsync({ kind: 'folder', folder: 'directory', exists: true });
+    if (!isThere) await this.#process.writeAsync({ kind: 'directory', dir: 'directory', exists: true });
   }
 
   restrictPermissions(): Promise<readonly string[]> {
@@ -218,7 +218,7 @@ class SimulatedDirectory implements DirectoryHandle {
       device.lockedBy = this.#process;
     });
     try {
-      await this.#process.writeAsync({ kind: 'folder', folder: 'log', exists: true });
+      await this.#process.writeAsync({ kind: 'directory', dir: 'log', exists: true });
     } catch (error) {
       device.lockedBy = null;
       throw error;
@@ -227,40 +227,40 @@ class SimulatedDirectory implements DirectoryHandle {
   }
 
   /**
-   * Simulates moving a damaged directory's data into its `lost` subfolder. The simulation keeps only the identity file
-   * in that subfolder, and deletes all other data. A file with the name of the subfolder stands for the subfolder.
+   * Simulates moving a damaged directory's data into its `lost` subdirectory. The simulation keeps only the identity file
+   * in that subdirectory, and deletes all other data. A file with the name of the subdirectory stands for the subdirectory.
    */
   async quarantineData(): Promise<void> {
     const device = this.#device;
     const names = await this.#process.after(device.drawReadLatencyMs(), () => {
       if (device.lockedBy !== null) throw lockedError(this.path);
       return [...device.image.files.keys()].filter(
-        (name) => !name.startsWith(LOST_FOLDER) && name !== ACCESS_FILE,
+        (name) => !name.startsWith(LOST_DIRECTORY) && name !== ACCESS_FILE,
       );
     });
     const identity = device.image.files.get(IDENTITY_FILE);
-    // The simulated disk cannot rename, so the file that stands for the unfinished folder holds its final name.
-    const begun = identity === undefined ? device.image.files.get(UNFINISHED_LOST_FOLDER) : undefined;
-    const folder =
-      begun === undefined ? nextLostFolder([...device.image.files.keys()]) : Buffer.from(begun).toString();
+    // The simulated disk cannot rename, so the file that stands for the unfinished directory holds its final name.
+    const begun = identity === undefined ? device.image.files.get(UNFINISHED_LOST_DIRECTORY) : undefined;
+    const dir =
+      begun === undefined ? nextLostDirectory([...device.image.files.keys()]) : Buffer.from(begun).toString();
     if (begun === undefined) {
       await this.#process.writeAsync({
         kind: 'replace',
-        name: `${folder}/${IDENTITY_FILE}`,
+        name: `${dir}/${IDENTITY_FILE}`,
         content: identity ?? null,
       });
-      await this.files.replace(UNFINISHED_LOST_FOLDER, Buffer.from(folder));
+      await this.files.replace(UNFINISHED_LOST_DIRECTORY, Buffer.from(dir));
     }
     await this.files.remove(IDENTITY_FILE);
-    await this.files.replace(folder, new Uint8Array(0));
+    await this.files.replace(dir, new Uint8Array(0));
     for (const name of names) if (name !== IDENTITY_FILE) await this.files.remove(name);
     await this.#process.writeAsync({ kind: 'log', records: null });
-    await this.files.remove(UNFINISHED_LOST_FOLDER);
+    await this.files.remove(UNFINISHED_LOST_DIRECTORY);
   }
 
-  async removeQuarantinedData(folder: string): Promise<void> {
-    await this.files.remove(folder);
-    await this.files.remove(`${folder}/${IDENTITY_FILE}`);
+  async removeQuarantinedData(dir: string): Promise<void> {
+    await this.files.remove(dir);
+    await this.files.remove(`${dir}/${IDENTITY_FILE}`);
   }
 
   close(): void {

@@ -10,7 +10,7 @@
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
 import type { MemberId } from '../../raft/index.ts';
-import { lostFoldersAmong } from '../../storage/directory/folder-inspection.ts';
+import { lostDirectoriesAmong } from '../../storage/directory/directory-inspection.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { decodeIdentity, type IdentityRecord, IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { type Damage, endsInHardState, endsInUnrecordedEntries, injectDamage } from './damage.ts';
@@ -90,11 +90,11 @@ export class SimulatedDisk {
     return readIdentity(this.#device.image);
   }
 
-  /** Returns the name of the folder (`lost`, `lost.2`, …) that has the former data of this member; null if there is none. */
-  lostFolderOf(member: MemberId): string | null {
+  /** Returns the name of the directory (`lost`, `lost.2`, …) that has the former data of this member; null if there is none. */
+  lostDirectoryOf(member: MemberId): string | null {
     const { image } = this.#device;
-    const found = lostFoldersAmong([...image.files.keys()]).find((folder) => {
-      const former = readIdentity(image, `${folder}/${IDENTITY_FILE}`);
+    const found = lostDirectoriesAmong([...image.files.keys()]).find((dir) => {
+      const former = readIdentity(image, `${dir}/${IDENTITY_FILE}`);
       return former !== null && memberId(former.nodeId, former.incarnation) === member;
     });
     return found ?? null;

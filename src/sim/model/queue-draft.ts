@@ -49,7 +49,7 @@ export class QueueDraft {
 
   text(key: string): string {
     const value = this.get(key)?.value;
-    const maxBytes = parseQueueKey(key)?.folder === 'worker' ? MAX_WORKER_STATE_BYTES : MAX_STATE_BYTES;
+    const maxBytes = parseQueueKey(key)?.dir === 'worker' ? MAX_WORKER_STATE_BYTES : MAX_STATE_BYTES;
     return value === undefined || value.length > maxBytes ? '' : utf8Text(value);
   }
 
@@ -126,11 +126,11 @@ export class QueueDraft {
 export function withoutEndedRecords(state: ModelState, ended: readonly KvRecord[]): ModelState {
   const draft = new QueueDraft(state);
   const keys = ended.map(({ key }) => bytesText(key));
-  for (const { queue, folder, id } of keys.flatMap((key) => parseQueueKey(key) ?? [])) {
-    draft.wake(queue, folder === 'woken' ? MAX_JOBS_PER_TAKE : 0);
+  for (const { queue, dir, id } of keys.flatMap((key) => parseQueueKey(key) ?? [])) {
+    draft.wake(queue, dir === 'woken' ? MAX_JOBS_PER_TAKE : 0);
     if (parseStoredJobId(id) === null || draft.get(`${queue}item/${id}`) === undefined) continue;
-    if (folder === 'running') draft.fail(queue, id, 'abandoned', { error: ABANDONED_ERROR });
-    if (folder === 'delayed') {
+    if (dir === 'running') draft.fail(queue, id, 'abandoned', { error: ABANDONED_ERROR });
+    if (dir === 'delayed') {
       draft.create(`${queue}waiting/${id}`, jsonBytes(draft.job(`${queue}delayed/${id}`)));
       draft.wake(queue, 1);
     }

@@ -195,8 +195,8 @@ function observedDirectory(
     checkReopening: () => Promise.reject(new Error('only the local disk can be checked')),
     retire: (record) => directory.retire(record),
     foundSuccessor: (...beginning) => directory.foundSuccessor(...beginning),
-    get keptFolders() {
-      return directory.keptFolders;
+    get keptDirectories() {
+      return directory.keptDirectories;
     },
     get hasRedundantData() {
       return directory.hasRedundantData;

@@ -1,10 +1,10 @@
 /**
- * `quorate snapshot save --every --keep --log`, with the product's archiver on a folder in memory. The job is killed
+ * `quorate snapshot save --every --keep --log`, with the product's archiver on a directory in memory. The job is killed
  * now and then, stays away until nodes have compacted their logs, and has writes that fail halfway.
  */
 import { EventEmitter } from 'node:events';
 import type { LogIndex } from '../../raft/index.ts';
-import { archiveFileName } from '../../server/restore/archive/archive-folder.ts';
+import { archiveFileName } from '../../server/restore/archive/archive-directory.ts';
 import { LogArchiver } from '../../server/restore/archive/log-archiver.ts';
 import { encodeLogPage, type LogPage } from '../../server/restore/archive/log-page.ts';
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
@@ -13,7 +13,7 @@ import { readLogPage } from '../../server/protocols/http/serve-log.ts';
 import type { NodeCore } from '../../server/node/node-core.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { MemoryArchiveFolder, type MemorySnapshot } from '../disk/memory-archive-folder.ts';
+import { MemoryArchiveDirectory, type MemorySnapshot } from '../disk/memory-archive-directory.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { NodeCaller } from './adapters/node-caller.ts';
@@ -28,7 +28,7 @@ const PAGE_SIZES = [
 ];
 const TIMEOUT_MS = 1_000;
 const SNAPSHOT_TIMEOUT_MS = 3_000;
-/** The chances for each step of the archiver, and for each change of the folder. */
+/** The chances for each step of the archiver, and for each change of the directory. */
 const PERCENT = { kill: 2, scheduledSnapshot: 4, failedWrite: 2 };
 const AWAY_MS = [0, 100, 1_000, 5_000];
 
@@ -44,7 +44,7 @@ export interface ArchiveJobParts {
 }
 
 export class ArchiveJob {
-  readonly folder = new MemoryArchiveFolder();
+  readonly dir = new MemoryArchiveDirectory();
   gapCount = 0;
   readonly #parts: ArchiveJobParts;
   readonly #caller: NodeCaller;
@@ -56,8 +56,7 @@ export class ArchiveJob {
     this.#parts = parts;
     this.#caller = new NodeCaller(host, world, draws);
     this.#keep = draws.pick([2, 5, 100, 100]);
-    this.folder.drawFailure = () =>
-      this.#isFault(PERCENT.failedWrite) ? draws.pick([0, 0.1, 0.6, 1]) : null;
+    this.dir.drawFailure = () => (this.#isFault(PERCENT.failedWrite) ? draws.pick([0, 0.1, 0.6, 1]) : null);
   }
 
   start(): void {
@@ -91,7 +90,7 @@ export class ArchiveJob {
   #createArchiver(): LogArchiver {
     const { world, nodes, note } = this.#parts;
     return new LogArchiver({
-      folder: this.folder,
+      dir: this.dir,
       fileLimits: FILE_LIMITS,
       maxTimeoutMs: TIMEOUT_MS,
       maxSnapshotPauseMs: 2_000,
@@ -137,9 +136,9 @@ export class ArchiveJob {
         .call(node, SNAPSHOT_TIMEOUT_MS, (arrival) => serveSnapshot(node, arrival))
         .catch(ignoreFailure);
       if (snapshot === null) continue;
-      this.folder.snapshots.set(newest, snapshot);
+      this.dir.snapshots.set(newest, snapshot);
       this.#parts.note(() => `the archive job saves snapshot ${snapshot.manifest.id} of ${node.id}`);
-      await deleteOldFiles(this.folder, { newest, keep: this.#keep, unfinishedBeforeMs: 0 }).catch(
+      await deleteOldFiles(this.dir, { newest, keep: this.#keep, unfinishedBeforeMs: 0 }).catch(
         ignoreFailure,
       );
       return snapshot.manifest;

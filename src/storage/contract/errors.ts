@@ -59,7 +59,7 @@ export function lockedError(path: string, cause?: unknown): QuorateError {
   });
 }
 
-/** Returns the error for a file or folder of an open data directory that is no longer at its path. */
+/** Returns the error for a file or directory of an open data directory that is no longer at its path. */
 export function deletedError(path: string, cause?: unknown): QuorateError {
   const hint =
     'If it was moved, move it back. Otherwise restart only this node, which then fetches the data from a majority of the others. ' +

@@ -12,8 +12,8 @@ import type { ChainPoint } from './hash-chain.ts';
  * handles each completion as an event.
  */
 export interface KeyValueEngine {
-  /** Whether the open database is the one in `folder`, and not a copy of it. Only the local disk can tell. */
-  isAt?(folder: string): Promise<boolean>;
+  /** Whether the open database is the one in `dir`, and not a copy of it. Only the local disk can tell. */
+  isAt?(dir: string): Promise<boolean>;
   /** Writes one atomic batch, which is durable when `done` is called without an error. Calls must not overlap. */
   write(batch: EngineBatch, done: (error: Error | null) => void): void;
   /**
@@ -53,7 +53,7 @@ export interface FileEngine {
   read(name: string): Promise<Uint8Array | null>;
   /** Returns at most `length` bytes from `offset` on, fewer at the end of the file; null if there is no such file. */
   readPart(name: string, offset: number, length: number): Promise<Uint8Array | null>;
-  /** Replaces the file atomically: writes a temporary file, syncs and renames it, and syncs the folder. */
+  /** Replaces the file atomically: writes a temporary file, syncs and renames it, and syncs the directory. */
   replace(name: string, content: Uint8Array): Promise<void>;
   /** Overwrites a part of an existing file in place, which may make it longer, and syncs its data. */
   overwrite(name: string, offset: number, content: Uint8Array, done: (error: Error | null) => void): void;
@@ -77,8 +77,8 @@ export interface DirectoryHandle {
    * Rejects if the directory is not readable and writable.
    */
   list(): Promise<readonly string[] | null>;
-  /** Examines the folder of the log without changing it. */
-  inspectLog(): Promise<LogFolderStatus>;
+  /** Examines the directory of the log without changing it. */
+  inspectLog(): Promise<LogDirectoryStatus>;
   /** Creates the data directory and its parents durably. Does nothing if the directory exists. */
   create(): Promise<void>;
   /** Removes other users' permissions on the directory. Returns a warning if they had any. */
@@ -86,21 +86,21 @@ export interface DirectoryHandle {
   /** Opens the log's database, which locks the directory. Rejects with DATA_LOCKED, CORRUPT or a disk error. */
   openLog(options: OpenEngineOptions): Promise<KeyValueEngine>;
   /**
-   * Moves all of Quorate's files into a new subfolder (`nextLostFolder`), starting with the identity file, or finishes
+   * Moves all of Quorate's files into a new subdirectory (`nextLostDirectory`), starting with the identity file, or finishes
    * such a move. Deletes nothing. Rejects with DATA_LOCKED while another process has the log open.
    */
   quarantineData(): Promise<void>;
-  /** Durably removes a subfolder that `quarantineData` has made. Does nothing if it does not exist. */
-  removeQuarantinedData(folder: string): Promise<void>;
+  /** Durably removes a subdirectory that `quarantineData` has made. Does nothing if it does not exist. */
+  removeQuarantinedData(dir: string): Promise<void>;
   /** Closes the file descriptors that `files` holds open. The log's database must be closed separately. */
   close(): void;
 }
 
-export type LogFolderStatus =
-  /** The log's folder has no database, or the database has no records. */
+export type LogDirectoryStatus =
+  /** The log's directory has no database, or the database has no records. */
   | { readonly kind: 'empty' }
   | { readonly kind: 'records' }
-  /** The log's folder contains the file `name`, which does not belong to a database. */
+  /** The log's directory contains the file `name`, which does not belong to a database. */
   | { readonly kind: 'unknownFile'; readonly name: string };
 
 export interface OpenEngineOptions {

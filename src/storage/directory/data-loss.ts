@@ -5,16 +5,16 @@
  *
  *   1  quarantine  move the identity file into `lost.partial/`, then all other files, and rename it to `lost/`
  *   2  create      create an empty log, its watermark file, and last a new identity file that records the reason
- *   3  clean up    delete `lost/`, if the cluster is known to have its writes (lost-folders.ts)
+ *   3  clean up    delete `lost/`, if the cluster is known to have its writes (lost-directories.ts)
  *
- * A directory that has such a folder but no identity is an unfinished replacement, and the next start continues it.
+ * A directory that has such a directory but no identity is an unfinished replacement, and the next start continues it.
  */
 import type { MemberRecord } from '../../raft/contract/membership.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import type { IdentityRecord, ReplacedDirectory } from './identity.ts';
-import type { LostFolder } from './lost-folders.ts';
+import type { LostDirectory } from './lost-directories.ts';
 
 /**
  * Whether the error means that data is permanently lost. Returns false for disk errors, lock conflicts and missing
@@ -39,8 +39,8 @@ export function hasOtherVoters(identity: IdentityRecord | null, hasPeers: boolea
 }
 
 /** Describes the newest old directory whose identity is readable, for storing in the new identity file. */
-export function describeReplacedDirectory(folders: readonly LostFolder[], reason: string): ReplacedDirectory {
-  const former = folders.findLast((each) => each.former !== null)?.former;
+export function describeReplacedDirectory(dirs: readonly LostDirectory[], reason: string): ReplacedDirectory {
+  const former = dirs.findLast((each) => each.former !== null)?.former;
   if (former?.genesis === null && former.replaces !== null) return former.replaces;
   if (former?.retired?.kind === 'succeeded') return replacedBySuccessor(former.incarnation, former.retired);
   return {

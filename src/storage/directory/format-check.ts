@@ -5,7 +5,7 @@ import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { decodeWatermarkFile, WATERMARK_FILE, WATERMARK_VERSION } from '../log/watermark-slots.ts';
 import { SNAPSHOT_VERSION, snapshotIdOfFile } from '../snapshots/manifest.ts';
 import { ACCESS_FILE, ACCESS_FILE_VERSION } from './access-file.ts';
-import { errorCodeOf, UNFINISHED_LOST_FOLDER } from './folder-inspection.ts';
+import { errorCodeOf, UNFINISHED_LOST_DIRECTORY } from './directory-inspection.ts';
 import { DIRECTORY_VERSION, IDENTITY_FILE } from './identity.ts';
 import { PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION } from './peer-write-counts.ts';
 
@@ -20,7 +20,7 @@ export async function assertKnownFormats(
   const manifests = names.filter((name) => snapshotIdOfFile(name) !== null && name.endsWith('.manifest'));
   const versions: readonly (readonly [name: string, version: number])[] = [
     [IDENTITY_FILE, DIRECTORY_VERSION],
-    [`${UNFINISHED_LOST_FOLDER}/${IDENTITY_FILE}`, DIRECTORY_VERSION],
+    [`${UNFINISHED_LOST_DIRECTORY}/${IDENTITY_FILE}`, DIRECTORY_VERSION],
     [WATERMARK_FILE, WATERMARK_VERSION],
     [ACCESS_FILE, ACCESS_FILE_VERSION],
     [PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION],

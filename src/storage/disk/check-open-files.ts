@@ -7,20 +7,20 @@ import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { corruptError, dataLossError, unusableDirectoryError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
-import { errorCodeOf, LOG_FOLDER } from '../directory/folder-inspection.ts';
+import { errorCodeOf, LOG_DIRECTORY } from '../directory/directory-inspection.ts';
 import { findDamageWhileOpen } from '../level-files/read-database.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 import type { SnapshotStore } from '../snapshots/interfaces.ts';
-import { SNAPSHOT_FOLDER } from '../snapshots/manifest.ts';
-import { listFolder } from './local-disk.ts';
+import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
+import { listDirectory } from './local-disk.ts';
 import { logDatabaseFiles, throwOrWarnOnDamage } from './log-files.ts';
 
 const { R_OK, W_OK, X_OK } = constants;
-/** The files and folders that a node must be able to write. It only reads or replaces the others. */
+/** The files and directories that a node must be able to write. It only reads or replaces the others. */
 const WRITABLE: ReadonlyMap<string, number> = new Map([
-  [LOG_FOLDER, R_OK | W_OK | X_OK],
-  [SNAPSHOT_FOLDER, R_OK | W_OK | X_OK],
-  [`${LOG_FOLDER}/LOCK`, R_OK | W_OK],
+  [LOG_DIRECTORY, R_OK | W_OK | X_OK],
+  [SNAPSHOT_DIRECTORY, R_OK | W_OK | X_OK],
+  [`${LOG_DIRECTORY}/LOCK`, R_OK | W_OK],
   [WATERMARK_FILE, R_OK | W_OK],
 ]);
 const OWN_FILE = /^(?:quorate\.[a-z]+|log|snapshots|(?:log|snapshots)\/.*)$/u;
@@ -28,7 +28,7 @@ const OWN_FILE = /^(?:quorate\.[a-z]+|log|snapshots|(?:log|snapshots)\/.*)$/u;
 /** Rejects with DATA_DIR_UNUSABLE if this user lacks a permission, or if the file system is read-only. */
 export async function checkPermissions(handle: DirectoryHandle): Promise<void> {
   const names = (await handle.list()) ?? [];
-  const ofLog = (await listLog(handle)).map((name) => `${LOG_FOLDER}/${name}`);
+  const ofLog = (await listLog(handle)).map((name) => `${LOG_DIRECTORY}/${name}`);
   const own = [...names, ...ofLog].filter((name) => OWN_FILE.test(name));
   const results = await Promise.allSettled(
     own.map((name) => access(path.join(handle.path, name), WRITABLE.get(name) ?? R_OK)),
@@ -60,5 +60,5 @@ export async function checkContents(handle: DirectoryHandle, snapshots: Snapshot
 }
 
 async function listLog(handle: DirectoryHandle): Promise<readonly string[]> {
-  return (await listFolder(path.join(handle.path, LOG_FOLDER))) ?? [];
+  return (await listDirectory(path.join(handle.path, LOG_DIRECTORY))) ?? [];
 }

@@ -3,7 +3,7 @@
  * node closes connections of clients within a second (server/maintenance/space/descriptor-monitor.ts).
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { errorCodeOf } from '../directory/folder-inspection.ts';
+import { errorCodeOf } from '../directory/directory-inspection.ts';
 
 const RETRY_MS = 100;
 /** 10 s in all. The operation then fails with its own error. */

@@ -4,12 +4,12 @@ import { type FileHandle, mkdir, open as openHandle, readFile, rename, rm } from
 import path from 'node:path';
 import { callbackify, promisify } from 'node:util';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
-import { temporaryName } from '../directory/folder-inspection.ts';
+import { temporaryName } from '../directory/directory-inspection.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
 import { isError } from '../../wire/thrown.ts';
 
 const PRIVATE_FILE_MODE = 0o600;
-const PRIVATE_FOLDER_MODE = 0o700;
+const PRIVATE_DIRECTORY_MODE = 0o700;
 
 interface OpenFile {
   readonly descriptor: number;
@@ -22,14 +22,14 @@ interface OpenFile {
 }
 
 export class NodeFileEngine implements FileEngine {
-  readonly #folder: string;
+  readonly #dir: string;
   /** The open files by name. A file that is overwritten in place stays open between writes. */
   readonly #open = new Map<string, OpenFile>();
-  /** Subfolders that were created durably. */
-  readonly #createdFolders = new Set<string>();
+  /** Subdirectories that were created durably. */
+  readonly #createdDirectories = new Set<string>();
 
-  constructor(folder: string) {
-    this.#folder = folder;
+  constructor(dir: string) {
+    this.#dir = dir;
   }
 
   async read(name: string): Promise<Uint8Array | null> {
@@ -48,7 +48,7 @@ export class NodeFileEngine implements FileEngine {
   }
 
   async replace(name: string, content: Uint8Array): Promise<void> {
-    await this.#ensureParentFolder(name);
+    await this.#ensureParentDirectory(name);
     const temporary = this.#pathOf(temporaryName(name));
     const file = await openFile(temporary, 'w', PRIVATE_FILE_MODE);
     try {
@@ -59,7 +59,7 @@ export class NodeFileEngine implements FileEngine {
     }
     this.#closeCachedFile(name);
     await rename(temporary, this.#pathOf(name));
-    await syncFolder(path.dirname(this.#pathOf(name)));
+    await syncDirectory(path.dirname(this.#pathOf(name)));
   }
 
   /** Overwrites part of a file durably. The file is opened with O_DSYNC, so write and sync take one thread pool job. */
@@ -81,27 +81,27 @@ export class NodeFileEngine implements FileEngine {
   async remove(name: string): Promise<void> {
     this.#closeCachedFile(name);
     await rm(this.#pathOf(name), { force: true });
-    await nullIfMissing(syncFolder(path.dirname(this.#pathOf(name))));
+    await nullIfMissing(syncDirectory(path.dirname(this.#pathOf(name))));
   }
 
-  /** Closes all files and forgets which folders exist. The engine can still be used afterwards. */
+  /** Closes all files and forgets which directories exist. The engine can still be used afterwards. */
   close(): void {
     for (const name of this.#open.keys()) this.#closeCachedFile(name);
-    this.#createdFolders.clear();
+    this.#createdDirectories.clear();
   }
 
   #pathOf(name: string): string {
-    return path.join(this.#folder, name);
+    return path.join(this.#dir, name);
   }
 
-  async #ensureParentFolder(name: string): Promise<void> {
-    const folder = path.dirname(name);
-    if (folder === '.' || this.#createdFolders.has(folder)) return;
-    await mkdir(this.#pathOf(folder), PRIVATE_FOLDER_MODE).catch((error: unknown) => {
+  async #ensureParentDirectory(name: string): Promise<void> {
+    const dir = path.dirname(name);
+    if (dir === '.' || this.#createdDirectories.has(dir)) return;
+    await mkdir(this.#pathOf(dir), PRIVATE_DIRECTORY_MODE).catch((error: unknown) => {
       if (!hasCode(error, 'EEXIST')) throw error;
     });
-    await syncFolder(this.#folder);
-    this.#createdFolders.add(folder);
+    await syncDirectory(this.#dir);
+    this.#createdDirectories.add(dir);
   }
 
   #getOrOpen(name: string, done: (error: Error | null, file: OpenFile | null) => void): void {
@@ -176,8 +176,8 @@ export function isUnsupported(error: unknown): boolean {
 }
 
 /** Makes a rename or a new file survive a power cut. */
-export async function syncFolder(folder: string): Promise<void> {
-  const handle = await openFile(folder, 'r');
+export async function syncDirectory(dir: string): Promise<void> {
+  const handle = await openFile(dir, 'r');
   try {
     await handle.sync();
   } finally {

@@ -33,7 +33,7 @@ const KEY_AFTER_ALL = new Uint8Array(16).fill(0xff);
  */
 const PAGE_RECORDS = 1_000;
 
-/** Opens and locks the LevelDB database in the existing folder `location`. Rejects with DATA_LOCKED if it is in use. */
+/** Opens and locks the LevelDB database in the existing directory `location`. Rejects with DATA_LOCKED if it is in use. */
 export async function openLevelEngine(location: string, options: OpenEngineOptions): Promise<LevelEngine> {
   const database: Database = new Level(location, {
     keyEncoding: 'view',
@@ -90,8 +90,8 @@ export class LevelEngine implements KeyValueEngine {
     this.#commit(batch, (error) => done(error ?? this.#checkLockFile()));
   }
 
-  async isAt(folder: string): Promise<boolean> {
-    const found = await stat(path.join(folder, 'LOCK')).catch(() => null);
+  async isAt(dir: string): Promise<boolean> {
+    const found = await stat(path.join(dir, 'LOCK')).catch(() => null);
     if (found === null || this.#closed) return false;
     const held = fstatSync(this.#lockFile);
     return held.dev === found.dev && held.ino === found.ino;

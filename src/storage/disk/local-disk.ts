@@ -1,25 +1,25 @@
-/** Implements data directories on the local file system, with the LevelDB database in the subfolder `log`. */
+/** Implements data directories on the local file system, with the LevelDB database in the subdirectory `log`. */
 import { constants } from 'node:fs';
 import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ACCESS_FILE } from '../directory/access-file.ts';
 import { takeLock } from './lock.ts';
-import { isUnsupported, NodeFileEngine, syncFolder } from './file-engine.ts';
+import { isUnsupported, NodeFileEngine, syncDirectory } from './file-engine.ts';
 import { retryIfOutOfDescriptors } from './descriptor-retry.ts';
 import {
   errorCodeOf,
-  toUnusableFolderError,
-  LOG_FOLDER,
-  DELETED_FOLDER,
-  nextLostFolder,
-  REPLAY_FOLDER,
-  UNFINISHED_LOST_FOLDER,
-} from '../directory/folder-inspection.ts';
+  toUnusableDirectoryError,
+  LOG_DIRECTORY,
+  DELETED_DIRECTORY,
+  nextLostDirectory,
+  REPLAY_DIRECTORY,
+  UNFINISHED_LOST_DIRECTORY,
+} from '../directory/directory-inspection.ts';
 import { IDENTITY_FILE } from '../directory/identity.ts';
 import type {
   Disk,
   KeyValueEngine,
-  LogFolderStatus,
+  LogDirectoryStatus,
   OpenEngineOptions,
   DirectoryHandle,
 } from '../contract/interfaces.ts';
@@ -28,31 +28,36 @@ import { findDatabaseDamage, readWal } from '../level-files/read-database.ts';
 import { logDatabaseFiles, throwOrWarnOnDamage } from './log-files.ts';
 import { replayWal } from './wal-replay.ts';
 import { corruptError, lockedError } from '../contract/errors.ts';
-import { SNAPSHOT_FOLDER } from '../snapshots/manifest.ts';
+import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
 
-const PRIVATE_FOLDER_MODE = 0o700;
+const PRIVATE_DIRECTORY_MODE = 0o700;
 /**
- * Folders that a file system keeps in the root of a volume: ext4, NetApp, Snapper and ZFS. They are ignored when a data
+ * Directories that a file system keeps in the root of a volume: ext4, NetApp, Snapper and ZFS. They are ignored when a data
  * directory is listed.
  */
-const VOLUME_SYSTEM_FOLDERS: ReadonlySet<string> = new Set(['lost+found', '.snapshot', '.snapshots', '.zfs']);
+const VOLUME_SYSTEM_DIRECTORIES: ReadonlySet<string> = new Set([
+  'lost+found',
+  '.snapshot',
+  '.snapshots',
+  '.zfs',
+]);
 
 class LocalDisk implements Disk {
   /** The directories whose log is being opened. A POSIX lock does not exclude a second node in the same process. */
   readonly #opening = new Set<string>();
 
-  at(folder: string): DirectoryHandle {
-    return new LocalDirectory(path.resolve(folder), this.#opening);
+  at(dir: string): DirectoryHandle {
+    return new LocalDirectory(path.resolve(dir), this.#opening);
   }
 }
 
 export const LOCAL_DISK: Disk = new LocalDisk();
 
-/** Returns null if the folder or the file is missing. Rejects with DATA_DIR_UNUSABLE or IO_FAILED. */
-export async function readAccessFile(folder: string): Promise<Uint8Array | null> {
-  const directory = LOCAL_DISK.at(folder);
+/** Returns null if the directory or the file is missing. Rejects with DATA_DIR_UNUSABLE or IO_FAILED. */
+export async function readAccessFile(dir: string): Promise<Uint8Array | null> {
+  const directory = LOCAL_DISK.at(dir);
   return await directory.files.read(ACCESS_FILE).catch((error: unknown) => {
-    throw toUnusableFolderError(directory.path, error);
+    throw toUnusableDirectoryError(directory.path, error);
   });
 }
 
@@ -60,16 +65,16 @@ class LocalDirectory implements DirectoryHandle {
   readonly path: string;
   readonly files: NodeFileEngine;
   readonly #log: string;
-  readonly #lostFolder: string;
-  readonly #replayFolder: string;
+  readonly #lostDirectory: string;
+  readonly #replayDirectory: string;
   readonly #opening: Set<string>;
 
-  constructor(folder: string, opening: Set<string>) {
-    this.path = folder;
-    this.files = new NodeFileEngine(folder);
-    this.#log = path.join(folder, LOG_FOLDER);
-    this.#lostFolder = path.join(folder, UNFINISHED_LOST_FOLDER);
-    this.#replayFolder = path.join(folder, REPLAY_FOLDER);
+  constructor(dir: string, opening: Set<string>) {
+    this.path = dir;
+    this.files = new NodeFileEngine(dir);
+    this.#log = path.join(dir, LOG_DIRECTORY);
+    this.#lostDirectory = path.join(dir, UNFINISHED_LOST_DIRECTORY);
+    this.#replayDirectory = path.join(dir, REPLAY_DIRECTORY);
     this.#opening = opening;
   }
 
@@ -77,13 +82,13 @@ class LocalDirectory implements DirectoryHandle {
     const names = await listDataDirectory(this.path);
     if (names === null) return null;
     await access(this.path, constants.R_OK | constants.W_OK | constants.X_OK).catch((error: unknown) => {
-      throw toUnusableFolderError(this.path, error);
+      throw toUnusableDirectoryError(this.path, error);
     });
     return names;
   }
 
-  async inspectLog(): Promise<LogFolderStatus> {
-    const names = (await listFolder(this.#log)) ?? [];
+  async inspectLog(): Promise<LogDirectoryStatus> {
+    const names = (await listDirectory(this.#log)) ?? [];
     const isDatabase = names.some((name) => name === 'CURRENT' || name.startsWith('MANIFEST-'));
     const [name] = names;
     if (name !== undefined && !isDatabase && !names.every((each) => /^LOG|^LOCK$/u.test(each))) {
@@ -93,17 +98,17 @@ class LocalDirectory implements DirectoryHandle {
   }
 
   async create(): Promise<void> {
-    await ensureFolderDurably(this.path);
+    await ensureDirectoryDurably(this.path);
   }
 
   async restrictPermissions(): Promise<readonly string[]> {
     const mode = (await stat(this.path)).mode & 0o777;
     if ((mode & 0o077) === 0) return [];
     try {
-      await chmod(this.path, PRIVATE_FOLDER_MODE);
+      await chmod(this.path, PRIVATE_DIRECTORY_MODE);
     } catch (error) {
       if (!isUnsupported(error)) throw error;
-      // A Kubernetes volume with `fsGroup` belongs to root. The node creates its own files and folders private.
+      // A Kubernetes volume with `fsGroup` belongs to root. The node creates its own files and directories private.
       return [
         `${this.path} is open to other users (mode ${mode.toString(8)}), and this user cannot change that; ` +
           'the files that the node creates in it are private',
@@ -117,11 +122,11 @@ class LocalDirectory implements DirectoryHandle {
     this.#opening.add(this.path);
     let engine: KeyValueEngine | null = null;
     try {
-      if (options.createIfMissing) await ensureFolderDurably(this.#log);
+      if (options.createIfMissing) await ensureDirectoryDurably(this.#log);
       else await this.#verifyAndReplayLog(options);
       engine = await openLevelEngine(this.#log, options);
-      // Sync the folder, because LevelDB does not sync it after writing its CURRENT file.
-      await syncFolder(this.#log);
+      // Sync the directory, because LevelDB does not sync it after writing its CURRENT file.
+      await syncDirectory(this.#log);
       return engine;
     } catch (error) {
       await engine?.close();
@@ -133,24 +138,24 @@ class LocalDirectory implements DirectoryHandle {
 
   /** Makes an existing database safe for LevelDB to open: its files are intact, and its write-ahead log is empty. */
   async #verifyAndReplayLog(options: OpenEngineOptions): Promise<void> {
-    // Check for LevelDB's CURRENT file first, because a failed open would leave an empty folder behind.
-    if ((await this.files.read(`${LOG_FOLDER}/CURRENT`)) === null)
+    // Check for LevelDB's CURRENT file first, because a failed open would leave an empty directory behind.
+    if ((await this.files.read(`${LOG_DIRECTORY}/CURRENT`)) === null)
       throw corruptError(`the log of ${this.path} is missing or has lost its file CURRENT`);
     await assertNotOpen(this.#log);
-    await mkdir(this.#replayFolder, PRIVATE_FOLDER_MODE).catch((error: unknown) => {
+    await mkdir(this.#replayDirectory, PRIVATE_DIRECTORY_MODE).catch((error: unknown) => {
       if (errorCodeOf(error) !== 'EEXIST') throw error;
     });
-    const unlock = await takeLock(this.#log, this.#replayFolder);
+    const unlock = await takeLock(this.#log, this.#replayDirectory);
     try {
-      const files = logDatabaseFiles((await listFolder(this.#log)) ?? [], this.files);
+      const files = logDatabaseFiles((await listDirectory(this.#log)) ?? [], this.files);
       // Confirm corruption with a second read, because a node with peers gives up its data on this evidence.
       const damage = (await findDatabaseDamage(files)) && (await findDatabaseDamage(files));
       if (damage !== null) throwOrWarnOnDamage(this.path, damage, options.onHarmlessDamage);
-      const staging = path.join(this.#replayFolder, LOG_FOLDER);
+      const staging = path.join(this.#replayDirectory, LOG_DIRECTORY);
       await replayWal(await readWal(files), { ...options, log: this.#log, staging });
     } finally {
       // The next start removes whatever remains.
-      await rm(this.#replayFolder, { recursive: true }).catch(() => {});
+      await rm(this.#replayDirectory, { recursive: true }).catch(() => {});
       await unlock();
     }
   }
@@ -163,40 +168,43 @@ class LocalDirectory implements DirectoryHandle {
   async quarantineData(): Promise<void> {
     await this.#assertUnlocked();
     this.files.close();
-    const names = ((await listFolder(this.path)) ?? []).filter(movesWithData);
-    const before = (await listFolder(this.#lostFolder)) ?? [];
-    if (names.length === 0 && (await listFolder(this.#lostFolder)) === null) return;
+    const names = ((await listDirectory(this.path)) ?? []).filter(movesWithData);
+    const before = (await listDirectory(this.#lostDirectory)) ?? [];
+    if (names.length === 0 && (await listDirectory(this.#lostDirectory)) === null) return;
     // An operator may have copied files back after an interrupted move. A rename would overwrite the originals.
-    if (names.some((name) => before.includes(name))) await this.#finishLostFolder();
-    await ensureFolderDurably(this.#lostFolder);
+    if (names.some((name) => before.includes(name))) await this.#finishLostDirectory();
+    await ensureDirectoryDurably(this.#lostDirectory);
     for (const name of names.toSorted((a, b) => Number(b === IDENTITY_FILE) - Number(a === IDENTITY_FILE))) {
-      await rename(path.join(this.path, name), path.join(this.#lostFolder, name));
+      await rename(path.join(this.path, name), path.join(this.#lostDirectory, name));
       // Sync right after moving the identity file, before any other file is moved. If the process then crashes, the
       // next start sees that the identity file is gone, and moves the remaining files.
-      if (name === IDENTITY_FILE) await this.#syncDataAndLostFolders();
+      if (name === IDENTITY_FILE) await this.#syncDataAndLostDirectories();
     }
-    await this.#finishLostFolder();
+    await this.#finishLostDirectory();
   }
 
-  async #finishLostFolder(): Promise<void> {
-    await this.#syncDataAndLostFolders();
-    await rename(this.#lostFolder, path.join(this.path, nextLostFolder((await listFolder(this.path)) ?? [])));
-    await syncFolder(this.path);
+  async #finishLostDirectory(): Promise<void> {
+    await this.#syncDataAndLostDirectories();
+    await rename(
+      this.#lostDirectory,
+      path.join(this.path, nextLostDirectory((await listDirectory(this.path)) ?? [])),
+    );
+    await syncDirectory(this.path);
   }
 
-  async #syncDataAndLostFolders(): Promise<void> {
-    await syncFolder(this.#lostFolder);
-    await syncFolder(this.path);
+  async #syncDataAndLostDirectories(): Promise<void> {
+    await syncDirectory(this.#lostDirectory);
+    await syncDirectory(this.path);
   }
 
-  async removeQuarantinedData(folder: string): Promise<void> {
-    const deleted = path.join(this.path, DELETED_FOLDER);
-    await rename(path.join(this.path, folder), deleted).catch((error: unknown) => {
+  async removeQuarantinedData(dir: string): Promise<void> {
+    const deleted = path.join(this.path, DELETED_DIRECTORY);
+    await rename(path.join(this.path, dir), deleted).catch((error: unknown) => {
       if (errorCodeOf(error) !== 'ENOENT') throw error;
     });
-    await syncFolder(this.path);
+    await syncDirectory(this.path);
     await rm(deleted, { recursive: true, force: true });
-    await syncFolder(this.path);
+    await syncDirectory(this.path);
   }
 
   close(): void {
@@ -204,30 +212,30 @@ class LocalDirectory implements DirectoryHandle {
   }
 }
 
-/** Whether this file or folder moves to `lost/`. The access rules stay, and so do files that an operator has added. */
+/** Whether this file or directory moves to `lost/`. The access rules stay, and so do files that an operator has added. */
 function movesWithData(name: string): boolean {
   if (name === ACCESS_FILE) return false;
-  return name.startsWith('quorate.') || name === LOG_FOLDER || name === SNAPSHOT_FOLDER;
+  return name.startsWith('quorate.') || name === LOG_DIRECTORY || name === SNAPSHOT_DIRECTORY;
 }
 
 /** Like `mkdir -p`, but one level at a time: the recursive `mkdir` of Node 20 never returns for a path below /proc. */
-async function ensureFolderDurably(folder: string): Promise<void> {
+async function ensureDirectoryDurably(dir: string): Promise<void> {
   try {
-    await mkdir(folder, PRIVATE_FOLDER_MODE);
+    await mkdir(dir, PRIVATE_DIRECTORY_MODE);
   } catch (error) {
     if (errorCodeOf(error) === 'EEXIST') return;
-    const parent = path.dirname(folder);
-    if (errorCodeOf(error) !== 'ENOENT' || parent === folder || (await listFolder(parent)) !== null) {
-      throw toUnusableFolderError(folder, error);
+    const parent = path.dirname(dir);
+    if (errorCodeOf(error) !== 'ENOENT' || parent === dir || (await listDirectory(parent)) !== null) {
+      throw toUnusableDirectoryError(dir, error);
     }
-    await ensureFolderDurably(parent);
-    await mkdir(folder, PRIVATE_FOLDER_MODE).catch((again: unknown) => {
-      if (errorCodeOf(again) !== 'EEXIST') throw toUnusableFolderError(folder, again);
+    await ensureDirectoryDurably(parent);
+    await mkdir(dir, PRIVATE_DIRECTORY_MODE).catch((again: unknown) => {
+      if (errorCodeOf(again) !== 'EEXIST') throw toUnusableDirectoryError(dir, again);
     });
   }
-  await syncFolder(path.dirname(folder)).catch(() => {
-    // Ignore a failure to sync the parent folder, which this user may be unable to open. The file system will
-    // eventually persist the new folder anyway.
+  await syncDirectory(path.dirname(dir)).catch(() => {
+    // Ignore a failure to sync the parent directory, which this user may be unable to open. The file system will
+    // eventually persist the new directory anyway.
   });
 }
 
@@ -235,29 +243,29 @@ async function ensureFolderDurably(folder: string): Promise<void> {
  * Lists the files of a data directory, including `snapshots/…`. Unlike `DirectoryHandle.list`, this needs no write
  * permission.
  */
-export async function listDataDirectory(folder: string): Promise<readonly string[] | null> {
-  const names = await listFolder(folder);
-  if (names === null || !names.includes(SNAPSHOT_FOLDER)) return names;
-  const snapshots = await listFolder(path.join(folder, SNAPSHOT_FOLDER));
-  return [...names, ...(snapshots ?? []).map((name) => `${SNAPSHOT_FOLDER}/${name}`)];
+export async function listDataDirectory(dir: string): Promise<readonly string[] | null> {
+  const names = await listDirectory(dir);
+  if (names === null || !names.includes(SNAPSHOT_DIRECTORY)) return names;
+  const snapshots = await listDirectory(path.join(dir, SNAPSHOT_DIRECTORY));
+  return [...names, ...(snapshots ?? []).map((name) => `${SNAPSHOT_DIRECTORY}/${name}`)];
 }
 
-/** Returns null if there is no such folder. */
-export async function listFolder(folder: string): Promise<readonly string[] | null> {
+/** Returns null if there is no such directory. */
+export async function listDirectory(dir: string): Promise<readonly string[] | null> {
   try {
-    return (await retryIfOutOfDescriptors(() => readdir(folder))).filter(
-      (name) => !VOLUME_SYSTEM_FOLDERS.has(name),
+    return (await retryIfOutOfDescriptors(() => readdir(dir))).filter(
+      (name) => !VOLUME_SYSTEM_DIRECTORIES.has(name),
     );
   } catch (error) {
     if (errorCodeOf(error) === 'ENOENT') return null;
-    throw toUnusableFolderError(folder, error);
+    throw toUnusableDirectoryError(dir, error);
   }
 }
 
-/** Whether a LevelDB folder has any records: a table file (.ldb, formerly .sst) or a log file that is not empty. */
-async function hasRecords(folder: string, names: readonly string[]): Promise<boolean> {
+/** Whether a LevelDB directory has any records: a table file (.ldb, formerly .sst) or a log file that is not empty. */
+async function hasRecords(dir: string, names: readonly string[]): Promise<boolean> {
   if (names.some((name) => /\.(?:ldb|sst)$/u.test(name))) return true;
   const logs = names.filter((name) => name.endsWith('.log'));
-  const sizes = await Promise.all(logs.map(async (name) => (await stat(path.join(folder, name))).size));
+  const sizes = await Promise.all(logs.map(async (name) => (await stat(path.join(dir, name))).size));
   return sizes.some((bytes) => bytes > 0);
 }

@@ -1,6 +1,6 @@
 /**
  * Takes the lock of a data directory without writing to the directory. Opening its LevelDB database would lock the file
- * LOCK, but would also write other files. So this module opens an empty database in a temporary folder instead, where
+ * LOCK, but would also write other files. So this module opens an empty database in a temporary directory instead, where
  * LOCK is a symlink to the real lock file.
  */
 import { constants } from 'node:fs';
@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { QuorateError } from '../../wire/errors.ts';
 import { messageOf } from '../../wire/thrown.ts';
-import { errorCodeOf, toUnusableFolderError } from '../directory/folder-inspection.ts';
+import { errorCodeOf, toUnusableDirectoryError } from '../directory/directory-inspection.ts';
 import { isUnsupported } from './file-engine.ts';
 import { openLevelEngine } from './level-engine.ts';
 import { lockedError, unusableDirectoryError } from '../contract/errors.ts';
@@ -21,8 +21,8 @@ const PERMISSION_CODES: ReadonlySet<string | undefined> = new Set(['EACCES', 'EP
 
 /**
  * Locks a data directory and returns a function that releases the lock. Rejects with DATA_LOCKED while a node uses the
- * directory. `log` is the folder of its LevelDB database. `scratch` is a folder for temporary files, and defaults to
- * the system's temporary folder.
+ * directory. `log` is the directory of its LevelDB database. `scratch` is a directory for temporary files, and defaults to
+ * the system's temporary directory.
  */
 export async function takeLock(log: string, scratch?: string): Promise<() => Promise<void>> {
   const lock = path.join(log, LOCK_FILE);
@@ -32,7 +32,7 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
     if (NOT_IN_USE_CODES.has(errorCodeOf(error))) return async () => {};
     throw PERMISSION_CODES.has(errorCodeOf(error))
       ? lockPermissionError(path.dirname(log), error)
-      : toUnusableFolderError(path.dirname(log), error);
+      : toUnusableDirectoryError(path.dirname(log), error);
   }
   try {
     if (scratch !== undefined) return await lockViaSymlink(scratch, lock);
@@ -43,7 +43,7 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
   const temporary = tmpdir();
   return await lockViaSymlink(temporary, lock).catch((error: unknown) => {
     if (QuorateError.is(error) && error.code === 'DATA_LOCKED') throw error;
-    throw tempFolderError(temporary, error);
+    throw tempDirectoryError(temporary, error);
   });
 }
 
@@ -51,10 +51,10 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
  * Returns the error for a user who has no write access to the lock file. Without taking the lock, this process cannot
  * tell whether a node is using the data directory.
  */
-function lockPermissionError(folder: string, error: unknown): QuorateError {
+function lockPermissionError(dir: string, error: unknown): QuorateError {
   const hint = 'Run this as the user that the node runs as, or on a copy of the directory.';
   return unusableDirectoryError(
-    folder,
+    dir,
     'cannot be locked by this user, so a node could use it at the same time',
     hint,
     error,
@@ -62,14 +62,14 @@ function lockPermissionError(folder: string, error: unknown): QuorateError {
 }
 
 /**
- * Returns the error for an unusable temporary folder. The message names that folder, so that the operator does not
+ * Returns the error for an unusable temporary directory. The message names that directory, so that the operator does not
  * suspect the data directory.
  */
-function tempFolderError(folder: string, error: unknown): QuorateError {
+function tempDirectoryError(dir: string, error: unknown): QuorateError {
   const why = messageOf(error);
-  const hint = 'Set TMPDIR to a folder on a disk with room, such as /dev/shm.';
+  const hint = 'Set TMPDIR to a directory on a disk with room, such as /dev/shm.';
   return unusableDirectoryError(
-    folder,
+    dir,
     `cannot store the files that are needed to lock a data directory: ${why}`,
     hint,
     error,

@@ -1,12 +1,12 @@
 /** Helpers for reading the log's LevelDB files directly, without LevelDB, and for reporting damage in those files. */
-import { LOG_FOLDER } from '../directory/folder-inspection.ts';
+import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';
 import type { FileEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import { type DatabaseFiles, type FileDamage, isBloomFilterDamage } from '../level-files/read-database.ts';
 import { corruptError } from '../contract/errors.ts';
 
-/** Gives access to the database files of the log. `names` lists all files in the log's folder. */
+/** Gives access to the database files of the log. `names` lists all files in the log's directory. */
 export function logDatabaseFiles(names: readonly string[], files: Pick<FileEngine, 'read'>): DatabaseFiles {
-  return { names, read: (name) => files.read(`${LOG_FOLDER}/${name}`) };
+  return { names, read: (name) => files.read(`${LOG_DIRECTORY}/${name}`) };
 }
 
 /**
@@ -14,12 +14,12 @@ export function logDatabaseFiles(names: readonly string[], files: Pick<FileEngin
  * passes a warning to the callback. Otherwise throws CORRUPT.
  */
 export function throwOrWarnOnDamage(
-  folder: string,
+  dir: string,
   damage: FileDamage,
   onHarmlessDamage: OpenEngineOptions['onHarmlessDamage'],
 ): void {
-  const where = `${LOG_FOLDER}/${damage.file}, at byte ${damage.offset}: ${damage.what}`;
+  const where = `${LOG_DIRECTORY}/${damage.file}, at byte ${damage.offset}: ${damage.what}`;
   if (onHarmlessDamage === undefined || !isBloomFilterDamage(damage))
-    throw corruptError(`the log of ${folder} cannot be used: ${where}`);
+    throw corruptError(`the log of ${dir} cannot be used: ${where}`);
   onHarmlessDamage(`${where}; Quorate still uses the file, because it does not read filters`);
 }

@@ -5,7 +5,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import * as v from 'valibot';
-import { RUNS_FILE } from '../directory/folder-inspection.ts';
+import { RUNS_FILE } from '../directory/directory-inspection.ts';
 
 const MAX_RESTARTS = 100;
 
@@ -25,8 +25,8 @@ export interface Run {
 }
 
 /** Records a start. The caller must hold the lock of the data directory until it has ended the run. */
-export async function beginRun(folder: string, atMs: number): Promise<Run> {
-  const file = path.resolve(folder, RUNS_FILE);
+export async function beginRun(dir: string, atMs: number): Promise<Run> {
+  const file = path.resolve(dir, RUNS_FILE);
   const before = await readFile(file, 'utf8')
     .then((text) => v.parse(runsSchema, JSON.parse(text)))
     .catch(() => null);

@@ -17,7 +17,7 @@ import { crc32 } from 'node:zlib';
 import type { ColdBlockHandle, ColdBlockStore } from '../../kv/rows/memory-options.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
-import { errorCodeOf } from '../directory/folder-inspection.ts';
+import { errorCodeOf } from '../directory/directory-inspection.ts';
 import { isOutOfDescriptors } from './descriptor-retry.ts';
 import { ioError } from '../contract/errors.ts';
 

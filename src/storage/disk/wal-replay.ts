@@ -16,7 +16,7 @@ import path from 'node:path';
 import { ioError } from '../contract/errors.ts';
 import type { OpenEngineOptions } from '../contract/interfaces.ts';
 import type { Wal } from '../level-files/read-database.ts';
-import { isUnsupported, syncFolder } from './file-engine.ts';
+import { isUnsupported, syncDirectory } from './file-engine.ts';
 import { openLevelEngine } from './level-engine.ts';
 
 const DATABASE_FILE = /^(?:\d+\.(?:ldb|log)|MANIFEST-\d+)$/u;
@@ -67,5 +67,5 @@ async function moveDurably(names: readonly string[], from: string, to: string): 
       throw ioError(`the database ${to} cannot be opened`, cause);
     });
   }
-  await syncFolder(to);
+  await syncDirectory(to);
 }

@@ -8,12 +8,12 @@ import type {
   DirectoryHandle,
   FileEngine,
   KeyValueEngine,
-  LogFolderStatus,
+  LogDirectoryStatus,
   OpenEngineOptions,
 } from '../contract/interfaces.ts';
-import { LOG_FOLDER } from '../directory/folder-inspection.ts';
+import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';
 import { NodeFileEngine } from '../disk/file-engine.ts';
-import { listDataDirectory, listFolder } from '../disk/local-disk.ts';
+import { listDataDirectory, listDirectory } from '../disk/local-disk.ts';
 import { takeLock } from '../disk/lock.ts';
 import { logDatabaseFiles, throwOrWarnOnDamage } from '../disk/log-files.ts';
 import { type DatabaseContents, type FileDamage, readDatabase } from '../level-files/read-database.ts';
@@ -25,16 +25,16 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
   readonly #unlock: () => Promise<void>;
   #log: DatabaseContents | null = null;
 
-  private constructor(folder: string, unlock: () => Promise<void>) {
-    this.path = folder;
-    this.files = new OverlayFiles(new NodeFileEngine(folder));
+  private constructor(dir: string, unlock: () => Promise<void>) {
+    this.path = dir;
+    this.files = new OverlayFiles(new NodeFileEngine(dir));
     this.#unlock = unlock;
   }
 
   /** Locks and opens the directory. Rejects with DATA_LOCKED while a node uses the directory. */
-  static async open(folder: string): Promise<OfflineDirectory> {
-    const absolute = path.resolve(folder);
-    return new OfflineDirectory(absolute, await takeLock(path.join(absolute, LOG_FOLDER)));
+  static async open(dir: string): Promise<OfflineDirectory> {
+    const absolute = path.resolve(dir);
+    return new OfflineDirectory(absolute, await takeLock(path.join(absolute, LOG_DIRECTORY)));
   }
 
   list(): Promise<readonly string[] | null> {
@@ -45,7 +45,7 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
    * Always reports that the log has records, even if it is empty. If the directory's identity file is missing, the
    * caller then reports damage instead of treating the directory as new.
    */
-  inspectLog(): Promise<LogFolderStatus> {
+  inspectLog(): Promise<LogDirectoryStatus> {
     return Promise.resolve({ kind: 'records' });
   }
 
@@ -70,12 +70,12 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
   /** Returns all damage found in the log's LevelDB files. File names are relative to the data directory. */
   async findLogDamage(): Promise<readonly FileDamage[]> {
     const { damages } = await this.#loadDatabaseContents();
-    return damages.map((damage) => ({ ...damage, file: `${LOG_FOLDER}/${damage.file}` }));
+    return damages.map((damage) => ({ ...damage, file: `${LOG_DIRECTORY}/${damage.file}` }));
   }
 
   async #loadDatabaseContents(): Promise<DatabaseContents> {
     if (this.#log !== null) return this.#log;
-    const names = (await listFolder(path.join(this.path, LOG_FOLDER))) ?? [];
+    const names = (await listDirectory(path.join(this.path, LOG_DIRECTORY))) ?? [];
     this.#log = await readDatabase(logDatabaseFiles(names, this.files));
     return this.#log;
   }

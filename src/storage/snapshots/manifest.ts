@@ -11,7 +11,7 @@ import { count, membershipSchema, termRunSchema } from '../contract/schemas.ts';
 import type { SnapshotManifest } from './interfaces.ts';
 
 export const SNAPSHOT_VERSION = 2;
-export const SNAPSHOT_FOLDER = 'snapshots';
+export const SNAPSHOT_DIRECTORY = 'snapshots';
 const ID = /^(\d{1,16})-[0-9a-f]{8}$/u;
 /**
  * Matches a snapshot's data file and manifest file, and their temporary `.new` files, which a crash may leave behind.
@@ -35,7 +35,7 @@ export const manifestSchema: v.GenericSchema<SnapshotManifest> = v.object({
 });
 
 export function snapshotDataPath(id: string): string {
-  return `${SNAPSHOT_FOLDER}/${id}`;
+  return `${SNAPSHOT_DIRECTORY}/${id}`;
 }
 
 export function snapshotManifestPath(id: string): string {

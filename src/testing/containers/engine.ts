@@ -7,20 +7,20 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { GenericContainer } from 'testcontainers';
-import { CODE_FOLDER } from '../../server/runtime/host/package-files.ts';
+import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
 import { connectToDocker, type Docker, type DockerConnection, LABEL, removeScope } from './docker.ts';
 
 export type EngineContainer = ReturnType<Docker['getContainer']>;
 export type Mount = Parameters<GenericContainer['withBindMounts']>[0][number];
 
-const REAPER = new URL('../dist/testing/containers/reaper.js', CODE_FOLDER);
+const REAPER = new URL('../dist/testing/containers/reaper.js', CODE_DIRECTORY);
 const DAY_MS = 86_400_000;
 
 export class Engine {
   /** A unique name: that of the network, and the beginning of the names of containers and volumes. */
   readonly scope = `quorate-${randomBytes(6).toString('hex')}`;
-  /** A temporary folder that only this user can enter. */
-  readonly folder = path.join(tmpdir(), this.scope);
+  /** A temporary directory that only this user can enter. */
+  readonly dir = path.join(tmpdir(), this.scope);
   readonly library: DockerConnection['library'];
   readonly client: DockerConnection['client'];
   readonly docker: Docker;
@@ -36,7 +36,7 @@ export class Engine {
     this.host =
       client.info.containerRuntime.hostIps.find(({ family }) => family === 4)?.address ?? '127.0.0.1';
     // Detached, so that a signal to this process group does not reach it.
-    this.#reaper = spawn(process.execPath, [fileURLToPath(REAPER), this.scope, this.folder], {
+    this.#reaper = spawn(process.execPath, [fileURLToPath(REAPER), this.scope, this.dir], {
       detached: true,
       stdio: ['pipe', 'ignore', 'ignore'],
       env: { ...process.env, NODE_OPTIONS: '' },
@@ -51,7 +51,7 @@ export class Engine {
     const engine = new Engine(await connectToDocker());
     try {
       await once(engine.#reaper, 'spawn');
-      await mkdir(engine.folder, { mode: 0o700 });
+      await mkdir(engine.dir, { mode: 0o700 });
       return engine;
     } catch (error) {
       engine.#reaper.kill('SIGKILL');
@@ -94,7 +94,7 @@ export class Engine {
   async close(): Promise<void> {
     try {
       await removeScope(this.docker, this.scope);
-      await rm(this.folder, { recursive: true, force: true });
+      await rm(this.dir, { recursive: true, force: true });
       this.#reaper.kill('SIGKILL');
     } finally {
       this.#reaper.stdin?.destroy();

@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { CODE_FOLDER } from '../../server/runtime/host/package-files.ts';
+import { CODE_DIRECTORY } from '../../server/runtime/host/package-files.ts';
 
 /** Pairs of a path in the image and the path of its content on this machine. */
 export type ImageFiles = readonly (readonly [target: string, source: string])[];
@@ -16,42 +16,42 @@ const LOADED = /\.(?:[cm]?js|json|node|html|css|svg)$/u;
 
 /** Returns this package and its dependencies, below /app. The only native module, LevelDB, has builds for all platforms. */
 export function packageFiles(): ImageFiles {
-  const root = fileURLToPath(new URL('..', CODE_FOLDER));
+  const root = fileURLToPath(new URL('..', CODE_DIRECTORY));
   return [
     ['/app/package.json', path.join(root, 'package.json')],
-    ...folderFiles('/app/dist', path.join(root, 'dist')),
+    ...directoryFiles('/app/dist', path.join(root, 'dist')),
     ...dependencyFiles('/app', root, []),
   ];
 }
 
 /** Puts each dependency below the package that needs it, which is right for the layouts of npm and of pnpm. */
-function dependencyFiles(target: string, folder: string, dependents: readonly string[]): ImageFiles {
-  const manifest = path.join(folder, 'package.json');
+function dependencyFiles(target: string, dir: string, dependents: readonly string[]): ImageFiles {
+  const manifest = path.join(dir, 'package.json');
   const { dependencies = {} }: { dependencies?: object } = JSON.parse(readFileSync(manifest, 'utf8'));
-  // The same folders for every name. A real name could be that of a built-in module, such as `buffer`.
+  // The same directories for every name. A real name could be that of a built-in module, such as `buffer`.
   const searched = createRequire(manifest).resolve.paths('any-package') ?? [];
   return Object.keys(dependencies).flatMap((name) => {
     const found = searched.map((each) => path.join(each, name)).find((each) => existsSync(each));
     if (found === undefined)
-      throw new Error(`${name}, which ${folder} needs, is not in a node_modules folder`);
+      throw new Error(`${name}, which ${dir} needs, is not in a node_modules directory`);
     const [below, source] = [`${target}/node_modules/${name}`, realpathSync(found)];
     if (dependents.includes(source)) return [];
-    return [...folderFiles(below, source), ...dependencyFiles(below, source, [...dependents, folder])];
+    return [...directoryFiles(below, source), ...dependencyFiles(below, source, [...dependents, dir])];
   });
 }
 
-function folderFiles(target: string, folder: string): ImageFiles {
-  return readdirSync(folder, { withFileTypes: true }).flatMap((entry): ImageFiles => {
-    const paths = [`${target}/${entry.name}`, path.join(folder, entry.name)] as const;
-    if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : folderFiles(...paths);
+function directoryFiles(target: string, dir: string): ImageFiles {
+  return readdirSync(dir, { withFileTypes: true }).flatMap((entry): ImageFiles => {
+    const paths = [`${target}/${entry.name}`, path.join(dir, entry.name)] as const;
+    if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : directoryFiles(...paths);
     return LOADED.test(entry.name) ? [paths] : [];
   });
 }
 
-/** Also looks in the folders for administrators, which the PATH of other users lacks on Debian. */
+/** Also looks in the directories for administrators, which the PATH of other users lacks on Debian. */
 export function findProgram(name: string): string | undefined {
-  const folders = [...(process.env['PATH'] ?? '').split(path.delimiter), '/usr/sbin', '/sbin'];
-  return folders.map((folder) => path.join(folder, name)).find((file) => existsSync(file));
+  const dirs = [...(process.env['PATH'] ?? '').split(path.delimiter), '/usr/sbin', '/sbin'];
+  return dirs.map((dir) => path.join(dir, name)).find((file) => existsSync(file));
 }
 
 /** Returns a program for /usr/local/bin, and its shared libraries where it looks for them. Linux only. */

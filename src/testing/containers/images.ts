@@ -82,14 +82,14 @@ async function imageId({ docker }: Engine, image: string): Promise<string | null
     );
 }
 
-/** The files are in the folder `root` of the context. The builder of testcontainers would not say why a build failed. */
+/** The files are in the directory `root` of the context. The builder of testcontainers would not say why a build failed. */
 async function build(
   engine: Engine,
   image: string,
   steps: readonly string[],
   files: ImageFiles,
 ): Promise<string> {
-  const context = await mkdtemp(path.join(engine.folder, 'image-'));
+  const context = await mkdtemp(path.join(engine.dir, 'image-'));
   await copyFiles(files, path.join(context, 'root'));
   await writeFile(path.join(context, 'Dockerfile'), steps.join('\n'));
   // `forcerm` removes the container of a step that is interrupted. An engine may have no default network.

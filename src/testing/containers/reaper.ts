@@ -1,5 +1,5 @@
 /**
- * `node reaper.js SCOPE FOLDER` removes the containers, network, volumes and folder of a cluster when its standard input
+ * `node reaper.js SCOPE DIRECTORY` removes the containers, network, volumes and directory of a cluster when its standard input
  * ends, which happens however the cluster's process ends. It replaces Ryuk of testcontainers, whose image needs a registry.
  */
 import { rm } from 'node:fs/promises';
@@ -13,8 +13,8 @@ const EMPTY_ROUNDS = 8;
 /** Ends this process if the engine keeps failing. */
 const MAX_ROUNDS = 120;
 
-const [scope, folder] = process.argv.slice(2);
-if (scope === undefined || folder === undefined) throw new Error('usage: node reaper.js SCOPE FOLDER');
+const [scope, dir] = process.argv.slice(2);
+if (scope === undefined || dir === undefined) throw new Error('usage: node reaper.js SCOPE DIRECTORY');
 
 // A supervisor may signal all processes of a job. This one must outlive the cluster's process.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
@@ -28,5 +28,5 @@ try {
     await sleep(ROUND_MS);
   }
 } finally {
-  await rm(folder, { recursive: true, force: true });
+  await rm(dir, { recursive: true, force: true });
 }

@@ -12,7 +12,7 @@ import { settleAll } from '../cluster/settle-all.ts';
 import { LocalMember } from './member.ts';
 
 /**
- * Starts real nodes in this process, on free ports and with their data in a temporary folder. Resolves when all serve.
+ * Starts real nodes in this process, on free ports and with their data in a temporary directory. Resolves when all serve.
  * Rejects with CONFIG_INVALID for an unknown or invalid option. Close the cluster with `await using` or `close()`.
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
@@ -32,11 +32,11 @@ class LocalBackend implements Backend<LocalMember> {
   readonly members: readonly LocalMember[];
   readonly pollIntervalMs = 5;
   readonly #settings: TestSettings;
-  readonly #folder: string;
+  readonly #dir: string;
 
-  constructor({ ids, settings }: CheckedOptions, folder: string) {
+  constructor({ ids, settings }: CheckedOptions, dir: string) {
     this.#settings = settings;
-    this.#folder = folder;
+    this.#dir = dir;
     this.members = ids.map((id) => new LocalMember(id, (member) => this.#settingsOf(member)));
   }
 
@@ -54,7 +54,7 @@ class LocalBackend implements Backend<LocalMember> {
     try {
       await settleAll(this.members.map((member) => member.close()));
     } finally {
-      await rm(this.#folder, { recursive: true, force: true });
+      await rm(this.#dir, { recursive: true, force: true });
     }
   }
 
@@ -62,7 +62,7 @@ class LocalBackend implements Backend<LocalMember> {
     const values = {
       ...this.#settings,
       id: member.id,
-      data: path.join(this.#folder, member.id),
+      data: path.join(this.#dir, member.id),
       cluster: 'test',
       peers: Object.fromEntries(this.members.map(({ id, peerPort }) => [id, peerPort.address])),
       client: member.clientAddress,

@@ -1,5 +1,5 @@
 /**
- * The other files of this folder use private parts of Node.js, and silently do nothing if those change. So this file
+ * The other files of this directory use private parts of Node.js, and silently do nothing if those change. So this file
  * tries each hook on a real connection over the loopback interface, and looks at its effect. A new hook needs a probe.
  */
 import { once } from 'node:events';

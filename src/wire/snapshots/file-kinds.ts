@@ -151,12 +151,12 @@ function kindOf(head: Uint8Array): FileKind | undefined {
   );
 }
 
-/** Throws an error that says what to do with the folder, if another store keeps its data there. */
-export function rejectOtherDataDirectory(folder: string, exists: (file: string) => boolean): void {
+/** Throws an error that says what to do with the directory, if another store keeps its data there. */
+export function rejectOtherDataDirectory(dir: string, exists: (file: string) => boolean): void {
   const find = (...names: readonly string[]): string | undefined =>
-    names.map((name) => `${folder.replace(/\/$/u, '')}/${name}`).find((file) => exists(file));
+    names.map((name) => `${dir.replace(/\/$/u, '')}/${name}`).find((file) => exists(file));
   const reject = (store: string, hint: string): never => {
-    throw new QuorateError('INVALID_ARGUMENT', `${folder} is a data directory of ${store}`, {
+    throw new QuorateError('INVALID_ARGUMENT', `${dir} is a data directory of ${store}`, {
       details: { hint },
     });
   };

@@ -62,10 +62,10 @@ export class Containers implements Backend {
     return await Deployment.open(
       { ids, image: nodeImage(), ...diskOptions({ small: ownDisks }) },
       async (deployment) => {
-        const folder = await mkdtemp(path.join(deployment.engine.folder, 'shared-'));
+        const dir = await mkdtemp(path.join(deployment.engine.dir, 'shared-'));
         // The user of the nodes must reach the files.
-        await chmod(folder, 0o755);
-        const built = buildMachineFaults(folder);
+        await chmod(dir, 0o755);
+        const built = buildMachineFaults(dir);
         const library = 'library' in built ? built.library : null;
         const capabilities = containerCapabilities(
           'library' in built ? able : unable(built.why),
@@ -74,7 +74,7 @@ export class Containers implements Backend {
         const containers = new Containers(deployment, capabilities, (id, pod) => {
           const zone = zones[ids.indexOf(id)];
           const all = zone === undefined ? args : [...args, '--zone', zone];
-          return ContainerHost.make({ id, deployment, pod, args: all, folder, library });
+          return ContainerHost.make({ id, deployment, pod, args: all, dir, library });
         });
         for (const [id, pod] of deployment.pods) await containers.#place(id, pod);
         return containers;

@@ -7,7 +7,7 @@ import { DATA_DIRECTORY } from '../../../src/testing/containers/node-command.ts'
 import type { Pod, PodOptions } from '../../../src/testing/containers/pod.ts';
 import { run } from '../../support/engine/command.mjs';
 
-/** The mount point of the repository's test folder in a host. */
+/** The mount point of the repository's test directory in a host. */
 const TESTS = '/test';
 /** Its files last as long as a container has it mounted, which the host does. */
 const SMALL = { type: 'tmpfs', device: 'tmpfs', o: 'size=512m' };
@@ -20,18 +20,18 @@ export function diskOptions({ small }: { readonly small: boolean }): PodOptions 
 
 export class Disk {
   readonly #pod: Pod;
-  readonly #folder: string;
+  readonly #dir: string;
   #filled = false;
 
-  /** Copies are put into `folder`. */
-  constructor(pod: Pod, folder: string) {
+  /** Copies are put into `dir`. */
+  constructor(pod: Pod, dir: string) {
     this.#pod = pod;
-    this.#folder = folder;
+    this.#dir = dir;
   }
 
   /** Copies the data directory to this machine, and returns the path. The files belong to this user. */
   async copy(): Promise<string> {
-    const copy = await mkdtemp(path.join(this.#folder, 'data-'));
+    const copy = await mkdtemp(path.join(this.#dir, 'data-'));
     await run('docker', ['cp', `${this.#pod.containerId}:${DATA_DIRECTORY}/.`, copy]);
     return copy;
   }

@@ -16,8 +16,8 @@ export interface HostPlan {
   readonly deployment: Deployment;
   readonly pod: Pod;
   readonly args: readonly string[];
-  /** The cluster's folder on this machine, which its nodes can use under the same path. */
-  readonly folder: string;
+  /** The cluster's directory on this machine, which its nodes can use under the same path. */
+  readonly dir: string;
   /** The path of the compiled machine-faults.c, or null if it could not be compiled. */
   readonly library: string | null;
 }
@@ -48,7 +48,7 @@ export class ContainerHost {
   }
 
   static async make(plan: HostPlan): Promise<ContainerHost> {
-    const shared = plan.folder;
+    const shared = plan.dir;
     const disk = new Disk(plan.pod, shared);
     const machine = plan.library === null ? null : await machineFor(plan.id, plan.library, shared);
     const busyFile = path.join(shared, `${plan.id}.busy`);
@@ -106,8 +106,8 @@ export class ContainerHost {
 }
 
 /** Prepares the files through which the node's user reads faults and counts them. */
-async function machineFor(id: string, library: string, folder: string): Promise<Machine> {
-  const machine = new Machine(library, folder, id);
+async function machineFor(id: string, library: string, dir: string): Promise<Machine> {
+  const machine = new Machine(library, dir, id);
   for (const file of Object.values(machine.env)) await share(file);
   return machine;
 }

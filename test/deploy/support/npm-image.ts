@@ -8,9 +8,9 @@ import { findProgram } from '../../support/engine/system-packages.mjs';
 
 /** Makes a stand-in for the official Node image from this machine's programs. Its npm uses this machine's registry. */
 export async function importNpmImage(name: string): Promise<void> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-npm-image-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-npm-image-'));
   try {
-    const root = path.join(folder, 'root');
+    const root = path.join(dir, 'root');
     await copyFiles(await programFiles('node', process.execPath), root);
     for (const program of ['sh', 'env', 'rm', 'chmod'])
       await copyFiles(await programFiles(program, findProgram(program) ?? program), root);
@@ -25,7 +25,7 @@ export async function importNpmImage(name: string): Promise<void> {
       await cp(authorities, path.join(root, 'ca.crt'), { dereference: true });
       env.push('NODE_EXTRA_CA_CERTS=/ca.crt');
     }
-    const archive = path.join(folder, 'root.tar');
+    const archive = path.join(dir, 'root.tar');
     await run('tar', [
       '--create',
       '--file',
@@ -39,6 +39,6 @@ export async function importNpmImage(name: string): Promise<void> {
     ]);
     await run('docker', ['import', '--change', `ENV ${env.join(' ')}`, archive, name]);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 }

@@ -45,7 +45,7 @@ export async function firingAlerts(
     exp_samples: [],
   };
   const tests = [{ interval: '1m', input_series: series, promql_expr_test: [firing] }];
-  const file = path.join(cluster.backend.folder, 'alerts.json');
+  const file = path.join(cluster.backend.dir, 'alerts.json');
   await writeFile(file, JSON.stringify({ rule_files: [rules], evaluation_interval: '1m', tests }));
   try {
     await run('promtool', ['test', 'rules', file]);

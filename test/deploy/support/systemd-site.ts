@@ -35,12 +35,12 @@ exec unshare --cgroup sh -c '
 
 export class SystemdSite implements AsyncDisposable {
   readonly #name: string;
-  readonly #folder: string;
+  readonly #dir: string;
   readonly #containers: string[] = [];
 
-  private constructor(name: string, folder: string) {
+  private constructor(name: string, dir: string) {
     this.#name = name;
-    this.#folder = folder;
+    this.#dir = dir;
   }
 
   /** Only the terminal has the file of the package. */
@@ -80,14 +80,14 @@ export class SystemdSite implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await attempt('docker', ['rm', '--force', '--volumes', ...this.#containers]);
     await attempt('docker', ['image', 'rm', '--force', this.#name]);
-    await rm(this.#folder, { recursive: true, force: true });
+    await rm(this.#dir, { recursive: true, force: true });
   }
 
   /** Returns the file of the package. Installs it once, to fill the cache that replaces the registry in the machines. */
   async #pack(): Promise<string> {
-    const pack = ['pack', '--silent', '--ignore-scripts', '--pack-destination', this.#folder];
-    const file = path.join(this.#folder, (await run('npm', pack, { cwd: ROOT })).trim());
-    const places = ['--prefix', `${this.#folder}/trial`, '--cache', `${this.#folder}/root/root/.npm`];
+    const pack = ['pack', '--silent', '--ignore-scripts', '--pack-destination', this.#dir];
+    const file = path.join(this.#dir, (await run('npm', pack, { cwd: ROOT })).trim());
+    const places = ['--prefix', `${this.#dir}/trial`, '--cache', `${this.#dir}/root/root/.npm`];
     await run('npm', ['install', '--global', '--ignore-scripts', ...places, file]);
     return file;
   }
@@ -115,10 +115,10 @@ export class SystemdSite implements AsyncDisposable {
     await this.on(machine, 'ln -s /opt/npm/bin/npm-cli.js /usr/local/bin/npm');
   }
 
-  /** The image has the folders of Debian, and the files that name its users. */
+  /** The image has the directories of Debian, and the files that name its users. */
   async #importRoot(): Promise<void> {
-    const root = path.join(this.#folder, 'root');
-    const folders = [
+    const root = path.join(this.#dir, 'root');
+    const dirs = [
       'usr',
       'etc/systemd/system/sysinit.target.wants',
       'etc/dropbear',
@@ -128,14 +128,14 @@ export class SystemdSite implements AsyncDisposable {
       'run',
       'tmp',
     ];
-    for (const each of folders) await mkdir(path.join(root, each), { recursive: true });
+    for (const each of dirs) await mkdir(path.join(root, each), { recursive: true });
     for (const each of ['bin', 'sbin', 'lib', 'lib64']) await symlink(`usr/${each}`, path.join(root, each));
     const files = {
       passwd: 'root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n',
       group: 'root:x:0:\nnogroup:x:65534:\n',
       'machine-id': '',
       'nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files\n',
-      // Node.js from conda-forge would look for this file in a home folder, which the units hide.
+      // Node.js from conda-forge would look for this file in a home directory, which the units hide.
       'systemd/system.conf': '[Manager]\nDefaultEnvironment=OPENSSL_CONF=/dev/null\n',
       'systemd/system/default.target': '[Unit]\nRequires=basic.target\nAfter=basic.target\n',
     };
@@ -145,7 +145,7 @@ export class SystemdSite implements AsyncDisposable {
       path.join(root, 'etc/systemd/system/sysinit.target.wants/systemd-journald.service'),
     );
     await writeHome(path.join(root, 'root'));
-    const archive = path.join(this.#folder, 'root.tar');
+    const archive = path.join(this.#dir, 'root.tar');
     await run('tar', ['--create', '--file', archive, '--owner=0', '--group=0', '--directory', root, '.']);
     await run('docker', ['import', archive, this.#name]);
   }

@@ -17,7 +17,7 @@ export async function pathOf(program: 'vault' | 'coredns' | 'traefik'): Promise<
   return path.join(await provideFromConda(CLIENTS_OF_ETCD), program);
 }
 
-/** Starts a program in a folder of its own, until the end of the test. If the test fails, its output is printed. */
+/** Starts a program in a directory of its own, until the end of the test. If the test fails, its output is printed. */
 export async function startProgram(
   command: Command,
   isReady: () => Promise<boolean>,
@@ -26,7 +26,7 @@ export async function startProgram(
   const program = new SupervisedProcess(path.basename(command.program), group);
   onTestFinished(async () => await group.close());
   onTestFailed(() => void process.stderr.write(`\n${program.tail()}\n`));
-  program.spawn({ ...command, cwd: group.folder });
+  program.spawn({ ...command, cwd: group.dir });
   await program.untilReady(isReady);
   return program;
 }

@@ -63,7 +63,7 @@ async function startVault(cluster: Cluster, name: string): Promise<Vault> {
     cluster_addr: `https://${clusterAddress}`,
     disable_mlock: true,
   };
-  const file = path.join(cluster.backend.folder, `vault-${name}.json`);
+  const file = path.join(cluster.backend.dir, `vault-${name}.json`);
   await writeFile(file, JSON.stringify(settings));
   const ask: Vault['ask'] = async (route, { token = '', body } = {}) => {
     const response = await fetch(`http://${address}/v1/${route}`, {

@@ -2,7 +2,7 @@ import { ProcessGroup } from '../../support/harness/process-group.mjs';
 import { SupervisedProcess } from '../../support/harness/supervised-process.mjs';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
 
-/** One real etcd with an empty folder of its own. Both are removed on disposal, and if the owner crashes. */
+/** One real etcd with an empty directory of its own. Both are removed on disposal, and if the owner crashes. */
 export class EtcdProcess implements AsyncDisposable {
   /** `host:port` for clients. */
   readonly client: string;
@@ -25,7 +25,7 @@ export class EtcdProcess implements AsyncDisposable {
     const [client = '', peer = ''] = (await freeAddresses(2)).map(String);
     const args = Object.entries({
       name: 'one',
-      'data-dir': group.folder,
+      'data-dir': group.dir,
       'listen-client-urls': [`http://${client}`, ...urls].join(),
       'advertise-client-urls': `http://${client}`,
       'listen-peer-urls': `http://${peer}`,

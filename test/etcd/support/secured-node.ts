@@ -131,7 +131,7 @@ export class SecuredNode implements AsyncDisposable {
   }
 
   get #auditFile(): string {
-    return path.join(this.#cluster.backend.folder, 'audit-file');
+    return path.join(this.#cluster.backend.dir, 'audit-file');
   }
 
   /** Each `Holder` is a user, also if the rules do not mention it. */
@@ -182,8 +182,8 @@ export class SecuredNode implements AsyncDisposable {
 
   /** The certificate of the user `client`, for `etcdctl`. */
   get certificateFlags(): readonly string[] {
-    const folder = this.#cluster.backend.clientKeys ?? '';
-    return [`--cert=${path.join(folder, 'tls.crt')}`, `--key=${path.join(folder, 'tls.key')}`];
+    const dir = this.#cluster.backend.clientKeys ?? '';
+    return [`--cert=${path.join(dir, 'tls.crt')}`, `--key=${path.join(dir, 'tls.key')}`];
   }
 
   /** Makes a connection for gRPC calls. */

@@ -143,12 +143,12 @@ test('the bundle reads and writes in Jest with jsdom, which has no TextDecoder',
 
 /** Imports the bundle from a separate file, as a page does. */
 async function loaded(): Promise<Sdk> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-bundle-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-bundle-'));
   try {
-    const file = path.join(folder, 'quorate.mjs');
+    const file = path.join(dir, 'quorate.mjs');
     await writeFile(file, code);
     return await import(/* @vite-ignore */ file);
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 }

@@ -94,7 +94,7 @@ test('Node.js, Bun and Deno use certificates, and get the same errors without th
 
 test('a server bundle of esbuild runs, as CommonJS and as a module', async () => {
   const options = {
-    absWorkingDir: project.folder,
+    absWorkingDir: project.dir,
     entryPoints: ['main.mjs'],
     bundle: true,
     platform: 'node',
@@ -147,7 +147,7 @@ test.each([
   );
   // As Wrangler bundles a Worker.
   await build({
-    absWorkingDir: project.folder,
+    absWorkingDir: project.dir,
     entryPoints: ['worker.mjs'],
     outfile: 'out/worker.js',
     bundle: true,
@@ -263,7 +263,7 @@ async function serve(name: string, args: readonly string[], port: number | undef
   const leftovers = new Leftovers();
   const env = { ...process.env, NEXT_TELEMETRY_DISABLED: '1', NODE_ENV: 'production' };
   const child = spawn(program(name), args, {
-    cwd: project.folder,
+    cwd: project.dir,
     env,
     stdio: ['ignore', 'ignore', 'inherit'],
   });

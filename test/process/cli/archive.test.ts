@@ -1,4 +1,4 @@
-/** `snapshot save --every --log`, `verify` and `restore` of its folder, with real processes. */
+/** `snapshot save --every --log`, `verify` and `restore` of its directory, with real processes. */
 import { randomInt } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -6,9 +6,9 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
-import { filesOfKind } from '../../../src/server/restore/archive/archive-folder.ts';
+import { filesOfKind } from '../../../src/server/restore/archive/archive-directory.ts';
 import { findRanges, readCatalog } from '../../../src/server/restore/archive/catalog.ts';
-import { LocalArchiveFolder } from '../../../src/server/restore/archive/local-folder.ts';
+import { LocalArchiveDirectory } from '../../../src/server/restore/archive/local-directory.ts';
 import { type ArchiveMark, markOfPage, readLogFile } from '../../../src/server/restore/archive/log-file.ts';
 import { openOfflineDirectory } from '../../../src/server/restore/inspection/offline-directory.ts';
 import { replay } from '../../../src/server/restore/inspection/replay.ts';
@@ -23,17 +23,17 @@ import { planRestored } from './restored-cluster.ts';
 const ONE_NODE = ['--peers', 'n1=127.0.0.1:7401'];
 const KEYS = 300;
 
-async function newFolder(cluster: Cluster): Promise<string> {
-  const folder = path.join(cluster.backend.folder, 'archive');
-  await mkdir(folder);
-  return folder;
+async function newDirectory(cluster: Cluster): Promise<string> {
+  const dir = path.join(cluster.backend.dir, 'archive');
+  await mkdir(dir);
+  return dir;
 }
 
-function jobArguments(folder: string, cluster: Cluster, every = '1h', keep = '28'): readonly string[] {
+function jobArguments(dir: string, cluster: Cluster, every = '1h', keep = '28'): readonly string[] {
   return [
     'snapshot',
     'save',
-    folder,
+    dir,
     '--every',
     every,
     '--keep',
@@ -44,9 +44,9 @@ function jobArguments(folder: string, cluster: Cluster, every = '1h', keep = '28
   ];
 }
 
-async function archived(folder: string, revision: number): Promise<void> {
+async function archived(dir: string, revision: number): Promise<void> {
   await waitFor(`revision ${revision} in the archive`, async () => {
-    const catalog = await readCatalog(new LocalArchiveFolder(folder), { check: 'summaries' });
+    const catalog = await readCatalog(new LocalArchiveDirectory(dir), { check: 'summaries' });
     return findRanges(catalog).some(({ lastRevision }) => lastRevision >= revision) || undefined;
   });
 }
@@ -62,9 +62,9 @@ async function recordsOf(db: Database, revision?: number): Promise<readonly stri
 }
 
 /** Restores with the command line, and reads the records from the new data directory. */
-async function restoredRecords(folder: string, ...target: readonly string[]): Promise<readonly string[]> {
-  const output = `${folder}.restored`;
-  const restored = await quorate(['snapshot', 'restore', folder, ...target, ...ONE_NODE, '--dir', output]);
+async function restoredRecords(dir: string, ...target: readonly string[]): Promise<readonly string[]> {
+  const output = `${dir}.restored`;
+  const restored = await quorate(['snapshot', 'restore', dir, ...target, ...ONE_NODE, '--dir', output]);
   expect(restored, restored.err).toMatchObject({ code: 0 });
   try {
     await using directory = await openOfflineDirectory(path.join(output, 'n1'));
@@ -82,9 +82,9 @@ async function restoredRecords(folder: string, ...target: readonly string[]): Pr
 
 test('a deletion is undone by a restore to the revision before it', async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const folder = await newFolder(cluster);
+  const dir = await newDirectory(cluster);
   const db = await cluster.connect();
-  await using job = new Running(jobArguments(folder, cluster));
+  await using job = new Running(jobArguments(dir, cluster));
   await job.logs(/the log archive is current/u);
   const { revision } = await db.put('app/config', 'precious');
   await db.delete('app/config');
@@ -95,25 +95,23 @@ test('a deletion is undone by a restore to the revision before it', async () => 
   // A job that is stopped fetches the last writes first.
   job.signal('SIGTERM');
   expect(await job.ended).toMatchObject({ code: 0 });
-  expect(await restoredRecords(folder, '--revision', String(revision))).toEqual(
-    await recordsOf(db, revision),
-  );
+  expect(await restoredRecords(dir, '--revision', String(revision))).toEqual(await recordsOf(db, revision));
 });
 
 test('a restarted node still misses an archive that has ended, until a backup is saved by hand', {
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const [folder, node] = [await newFolder(cluster), cluster.node('n1')];
+  const [dir, node] = [await newDirectory(cluster), cluster.node('n1')];
   {
-    await using job = new Running(jobArguments(folder, cluster));
+    await using job = new Running(jobArguments(dir, cluster));
     await job.logs(/the log archive is current/u);
   }
   await node.stop();
   await node.start();
   await (await cluster.connect()).get('a');
   expect((await node.status()).archiveMsAgo).toEqual(expect.any(Number));
-  await quorate(['snapshot', 'save', `${folder}.snapshot`, '--endpoints', cluster.endpoints]);
+  await quorate(['snapshot', 'save', `${dir}.snapshot`, '--endpoints', cluster.endpoints]);
   expect((await node.status()).archiveMsAgo).toBeNull();
 });
 
@@ -153,9 +151,9 @@ class MixedLoad {
   }
 }
 
-async function marksIn(folderPath: string): Promise<readonly ArchiveMark[]> {
-  const folder = new LocalArchiveFolder(folderPath);
-  const files = filesOfKind(await folder.list(), 'log', 'log.open').map((name) => readLogFile(folder, name));
+async function marksIn(directoryPath: string): Promise<readonly ArchiveMark[]> {
+  const dir = new LocalArchiveDirectory(directoryPath);
+  const files = filesOfKind(await dir.list(), 'log', 'log.open').map((name) => readLogFile(dir, name));
   return (await Promise.all(files)).flatMap(
     (file) => file?.pages.flatMap((page) => markOfPage(page) ?? []) ?? [],
   );
@@ -167,13 +165,13 @@ testOverTrials(
   async (bound) => {
     await using sites = await startZones('abc');
     const { cluster } = sites;
-    const folder = await newFolder(cluster);
+    const dir = await newDirectory(cluster);
     const db = await cluster.connect();
     const lagsMs: number[] = [];
     await using load = new MixedLoad(db);
     await using _ = await db.lock('held');
     for (const role of ['leader', 'follower', 'leader'] as const) {
-      await using job = new Running(jobArguments(folder, cluster, '5s'));
+      await using job = new Running(jobArguments(dir, cluster, '5s'));
       await job.logs(/the log archive is current/u);
       const from = load.acknowledged.length;
       await load.advance(200);
@@ -184,16 +182,16 @@ testOverTrials(
       await cluster.restart(node);
       await load.advance(200);
       const watched = load.acknowledged.slice(from);
-      await archived(folder, Math.max(...watched.slice(-100).map(({ revision }) => revision)));
+      await archived(dir, Math.max(...watched.slice(-100).map(({ revision }) => revision)));
       job.signal('SIGKILL');
-      const marks = await marksIn(folder);
+      const marks = await marksIn(dir);
       for (const { revision, timeMs } of watched)
         lagsMs.push((marks.find((mark) => mark.revision >= revision)?.timeMs ?? Date.now()) - timeMs);
     }
     await load[Symbol.asyncDispose]();
     const { revision: last } = await db.put('app/last', 'write');
-    await using job = new Running(jobArguments(folder, cluster));
-    await archived(folder, last);
+    await using job = new Running(jobArguments(dir, cluster));
+    await archived(dir, last);
     job.signal('SIGTERM');
     await job.ended;
 
@@ -202,43 +200,45 @@ testOverTrials(
     report(`the archive's lag over ${lagsMs.length} writes: p50 ${p50} ms, p99 ${p99} ms, at most ${max} ms`);
     bound(() => expect(max).toBeLessThanOrEqual(2_000));
 
-    const verified = await quorate(['snapshot', 'verify', folder]);
+    const verified = await quorate(['snapshot', 'verify', dir]);
     expect(verified, verified.err).toMatchObject({ code: 0 });
     const ranges = verified.out.trim().split('\n');
     bound(() => expect(ranges, 'the archive has no gap').toHaveLength(1));
     const [from = 0, to = 0] = (ranges.at(-1) ?? '').split(' ').map(Number);
     expect(to).toBeGreaterThanOrEqual(last);
     for (const revision of Array.from({ length: 20 }, () => randomInt(from, to + 1))) {
-      const restored = await restoredRecords(folder, '--revision', String(revision));
+      const restored = await restoredRecords(dir, '--revision', String(revision));
       expect(restored, `revision ${revision}`).toEqual(await recordsOf(db, revision));
     }
 
-    const { restore, ...planned } = await planRestored(folder, cluster);
+    const { restore, ...planned } = await planRestored(dir, cluster);
     await using fresh = planned.fresh;
     expect(await quorate(restore)).toMatchObject({ code: 0 });
     await fresh.startAll();
     expect(await recordsOf(await fresh.connect())).toEqual(await recordsOf(db));
 
     // The last write is in the newest snapshot, or in the log after it.
-    const names = await readdir(folder);
+    const names = await readdir(dir);
     const needed = [...filesOfKind(names, 'snapshot'), ...filesOfKind(names, 'log')];
     for (const name of needed) {
-      const bytes = await readFile(path.join(folder, name));
+      const bytes = await readFile(path.join(dir, name));
       bytes[30] = (bytes[30] ?? 0) ^ 4;
-      await writeFile(path.join(folder, name), bytes);
+      await writeFile(path.join(dir, name), bytes);
     }
     const refused = { code: 7, err: expect.stringContaining('error[CORRUPT]') };
-    expect(await quorate(['snapshot', 'verify', folder])).toMatchObject(refused);
-    const output = ['--dir', `${folder}.none`, ...ONE_NODE];
-    expect(
-      await quorate(['snapshot', 'restore', folder, '--revision', String(last), ...output]),
-    ).toMatchObject(refused);
+    expect(await quorate(['snapshot', 'verify', dir])).toMatchObject(refused);
+    const output = ['--dir', `${dir}.none`, ...ONE_NODE];
+    expect(await quorate(['snapshot', 'restore', dir, '--revision', String(last), ...output])).toMatchObject(
+      refused,
+    );
   },
 );
 
-test('a second job is refused, and the folder is free again after a kill', { tags: ['long'] }, async () => {
+test('a second job is refused, and the directory is free again after a kill', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const args = jobArguments(await newFolder(cluster), cluster);
+  const args = jobArguments(await newDirectory(cluster), cluster);
   await using first = new Running(args);
   await first.logs(/the log archive is current/u);
   const refused = { code: 1, out: '', err: expect.stringContaining('error[DATA_LOCKED]: another job') };
@@ -254,10 +254,10 @@ test('the job reports a gap after compaction and after a restore, and a target i
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const folder = await newFolder(cluster);
+  const dir = await newDirectory(cluster);
   const db = await cluster.connect();
   const runJob = async (on: Cluster): Promise<string> => {
-    await using job = new Running(jobArguments(folder, on));
+    await using job = new Running(jobArguments(dir, on));
     await job.logs(/the log archive is current/u);
     job.signal('SIGTERM');
     return (await job.ended).err;
@@ -267,7 +267,7 @@ test('the job reports a gap after compaction and after a restore, and a target i
   const { revision: inGap } = await db.put('app/b', 'in the gap');
   await db.put('app/b', 'after the gap');
   // A node keeps its log from the older of two snapshots on.
-  const file = path.join(cluster.backend.folder, 'by hand');
+  const file = path.join(cluster.backend.dir, 'by hand');
   const node = await cluster.leader();
   const { lastIndex } = await node.status();
   await waitFor('the compaction of the log', async () => {
@@ -277,7 +277,7 @@ test('the job reports a gap after compaction and after a restore, and a target i
   });
   expect(await runJob(cluster)).toMatch(/error\[COMPACTED\].*\nhint: the log archive has a gap/u);
 
-  const { restore, ...planned } = await planRestored(folder, cluster);
+  const { restore, ...planned } = await planRestored(dir, cluster);
   await using fresh = planned.fresh;
   expect(await quorate([...restore, '--revision', String(inGap)])).toMatchObject({
     code: 2,
@@ -288,21 +288,21 @@ test('the job reports a gap after compaction and after a restore, and a target i
   const next = await fresh.connect();
   await next.put('app/c', 'in the new cluster');
   expect(await runJob(fresh)).toContain('error[WRONG_CLUSTER]: the cluster id has changed');
-  expect((await quorate(['snapshot', 'verify', folder])).out.trim().split('\n')).toHaveLength(3);
-  expect(await restoredRecords(folder, '--history', next.status().clusterId ?? '')).toEqual(
+  expect((await quorate(['snapshot', 'verify', dir])).out.trim().split('\n')).toHaveLength(3);
+  expect(await restoredRecords(dir, '--history', next.status().clusterId ?? '')).toEqual(
     await recordsOf(next),
   );
 });
 
 test('the job follows a recovery, and both clusters can be restored', { tags: ['long'] }, async () => {
   await using cluster = await startCluster();
-  const folder = await newFolder(cluster);
+  const dir = await newDirectory(cluster);
   const db = await cluster.connect();
-  await using job = new Running(jobArguments(folder, cluster));
+  await using job = new Running(jobArguments(dir, cluster));
   await job.logs(/the log archive is current/u);
   const { revision } = await db.put('app/a', 'before');
   const before = await recordsOf(db);
-  await archived(folder, revision);
+  await archived(dir, revision);
   for (const node of cluster.nodes.slice(1)) await cluster.kill9(node);
   await waitFor('the recovery', async () => {
     const { code } = await quorate(['recover', '--accept-loss', '--endpoints', cluster.endpoints]);
@@ -310,9 +310,9 @@ test('the job follows a recovery, and both clusters can be restored', { tags: ['
   });
   await job.logs(/error\[WRONG_CLUSTER\]: the cluster id has changed/u);
   const successor = await cluster.connect({ only: cluster.nodes.slice(0, 1) });
-  await archived(folder, (await successor.put('app/b', 'after')).revision);
-  expect(await restoredRecords(folder, '--revision', String(revision))).toEqual(before);
-  expect(await restoredRecords(folder, '--history', successor.status().clusterId ?? '')).toEqual(
+  await archived(dir, (await successor.put('app/b', 'after')).revision);
+  expect(await restoredRecords(dir, '--revision', String(revision))).toEqual(before);
+  expect(await restoredRecords(dir, '--history', successor.status().clusterId ?? '')).toEqual(
     await recordsOf(successor),
   );
 });

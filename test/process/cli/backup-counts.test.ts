@@ -17,38 +17,38 @@ test.each([
   ['an archive job', ['--log']],
   ['a backup job', []],
 ])(
-  'a job refills an emptied folder, and doctor warns while it cannot write: %s',
+  'a job refills an emptied directory, and doctor warns while it cannot write: %s',
   SLOW,
   async (_what, flags) => {
     await using cluster = await startCluster({ nodes: 1 });
-    const folder = path.join(cluster.backend.folder, 'archive');
-    await mkdir(folder);
+    const dir = path.join(cluster.backend.dir, 'archive');
+    await mkdir(dir);
     const endpoints = ['--endpoints', cluster.endpoints];
     const restorable = () =>
       waitFor(
-        'a restorable folder',
-        async () => (await quorate(['snapshot', 'verify', folder])).code === 0 || undefined,
+        'a restorable directory',
+        async () => (await quorate(['snapshot', 'verify', dir])).code === 0 || undefined,
       );
     const doctor = (warns: boolean) =>
       waitFor('the verdict of doctor', async () => {
         const ended = await quorate(['doctor', ...endpoints]);
         return ended.out.includes('backup-failing') === warns ? ended : undefined;
       });
-    const args = ['snapshot', 'save', folder, '--every', '1h', ...flags, ...endpoints];
+    const args = ['snapshot', 'save', dir, '--every', '1h', ...flags, ...endpoints];
     await using job = new Running(args);
     await restorable();
-    for (const name of await readdir(folder)) await rm(path.join(folder, name));
+    for (const name of await readdir(dir)) await rm(path.join(dir, name));
     await restorable();
     await job.logs(/error\[CORRUPT\]/u);
 
-    await rm(folder, { recursive: true, maxRetries: 3 });
+    await rm(dir, { recursive: true, maxRetries: 3 });
     expect((await doctor(true)).code).not.toBe(0);
     expect(await (await fetch(`http://${cluster.nodes[0]?.client}/metrics`)).text()).toContain(
       '\nquorate_backup_failing 1',
     );
     job.signal('SIGTERM');
     await job.ended;
-    await mkdir(folder);
+    await mkdir(dir);
     await using _ = new Running(args);
     await doctor(false);
     await restorable();
@@ -61,12 +61,12 @@ test(
   async () => {
     const TTL_MS = 10_000;
     await using cluster = await startCluster({ nodes: 1 });
-    const [file = '', folder = '', offline = ''] = ['file', 'archive', 'offline'].map((name) =>
-      path.join(cluster.backend.folder, name),
+    const [file = '', dir = '', offline = ''] = ['file', 'archive', 'offline'].map((name) =>
+      path.join(cluster.backend.dir, name),
     );
-    await mkdir(folder);
+    await mkdir(dir);
     const endpoints = ['--endpoints', cluster.endpoints];
-    await using job = new Running(['snapshot', 'save', folder, '--every', '1h', '--log', ...endpoints]);
+    await using job = new Running(['snapshot', 'save', dir, '--every', '1h', '--log', ...endpoints]);
     await job.logs(/the log archive is current/u);
     const db = await cluster.connect();
     await db.put('short', 'x', { ttlMs: TTL_MS });
@@ -80,13 +80,7 @@ test(
     await waitFor('the end of the time to live', () => Date.now() > dueAtMs || undefined);
     await quorate(['snapshot', 'save', offline, '--data', node.dataDir]);
 
-    const sources = [
-      [file],
-      [folder],
-      [folder, '--revision', String(revision)],
-      [offline],
-      [file, '--keep-times'],
-    ];
+    const sources = [[file], [dir], [dir, '--revision', String(revision)], [offline], [file, '--keep-times']];
     for (const [place, [source = '', ...flags]] of sources.entries()) {
       const { restore, ...planned } = await planRestored(source, cluster, `restored-${place}`);
       await using fresh = planned.fresh;

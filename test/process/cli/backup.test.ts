@@ -27,7 +27,7 @@ test('a backup that is taken under load is restored as a new cluster with every 
   const load = new PutLoad(db);
   await waitFor('some load', () => (load.acknowledged.size > 200 ? true : undefined));
   const acknowledged = new Map(load.acknowledged);
-  const file = path.join(old.backend.folder, 'saved');
+  const file = path.join(old.backend.dir, 'saved');
   const saved = await quorate(['snapshot', 'save', file, '--endpoints', old.endpoints]);
   await load.stop();
   const { revision: newest } = await db.put('after', 'the backup');
@@ -52,8 +52,8 @@ test('a backup that is taken under load is restored as a new cluster with every 
 
 test('a snapshot is saved at the target of a link, and replaces only files', async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const { folder } = cluster.backend;
-  const at = (name: string): string => path.join(folder, name);
+  const { dir } = cluster.backend;
+  const at = (name: string): string => path.join(dir, name);
   await writeFile(at('older'), 'to be replaced');
   await symlink('older', at('link'));
   const saved = await quorate(['snapshot', 'save', at('link'), '--endpoints', cluster.endpoints]);
@@ -77,14 +77,14 @@ test('a snapshot is saved at the target of a link, and replaces only files', asy
 
 test('a backup schedule continues after an outage, keeps other files, and its newest backup can be restored', async () => {
   await using old = await startCluster({ nodes: 1 });
-  const folder = path.join(old.backend.folder, 'backups');
-  await mkdir(folder);
-  await writeFile(path.join(folder, 'monday.snapshot'), 'made by hand');
+  const dir = path.join(old.backend.dir, 'backups');
+  await mkdir(dir);
+  await writeFile(path.join(dir, 'monday.snapshot'), 'made by hand');
   const damaged = 'quorate-2026-01-01T00-00-00-000Z.snapshot';
-  await writeFile(path.join(folder, damaged), 'made by something else');
+  await writeFile(path.join(dir, damaged), 'made by something else');
   const db = await old.connect();
   const flags = ['--every', '1s', '--keep', '2', '--endpoints', old.endpoints, '-o', 'json'];
-  await using schedule = new Running(['snapshot', 'save', folder, ...flags]);
+  await using schedule = new Running(['snapshot', 'save', dir, ...flags]);
   await schedule.prints(/(?:clusterId[^]*){3}/u);
   await Promise.all(old.nodes.map((node) => old.kill9(node)));
   await schedule.logs(/"code":"UNAVAILABLE"/u);
@@ -100,10 +100,10 @@ test('a backup schedule continues after an outage, keeps other files, and its ne
   expect(ended).toMatchObject({ code: 0, signal: null });
   expect(ended.err.match(/"code":"UNAVAILABLE"/gu), 'it says so once').toHaveLength(1);
 
-  const [byHand, unreadable, ...made] = (await readdir(folder)).toSorted();
+  const [byHand, unreadable, ...made] = (await readdir(dir)).toSorted();
   expect([byHand, unreadable]).toEqual(['monday.snapshot', damaged]);
   expect(made).toHaveLength(2);
-  const { restore, ...planned } = await planRestored(path.join(folder, made.at(-1) ?? ''), old);
+  const { restore, ...planned } = await planRestored(path.join(dir, made.at(-1) ?? ''), old);
   await using fresh = planned.fresh;
   expect(await quorate(restore)).toMatchObject({ code: 0 });
   await fresh.startAll();
@@ -115,7 +115,7 @@ test('a node knows the age of the last backup, also after a restart', async () =
   const [node] = cluster.nodes;
   if (node === undefined) expect.unreachable('there is one');
   expect(await node.status()).toMatchObject({ backupMsAgo: null });
-  const file = path.join(cluster.backend.folder, 'saved');
+  const file = path.join(cluster.backend.dir, 'saved');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints])).toMatchObject({
     code: 0,
   });
@@ -147,8 +147,8 @@ test('doctor warns when a backup job has missed three runs', async () => {
 test('each flipped bit of a backup is refused with the number of the chunk, and no files are left behind', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   await loadRecords(await cluster.connect(), MIME_RECORDS, LOAD);
-  const { folder } = cluster.backend;
-  const file = path.join(folder, 'saved');
+  const { dir } = cluster.backend;
+  const file = path.join(dir, 'saved');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints])).toMatchObject({
     code: 0,
   });
@@ -156,7 +156,7 @@ test('each flipped bit of a backup is refused with the number of the chunk, and 
   const sound = await readFile(file);
   // The chunks follow the header of 20 bytes, which ends with the length of the manifest, and the manifest.
   const data = 20 + sound.readUInt32BE(16);
-  const spoilt = path.join(folder, 'spoilt');
+  const spoilt = path.join(dir, 'spoilt');
   const spoil = async (bit: number): Promise<string> => {
     const bytes = Buffer.from(sound);
     bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7));
@@ -177,7 +177,7 @@ test('each flipped bit of a backup is refused with the number of the chunk, and 
   }
 
   const named = await spoil((data + 1) * 8);
-  const args = ['--peers', cluster.backend.peers, '--dir', path.join(folder, 'none')];
+  const args = ['--peers', cluster.backend.peers, '--dir', path.join(dir, 'none')];
   for (const command of [
     ['verify', spoilt],
     ['restore', spoilt, ...args],
@@ -185,5 +185,5 @@ test('each flipped bit of a backup is refused with the number of the chunk, and 
     const ended = await quorate(['snapshot', ...command]);
     expect(ended).toMatchObject({ code: 7, out: '', err: expect.stringContaining(named) });
   }
-  expect((await readdir(folder)).toSorted()).toEqual(['n1', 'saved', 'spoilt']);
+  expect((await readdir(dir)).toSorted()).toEqual(['n1', 'saved', 'spoilt']);
 });

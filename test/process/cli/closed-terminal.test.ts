@@ -17,10 +17,10 @@ const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.u
 const PATIENCE_MS = 30_000;
 
 test('a node whose terminal closes stops gracefully, without an abort at the end', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-terminal-'));
-  const ending = path.join(folder, 'exit-code');
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-terminal-'));
+  const ending = path.join(dir, 'exit-code');
   const [client = '', peer = ''] = await freeAddresses(2);
-  const data = path.join(folder, 'n1');
+  const data = path.join(dir, 'n1');
   const node = `start --id n1 --data ${data} --cluster c --peers n1=${peer} --client ${client}`;
   // Only the shell receives the hangup, which ends its first wait.
   const passesOn = 'trap "kill -HUP $!" HUP; wait $!; wait $!';
@@ -43,6 +43,6 @@ test('a node whose terminal closes stops gracefully, without an abort at the end
     expect(code).toBe('0\n');
   } finally {
     terminal.kill('SIGKILL');
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 });

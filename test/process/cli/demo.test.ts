@@ -265,37 +265,37 @@ describe('the shell, from a pipe', () => {
   });
 });
 
-test('keeps the folder given with --data, and can start from it again', { tags: ['long'] }, async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-demo-kept-'));
+test('keeps the directory given with --data, and can start from it again', { tags: ['long'] }, async () => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-demo-kept-'));
   try {
-    const args = ['demo', '--data', path.join(folder, 'here'), '--port', String(await freeBase(5))];
+    const args = ['demo', '--data', path.join(dir, 'here'), '--port', String(await freeBase(5))];
     const first = await quorate([...args, '--nodes', '5'], { input: 'put kept value' });
     expect(first).toMatchObject({ code: 0 });
-    expect(first.err).toContain(`the data is kept in ${folder}`);
+    expect(first.err).toContain(`the data is kept in ${dir}`);
     const other = await quorate([...args, '--nodes', '3'], { input: 'get kept' });
     expect(other).toMatchObject({ code: 2, out: '' });
     expect(other.err).toContain('holds a cluster of 5 nodes, not of 3');
     const again = await quorate(args, { input: 'get kept' });
     expect(again).toMatchObject({ code: 0, out: 'value\n' });
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 });
 
-test('founds no second cluster in a folder whose nodes have lost their data', {
+test('founds no second cluster in a directory whose nodes have lost their data', {
   tags: ['long'],
 }, async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-demo-emptied-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-demo-emptied-'));
   try {
-    const args = ['demo', '--data', folder, '--nodes', '1', '--port', String(await freeBase(1))];
+    const args = ['demo', '--data', dir, '--nodes', '1', '--port', String(await freeBase(1))];
     expect(await quorate(args, { input: 'put kept value' })).toMatchObject({ code: 0 });
-    await rm(path.join(folder, 'n1'), { recursive: true });
+    await rm(path.join(dir, 'n1'), { recursive: true });
     await using demo = new Running([...args, '--no-shell']);
     await demo.logs(/n1: this node is empty/);
     demo.signal('SIGTERM');
     expect(await demo.ended).toMatchObject({ code: 0, out: '' });
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 });
 
@@ -309,22 +309,22 @@ test.each([
   'under npm $command, the demo stops in order after $signal to $to',
   { tags: ['long', 'linux'] },
   async ({ command, signal, to }) => {
-    const folder = await mkdtemp(path.join(tmpdir(), 'quorate-npm-'));
-    onTestFinished(() => rm(folder, { recursive: true }));
+    const dir = await mkdtemp(path.join(tmpdir(), 'quorate-npm-'));
+    onTestFinished(() => rm(dir, { recursive: true }));
     // Other tests use dist, so it is not built again.
     const scripts = {
       start: JSON.parse(readText('package.json')).scripts.start,
       build: 'true',
       demo: 'quorate demo',
     };
-    await writeFile(path.join(folder, 'package.json'), JSON.stringify({ scripts }));
-    await symlink(path.join(ROOT, 'dist'), path.join(folder, 'dist'));
-    await mkdir(path.join(folder, 'node_modules/.bin'), { recursive: true });
-    await symlink(MAIN, path.join(folder, 'node_modules/.bin/quorate'));
+    await writeFile(path.join(dir, 'package.json'), JSON.stringify({ scripts }));
+    await symlink(path.join(ROOT, 'dist'), path.join(dir, 'dist'));
+    await mkdir(path.join(dir, 'node_modules/.bin'), { recursive: true });
+    await symlink(MAIN, path.join(dir, 'node_modules/.bin/quorate'));
 
     const args = [
       '--prefix',
-      folder,
+      dir,
       ...command.split(' '),
       '--nodes',
       '1',

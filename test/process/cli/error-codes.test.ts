@@ -137,16 +137,15 @@ test('a node that ends because of a damaged or failing disk reports that', async
   if (node === undefined) throw new Error('a cluster of one has a node');
   await node.stop();
   const damages = {
-    FORMAT_UNSUPPORTED: async (folder: string) =>
-      await rewrite(path.join(folder, IDENTITY_FILE), (record) => writeChecksumHeader(record, 99)),
-    REPAIRING: async (folder: string) =>
-      await rewrite(path.join(folder, WATERMARK_FILE), (slots) => slots.fill(0)),
-    CORRUPT: async (folder: string) => await rm(path.join(folder, 'log', 'CURRENT')),
+    FORMAT_UNSUPPORTED: async (dir: string) =>
+      await rewrite(path.join(dir, IDENTITY_FILE), (record) => writeChecksumHeader(record, 99)),
+    REPAIRING: async (dir: string) => await rewrite(path.join(dir, WATERMARK_FILE), (slots) => slots.fill(0)),
+    CORRUPT: async (dir: string) => await rm(path.join(dir, 'log', 'CURRENT')),
   };
   for (const [code, damage] of Object.entries(damages)) {
     await using copy = await copyOf(node.dataDir);
-    await damage(copy.folder);
-    const args = node.args.map((each) => (each === node.dataDir ? copy.folder : each));
+    await damage(copy.dir);
+    const args = node.args.map((each) => (each === node.dataDir ? copy.dir : each));
     const { err } = await quorate(['start', ...args]);
     expect(err).toContain(`error[${code}]`);
     HERE.add(code);
@@ -191,10 +190,10 @@ async function failureOf(call: Promise<unknown>): Promise<QuorateError> {
   throw new Error('the call did not fail');
 }
 
-async function copyOf(folder: string): Promise<AsyncDisposable & { readonly folder: string }> {
+async function copyOf(dir: string): Promise<AsyncDisposable & { readonly dir: string }> {
   const copy = await mkdtemp(path.join(tmpdir(), 'quorate-damaged-'));
-  await cp(folder, copy, { recursive: true });
-  return { folder: copy, [Symbol.asyncDispose]: () => rm(copy, { recursive: true }) };
+  await cp(dir, copy, { recursive: true });
+  return { dir: copy, [Symbol.asyncDispose]: () => rm(copy, { recursive: true }) };
 }
 
 async function rewrite(file: string, change: (bytes: Uint8Array) => unknown): Promise<void> {

@@ -19,14 +19,14 @@ test('a backup keeps all fences, and no token of the old cluster is valid in the
   await db.fences.set('jobs/', { lock: LOCK });
   const before = await putSequentialKey(old);
   await db.put('jobs/state', 'before', { fence: { lock: LOCK, token: before } });
-  const file = path.join(old.backend.folder, 'saved');
+  const file = path.join(old.backend.dir, 'saved');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', old.endpoints])).toMatchObject({ code: 0 });
   // The old cluster continues, and grants a token that is not in the backup.
   const later = await putSequentialKey(old);
   await leave(old, before);
   await db.put('jobs/state', 'later', { fence: { lock: LOCK, token: later } });
 
-  const dataDir = path.join(old.backend.folder, 'restored', 'n1');
+  const dataDir = path.join(old.backend.dir, 'restored', 'n1');
   await using fresh = await planCluster({ nodes: 1, dataDirs: [dataDir] });
   const { name, peers } = fresh.backend;
   const output = path.dirname(dataDir);

@@ -41,12 +41,12 @@ test.each([
   ['a backup job that was given only the old site', [], ['a']],
 ])('a job and the commands follow a recovery, and never return: %s', SLOW, async (_what, flags, zones) => {
   await using sites = await startSites();
-  const folder = path.join(sites.cluster.backend.folder, 'archive');
-  await mkdir(folder);
+  const dir = path.join(sites.cluster.backend.dir, 'archive');
+  await mkdir(dir);
   const args = [
     'snapshot',
     'save',
-    folder,
+    dir,
     '--every',
     '1h',
     '--timeout',
@@ -54,7 +54,7 @@ test.each([
     '--endpoints',
     direct(sites, ...zones),
   ];
-  const verify = async (): Promise<string> => (await quorate(['snapshot', 'verify', folder])).out;
+  const verify = async (): Promise<string> => (await quorate(['snapshot', 'verify', dir])).out;
   await using job = new Running([...args, ...flags]);
   await waitFor('a snapshot', async () => (await verify()) || undefined);
   await recoverStandby(sites);
@@ -63,9 +63,7 @@ test.each([
   await waitFor('a snapshot of the successor', async () => (await verify()).includes(successor) || undefined);
 
   const both = ['--endpoints', direct(sites, 'a', 'b')];
-  expect((await quorate(['snapshot', 'save', `${folder}.one`, '-o', 'json', ...both])).out).toContain(
-    successor,
-  );
+  expect((await quorate(['snapshot', 'save', `${dir}.one`, '-o', 'json', ...both])).out).toContain(successor);
   expect((await quorate(['report', '-o', 'json', ...both])).out).toContain('isLossless');
 
   job.signal('SIGTERM');
@@ -74,7 +72,7 @@ test.each([
   await using restarted = new Running([...args, '--log']);
   await restarted.logs(/a recovery has replaced its cluster/u);
 
-  const restore = ['snapshot', 'restore', folder, '--peers', 'n1=127.0.0.1:7401', '--dir', `${folder}.new`];
+  const restore = ['snapshot', 'restore', dir, '--peers', 'n1=127.0.0.1:7401', '--dir', `${dir}.new`];
   expect(await quorate(restore)).toMatchObject({
     code: 2,
     err: expect.stringContaining(`--history ${successor}`),

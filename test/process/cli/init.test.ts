@@ -143,9 +143,9 @@ test('init knows that it has founded the cluster if the node was still starting,
 test('with TLS, init needs a certificate, takes the first rules, and is in the audit trail', async () => {
   await using cluster = await planCluster({ tls: true });
   const { nodes } = cluster;
-  const { folder } = cluster.backend;
+  const { dir } = cluster.backend;
   const [rules = '', trail = '', certs = ''] = ['rules', 'trail', 'certs'].map((name) =>
-    path.join(folder, name),
+    path.join(dir, name),
   );
   await quorate(['certs', '--dir', certs, '--clients', 'app,none']);
   await Promise.all(['tls.crt', 'tls.key'].map((name) => rm(path.join(certs, 'none', name))));
@@ -188,7 +188,7 @@ test('with TLS, init needs a certificate, takes the first rules, and is in the a
 
 test('without TLS, init refuses first rules that nobody could change', async () => {
   await using cluster = await planCluster({ nodes: 1 });
-  const rules = path.join(cluster.backend.folder, 'rules');
+  const rules = path.join(cluster.backend.dir, 'rules');
   await writeFile(rules, 'user app  readwrite app/*\n');
   cluster.node('n1').launch();
   expect((await at(cluster.nodes, 'init', '--access', rules)).err).toContain('needs a password');
@@ -208,7 +208,7 @@ test.for([
     const victim = cluster.node(id);
     for (const node of cluster.nodes) node.launch();
     await waiting(cluster.nodes);
-    // The first sync is that of the new identity file, the second that of its folder after the file was renamed.
+    // The first sync is that of the new identity file, the second that of its directory after the file was renamed.
     await cluster.crashAtSync(victim, when === 'before' ? 1 : 2, when);
     await initAtOnce(victim).catch(() => null);
     await victim.exit;

@@ -48,10 +48,10 @@ test('Ctrl-C ends a command that waits for a silent server, at once and with 130
 });
 
 test('Ctrl-C ends a put that waits for its value, and nothing is written', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-interrupt-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-interrupt-'));
   try {
     const [client = '', peer = ''] = await freeAddresses(2);
-    const args = ['--id', 'n1', '--data', folder, '--cluster', 'c', '--peers', `n1=${peer}`];
+    const args = ['--id', 'n1', '--data', dir, '--cluster', 'c', '--peers', `n1=${peer}`];
     await using node = new Running(['start', ...args, '--client', client]);
     await initWhile({ client }, node.prints(/"event":"ready"/));
     await using command = new Running(['put', 'k', '--endpoints', `quorate://${client}`]);
@@ -60,7 +60,7 @@ test('Ctrl-C ends a put that waits for its value, and nothing is written', async
     expect(await command.ended).toMatchObject({ code: 130, out: '' });
     expect(await keyCount(client)).toBe(0);
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 });
 

@@ -48,7 +48,7 @@ test('if two of three disks are lost, the third one becomes a cluster with every
   await load.stop();
   await Promise.all(lost.map(({ dataDir }) => rm(dataDir, { recursive: true })));
 
-  const file = path.join(old.backend.folder, 'rescued');
+  const file = path.join(old.backend.dir, 'rescued');
   const saved = await saveStopped(file, last, '-o', 'json');
   expect(saved, saved.err).toMatchObject({ code: 0 });
   const { index, revision, voters } = JSON.parse(saved.out);
@@ -72,13 +72,13 @@ test('if two of three disks are lost, the third one becomes a cluster with every
 
 test('a directory that is in use, damaged or invalid is refused with a specific error, and so is a file in it, and no files are left behind', async () => {
   await using cluster = await startCluster();
-  const { folder } = cluster.backend;
+  const { dir } = cluster.backend;
   await loadRecords(await cluster.connect(), SOME_RECORDS, LOAD);
   await caughtUp(cluster);
   const [node] = cluster.nodes;
   if (node === undefined) expect.unreachable('there are nodes');
-  const before = await readdir(folder);
-  const file = path.join(folder, 'rescued');
+  const before = await readdir(dir);
+  const file = path.join(dir, 'rescued');
   expect(await saveStopped(file, node)).toMatchObject(rejected(1, 'DATA_LOCKED', 'stop the node'));
   await Promise.all(cluster.nodes.map((each) => each.kill9()));
 
@@ -86,8 +86,8 @@ test('a directory that is in use, damaged or invalid is refused with a specific 
   expect(await saveStopped(inside, node)).toMatchObject(
     rejected(2, 'INVALID_ARGUMENT', 'path of a new file'),
   );
-  const none = await quorate(['snapshot', 'save', file, '--data', path.join(folder, 'elsewhere')]);
-  expect(none).toMatchObject(rejected(1, 'DATA_DIR_UNUSABLE', 'Name the folder'));
+  const none = await quorate(['snapshot', 'save', file, '--data', path.join(dir, 'elsewhere')]);
+  expect(none).toMatchObject(rejected(1, 'DATA_DIR_UNUSABLE', 'Name the directory'));
   const both = await saveStopped(file, node, '--endpoints', cluster.endpoints);
   expect(both).toMatchObject(rejected(2, 'INVALID_ARGUMENT', 'quorate snapshot save --help'));
 
@@ -111,5 +111,5 @@ test('a directory that is in use, damaged or invalid is refused with a specific 
   expect(await quorate([...inPlace, '--accept-loss'])).toMatchObject(
     rejected(2, 'INVALID_ARGUMENT', 'repairs itself'),
   );
-  expect(await readdir(folder)).toEqual(before);
+  expect(await readdir(dir)).toEqual(before);
 });

@@ -25,18 +25,18 @@ afterAll(async () => {
 
 /** Runs a command, and returns its exit code and the URL of every script that V8 has run for it. */
 async function scriptsOf(...args: readonly string[]): Promise<{ code: number | null; urls: string[] }> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-loading-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-loading-'));
   try {
     const { code } = await quorate(args, {
-      env: { NODE_V8_COVERAGE: folder, QUORATE_ENDPOINTS: cluster.endpoints },
+      env: { NODE_V8_COVERAGE: dir, QUORATE_ENDPOINTS: cluster.endpoints },
     });
-    const [file = ''] = await readdir(folder);
+    const [file = ''] = await readdir(dir);
     const { result }: { result: { url: string }[] } = JSON.parse(
-      await readFile(path.join(folder, file), 'utf8'),
+      await readFile(path.join(dir, file), 'utf8'),
     );
     return { code, urls: result.map(({ url }) => url) };
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 }
 
@@ -52,11 +52,11 @@ test('get loads one file of Quorate, commander and ws', async () => {
 test('that file contains no code of a node or of the other commands', async () => {
   // The bundler puts a comment with its path before the code of each file.
   const sources = (await readFile(MAIN, 'utf8')).split('\n').filter((line) => line.startsWith('// dist/'));
-  const folders = sources.flatMap((source) => /dist\/((?:cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? []);
+  const dirs = sources.flatMap((source) => /dist\/((?:cli\/|server\/)?[^/]+)\//u.exec(source)?.[1] ?? []);
   const needed =
     /^(?:admin|cli|cli\/(?:cluster|command|data|fence|keys|lease|session|terminal|txn|watch)|client|ops|server|server\/runtime|wire)$/u;
-  expect(folders).toContain('client');
-  expect(folders.filter((folder) => !needed.test(folder))).toEqual([]);
+  expect(dirs).toContain('client');
+  expect(dirs.filter((dir) => !needed.test(dir))).toEqual([]);
 });
 
 test('start does not load the other commands', async () => {

@@ -60,7 +60,7 @@ const CHANGING: Readonly<Record<string, Case>> = {
   'access token add': { args: 'app' },
   'access token revoke': { given: ['access token add app'], args: 'app' },
   'access revoke': { args: 'serial=1F --yes' },
-  'snapshot save': { args: async ({ cluster }) => path.join(cluster.backend.folder, 'backup') },
+  'snapshot save': { args: async ({ cluster }) => path.join(cluster.backend.dir, 'backup') },
   'import keys': { args: '-', input: '{"key":"a","value":"1"}\n' },
   'import etcd': { args: async () => `--from http://${await startSource()} --when-quiet 100ms` },
   'import abort': {},

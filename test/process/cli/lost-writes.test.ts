@@ -62,7 +62,7 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   expect(doctor.out).toContain(
     `quorate export lost-n1.jsonl --lost ${lost} --endpoints ${endpointsOf([n3])}   # on`,
   );
-  const file = path.join(cluster.backend.folder, 'lost.jsonl');
+  const file = path.join(cluster.backend.dir, 'lost.jsonl');
   const exported = await run(n3, 'export', file, '--lost', lost, '-o', 'json');
   expect(exported).toMatchObject({ code: 4, err: expect.stringContaining(`${file}.conflicts`) });
   expect(JSON.parse(exported.out)).toEqual({ applicable: 53, skipped: 0, conflicts: 1 });
@@ -79,7 +79,7 @@ test('old nodes that are added before they boot keep the lost writes, which can 
   for (const { dataDir } of [n1, n2]) await rm(path.join(dataDir, 'lost'), { recursive: true });
   expect((await run(n3, 'doctor', '-o', 'json')).out).not.toContain('lost-writes');
   await mkdir(lost);
-  expect((await run(n3, 'export', '--lost', lost)).err).toContain('remove the folder itself');
+  expect((await run(n3, 'export', '--lost', lost)).err).toContain('remove the directory itself');
 });
 
 test('after a recovery from an older copy, doctor reports the writes of the other voter', async () => {

@@ -32,11 +32,11 @@ function moved(file: string): Fault {
   };
 }
 
-function replacedByCopy(folder: string): Fault {
+function replacedByCopy(dir: string): Fault {
   return async () => {
-    const moveBack = await moved(folder)();
-    await cp(`${folder}-away`, folder, { recursive: true });
-    return () => rm(folder, { recursive: true }).then(moveBack);
+    const moveBack = await moved(dir)();
+    await cp(`${dir}-away`, dir, { recursive: true });
+    return () => rm(dir, { recursive: true }).then(moveBack);
   };
 }
 
@@ -46,11 +46,11 @@ function worldWritable(file: string): Fault {
 
 test('each fault is named at once, and no longer when it is undone', { timeout: 240_000 }, async () => {
   await using cluster = await startCluster({ tls: true, args: NO_SPONTANEOUS_ELECTION });
-  const { folder, peers, clientKeys } = cluster.backend;
+  const { dir, peers, clientKeys } = cluster.backend;
   const node = cluster.node('n3');
   const { id, dataDir: data, client } = node;
   const [tls, root] = [path.join(clientKeys ?? '', '..', id), path.join(clientKeys ?? '', '..', 'root')];
-  const [config, audit] = [path.join(folder, 'node.json'), path.join(folder, 'audit')];
+  const [config, audit] = [path.join(dir, 'node.json'), path.join(dir, 'audit')];
   const settings = { id, data, client, peers, tls, cluster: 'test', auditFile: `${audit}/trail` };
   await mkdir(audit);
   await writeFile(config, JSON.stringify(settings));

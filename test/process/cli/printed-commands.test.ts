@@ -16,27 +16,27 @@ import { type Cluster, type LocalNode, planCluster } from '../../support/cluster
 
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 
-/** A shell in the folder of the cluster, with `quorate` in its path and the certificates of a client. */
+/** A shell in the directory of the cluster, with `quorate` in its path and the certificates of a client. */
 class Shell {
-  readonly #folder: string;
+  readonly #dir: string;
   readonly #env: NodeJS.ProcessEnv;
 
-  private constructor(folder: string, endpoints: string) {
-    const PATH = `${path.join(folder, 'bin')}:${process.env['PATH']}`;
-    const client = { QUORATE_ENDPOINTS: endpoints, QUORATE_TLS: path.join(folder, 'certs', 'client') };
-    this.#folder = folder;
+  private constructor(dir: string, endpoints: string) {
+    const PATH = `${path.join(dir, 'bin')}:${process.env['PATH']}`;
+    const client = { QUORATE_ENDPOINTS: endpoints, QUORATE_TLS: path.join(dir, 'certs', 'client') };
+    this.#dir = dir;
     this.#env = { ...process.env, ...client, PATH };
   }
 
   static async beside({ backend, endpoints }: Cluster): Promise<Shell> {
-    await mkdir(path.join(backend.folder, 'bin'));
+    await mkdir(path.join(backend.dir, 'bin'));
     const script = `#!/bin/sh\nexec "${process.execPath}" "${MAIN}" "$@"\n`;
-    await writeFile(path.join(backend.folder, 'bin', 'quorate'), script, { mode: 0o755 });
-    return new Shell(backend.folder, endpoints);
+    await writeFile(path.join(backend.dir, 'bin', 'quorate'), script, { mode: 0o755 });
+    return new Shell(backend.dir, endpoints);
   }
 
   async type(line: string): Promise<string> {
-    const { stdout } = await promisify(execFile)('sh', ['-c', line], { cwd: this.#folder, env: this.#env });
+    const { stdout } = await promisify(execFile)('sh', ['-c', line], { cwd: this.#dir, env: this.#env });
     return stdout;
   }
 }
@@ -60,7 +60,7 @@ test('for every problem that prevents a node from joining, the printed command r
   const argsOf = (node: LocalNode): readonly string[] => [
     ...node.args,
     '--tls',
-    path.join(backend.folder, 'certs', node.id),
+    path.join(backend.dir, 'certs', node.id),
   ];
   const founders = cluster.nodes.filter((node) => node !== n4);
   const peers = founders.map(({ id, peer }) => `${id}=${peer}`).join();

@@ -43,7 +43,7 @@ test('one survivor of three becomes a cluster, which a running client follows', 
   const survivor = nodesOf(cluster, 'n3');
   await killAll(nodesOf(cluster, 'n1', 'n2'));
 
-  const file = path.join(cluster.backend.folder, 'survivor.snapshot');
+  const file = path.join(cluster.backend.dir, 'survivor.snapshot');
   expect(await run(survivor, 'snapshot', 'save', file, '--local')).toMatchObject({ code: 0 });
   const verified = await quorate(['snapshot', 'verify', file, '--output', 'json']);
   expect(JSON.parse(verified.out)).toMatchObject({ revision, keys: 1 });
@@ -167,9 +167,9 @@ test('with TLS and access rules, nodes that have lost their disks join the succe
 }, async () => {
   await using cluster = await planCluster({ tls: true });
   await cluster.startAll();
-  const certs = path.join(cluster.backend.folder, 'certs');
+  const certs = path.join(cluster.backend.dir, 'certs');
   const tls = ['--tls', path.join(certs, 'client')];
-  const rules = path.join(cluster.backend.folder, 'rules');
+  const rules = path.join(cluster.backend.dir, 'rules');
   await writeFile(rules, 'user client all\nuser board observe\n');
   expect(await run(cluster.nodes, 'access', 'apply', rules, ...tls)).toMatchObject({ code: 0 });
   const token = (await run(cluster.nodes, 'access', 'token', 'add', 'board', ...tls)).out.trim();

@@ -39,7 +39,7 @@ beforeEach(async () => {
     mode: 0o755,
   });
   const leftovers = new Leftovers();
-  leftovers.folder(cwd);
+  leftovers.dir(cwd);
   onTestFinished(() => leftovers.close());
 });
 
@@ -99,17 +99,17 @@ async function enableAuthentication(node: Shell): Promise<void> {
   expect(await run(node, 'get', 'key'), output.join()).toContain('UNAUTHENTICATED');
 }
 
-async function filesIn(folder: string, pattern: RegExp): Promise<string[]> {
-  const names = await readdir(path.join(data, folder));
-  return names.filter((name) => pattern.test(name)).map((name) => path.join(data, folder, name));
+async function filesIn(dir: string, pattern: RegExp): Promise<string[]> {
+  const names = await readdir(path.join(data, dir));
+  return names.filter((name) => pattern.test(name)).map((name) => path.join(data, dir, name));
 }
 
 async function truncateLog(): Promise<void> {
   for (const file of await filesIn('log', /\.log$/u)) await truncate(file, (await stat(file)).size - 8_192);
 }
 
-async function flipBits(folder: string, pattern: RegExp): Promise<void> {
-  for (const file of await filesIn(folder, pattern)) {
+async function flipBits(dir: string, pattern: RegExp): Promise<void> {
+  for (const file of await filesIn(dir, pattern)) {
     const bytes = await readFile(file);
     bytes.writeUInt8(bytes.readUInt8(bytes.length >> 1) ^ 1, bytes.length >> 1);
     await writeFile(file, bytes);

@@ -24,18 +24,18 @@ const PEERS = MEMBERS.map((id, place) => `${id}=127.0.0.1:${9_000 + place}`).joi
 const [FIRST, STEP] = [1, 17];
 
 test('a restore that is killed at any sync leaves complete directories or none, and can be repeated', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-restore-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-restore-'));
   try {
-    const faults = buildMachineFaults(folder);
+    const faults = buildMachineFaults(dir);
     if ('why' in faults) throw new Error(faults.why);
-    const backup = path.join(folder, 'saved');
+    const backup = path.join(dir, 'saved');
     const store = new Store(createStateMachine());
     for (const key of ['a', 'b']) store.run(put(key, key.repeat(1_000)));
     await writeFile(backup, await backupOf(store.machine));
     let killed = 0;
     for (let nth = FIRST; ; nth += STEP) {
-      const output = path.join(folder, `at-${nth}`);
-      const machine = new Machine(faults.library, folder, `restore-${nth}`);
+      const output = path.join(dir, `at-${nth}`);
+      const machine = new Machine(faults.library, dir, `restore-${nth}`);
       machine.setCrash(nth, 'before');
       const args = ['snapshot', 'restore', backup, '--peers', PEERS, '--cluster', 'new', '--dir', output];
       const { code, signal } = await quorate(args, { env: machine.env });
@@ -53,6 +53,6 @@ test('a restore that is killed at any sync leaves complete directories or none, 
     }
     expect(killed).toBeGreaterThan(2);
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 });

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { planCluster, type Cluster } from '../../support/cluster.ts';
 
 /** Prepares a cluster without starting it, and returns the command that restores a backup into its directories. */
-export async function planRestored(file: string, old: Cluster, folder = 'restored') {
-  const output = path.join(old.backend.folder, folder);
+export async function planRestored(file: string, old: Cluster, dir = 'restored') {
+  const output = path.join(old.backend.dir, dir);
   const dataDirs = old.nodes.map(({ id }) => path.join(output, id));
   const fresh = await planCluster({ nodes: dataDirs.length, dataDirs });
   const { name, peers } = fresh.backend;

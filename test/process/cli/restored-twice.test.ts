@@ -12,14 +12,14 @@ import { planRestored } from './restored-cluster.ts';
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
 async function saved(cluster: Cluster): Promise<string> {
-  const file = path.join(cluster.backend.folder, 'saved');
+  const file = path.join(cluster.backend.dir, 'saved');
   const ended = await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints]);
   expect(ended, ended.err).toMatchObject({ code: 0 });
   return file;
 }
 
-async function restored(file: string, old: Cluster, folder: string): Promise<Cluster> {
-  const { restore, fresh } = await planRestored(file, old, folder);
+async function restored(file: string, old: Cluster, dir: string): Promise<Cluster> {
+  const { restore, fresh } = await planRestored(file, old, dir);
   const ended = await quorate(restore);
   expect(ended, ended.err).toMatchObject({ code: 0 });
   return await fresh.startOrDispose();

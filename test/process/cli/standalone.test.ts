@@ -20,16 +20,16 @@ import { type Ended, quorate, Running } from './cli-process.ts';
 const NEW_CLUSTER = /founds a new cluster with a new id.*fencing tokens are unrelated/u;
 const EMBEDDED = { cluster: 'standalone', port: 0, logLevel: 'silent' } as const;
 
-let folder: string;
+let dir: string;
 let data: string;
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'quorate-standalone-'));
-  data = path.join(folder, 'n1');
+  dir = await mkdtemp(path.join(tmpdir(), 'quorate-standalone-'));
+  data = path.join(dir, 'n1');
 });
 
 afterEach(async () => {
-  await rm(folder, { recursive: true });
+  await rm(dir, { recursive: true });
 });
 
 /** Starts a standalone node, each time on another port. */
@@ -109,7 +109,7 @@ test('a standalone node opens no peer port, and takes no member through any prot
   const client = await addressOf(node);
   expect(await isFree(port)).toBe(true);
   // If standalone nodes listened on the address in their list of members, a second one could not start.
-  await using second = await startNode({ ...EMBEDDED, id: 'n1', data: path.join(folder, 'second') });
+  await using second = await startNode({ ...EMBEDDED, id: 'n1', data: path.join(dir, 'second') });
 
   for (const args of [
     ['n2', '--endpoints', client],
@@ -138,7 +138,7 @@ test('without the flag the node takes members, and from then on the flag is refu
     await using second = await startNode({
       ...EMBEDDED,
       id: 'n2',
-      data: path.join(folder, 'n2'),
+      data: path.join(dir, 'n2'),
       peers: { n1, n2 },
     });
     expect(await quorate(['member', 'add', 'n2', '--endpoints', first.url])).toMatchObject({ code: 0 });
@@ -170,12 +170,12 @@ test('a directory that waits to rejoin, or whose identity is damaged or gone, ma
 
 test('a backup that is restored for one node runs standalone, and one for two nodes does not', async () => {
   await countOnce();
-  const backup = path.join(folder, 'backup');
+  const backup = path.join(dir, 'backup');
   expect(await quorate(['snapshot', 'save', backup, '--data', data])).toMatchObject({ code: 0 });
   const restore = async (name: string, peers: string): Promise<void> => {
-    const flags = ['--cluster', 'standalone', '--peers', peers, '--dir', path.join(folder, name)];
+    const flags = ['--cluster', 'standalone', '--peers', peers, '--dir', path.join(dir, name)];
     expect(await quorate(['snapshot', 'restore', backup, ...flags])).toMatchObject({ code: 0 });
-    data = path.join(folder, name, 'n1');
+    data = path.join(dir, name, 'n1');
   };
   await restore('one', 'n1=another-host:7401');
   expect(await countOnce()).toMatchObject({ count: 2 });

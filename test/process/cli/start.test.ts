@@ -9,7 +9,7 @@ import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { quorate, Running } from './cli-process.ts';
 
 interface Place extends AsyncDisposable {
-  readonly folder: string;
+  readonly dir: string;
   readonly data: string;
   readonly client: string;
   readonly peer: string;
@@ -18,9 +18,9 @@ interface Place extends AsyncDisposable {
 }
 
 async function place(): Promise<Place> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-start-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-start-'));
   const [client = '', peer = ''] = await freeAddresses(2);
-  const data = path.join(folder, 'data');
+  const data = path.join(dir, 'data');
   const args = [
     'start',
     '--id',
@@ -34,7 +34,7 @@ async function place(): Promise<Place> {
     '--client',
     client,
   ];
-  return { folder, data, client, peer, args, [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
+  return { dir, data, client, peer, args, [Symbol.asyncDispose]: () => rm(dir, { recursive: true }) };
 }
 
 test('a node prints one line on standard output when it is ready, logs to standard error, and stops with 0', async () => {
@@ -55,7 +55,7 @@ test('a node prints one line on standard output when it is ready, logs to standa
 
 test('all settings can be in a file or in variables, and a node with log level silent logs nothing', async () => {
   await using there = await place();
-  const file = path.join(there.folder, 'n1.json');
+  const file = path.join(there.dir, 'n1.json');
   const settings = {
     '//': 'a comment',
     cluster: 'one',
@@ -189,7 +189,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
 
   test('misspelled, missing or insecure settings', async () => {
     await using there = await place();
-    const file = path.join(there.folder, 'n1.json');
+    const file = path.join(there.dir, 'n1.json');
     await writeFile(file, JSON.stringify({ hartbeatMs: 50 }));
     const cases: readonly (readonly [readonly string[], RegExp])[] = [
       [
@@ -208,6 +208,6 @@ describe('invalid input ends with a code, an error message and a hint, and chang
       expect(err).toMatch(sentence);
       expect({ code, out }).toEqual({ code: 2, out: '' });
     }
-    expect(await readdir(there.folder)).toEqual(['n1.json']);
+    expect(await readdir(there.dir)).toEqual(['n1.json']);
   });
 });

@@ -71,7 +71,7 @@ test('without TLS, a follower passes on a transfer in the name of its caller, an
 
 test('with TLS, a follower passes on a transfer for a certificate, a token and a password', async () => {
   await using cluster = await startCluster({ args, tls: true });
-  const [keys, onlyCa] = [String(cluster.backend.clientKeys), path.join(cluster.backend.folder, 'ca')];
+  const [keys, onlyCa] = [String(cluster.backend.clientKeys), path.join(cluster.backend.dir, 'ca')];
   await mkdir(onlyCa);
   await copyFile(path.join(keys, 'ca.crt'), path.join(onlyCa, 'ca.crt'));
   const node = await followerOf(cluster);

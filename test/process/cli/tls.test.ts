@@ -9,24 +9,24 @@ import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { quorate, Running } from './cli-process.ts';
 
 interface Place extends AsyncDisposable {
-  readonly folder: string;
+  readonly dir: string;
   readonly client: string;
   readonly peers: string;
 }
 
 async function place(): Promise<Place> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-tls-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-tls-'));
   const [client = '', peer = ''] = await freeAddresses(2);
   return {
-    folder,
+    dir,
     client,
     peers: `n1=${peer}`,
-    [Symbol.asyncDispose]: () => rm(folder, { recursive: true }),
+    [Symbol.asyncDispose]: () => rm(dir, { recursive: true }),
   };
 }
 
-async function filesIn(folder: string): Promise<readonly string[]> {
-  const found = await readdir(folder, { recursive: true, withFileTypes: true });
+async function filesIn(dir: string): Promise<readonly string[]> {
+  const found = await readdir(dir, { recursive: true, withFileTypes: true });
   return found.filter((each) => each.isFile()).map(({ parentPath, name }) => path.join(parentPath, name));
 }
 
@@ -34,13 +34,13 @@ test('two commands create all certificates for a cluster and its clients, and wi
   tags: ['long'],
 }, async () => {
   await using there = await place();
-  const certs = path.join(there.folder, 'certs');
+  const certs = path.join(there.dir, 'certs');
   const host = there.client.replace(/:.*/u, '');
   const made = await quorate(['certs', '--dir', certs, '--peers', there.peers, '--names', host]);
   expect(made).toMatchObject({ code: 0, out: `${certs}/n1\n${certs}/client\n${certs}/root\n` });
   for (const file of await filesIn(certs)) expect((await stat(file)).mode & 0o777).toBe(0o600);
 
-  const data = path.join(there.folder, 'data');
+  const data = path.join(there.dir, 'data');
   const args = ['start', '--id', 'n1', '--data', data, '--cluster', 'one', '--peers', there.peers];
   const secured = ['--client', there.client, '--tls', path.join(certs, 'n1')];
   await using node = new Running([...args, ...secured]);
@@ -50,13 +50,13 @@ test('two commands create all certificates for a cluster and its clients, and wi
   expect(await quorate(['put', 'a', 'b', ...endpoints, ...tls])).toMatchObject({ code: 0 });
   expect(await quorate(['status', '--check', ...endpoints, ...tls])).toMatchObject({ code: 0 });
   expect(
-    await quorate(['snapshot', 'save', path.join(there.folder, 'saved'), ...endpoints, ...tls]),
+    await quorate(['snapshot', 'save', path.join(there.dir, 'saved'), ...endpoints, ...tls]),
   ).toMatchObject({
     code: 0,
   });
 
-  const restore = ['--peers', there.peers, '--cluster', 'one', '--dir', path.join(there.folder, 'restored')];
-  expect((await quorate(['snapshot', 'restore', path.join(there.folder, 'saved'), ...restore])).err).toMatch(
+  const restore = ['--peers', there.peers, '--cluster', 'one', '--dir', path.join(there.dir, 'restored')];
+  expect((await quorate(['snapshot', 'restore', path.join(there.dir, 'saved'), ...restore])).err).toMatch(
     /revoked or changed later are valid again.*\n.*need --tls/u,
   );
 
@@ -89,7 +89,7 @@ test('two commands create all certificates for a cluster and its clients, and wi
 
 test('running the command again renews the certificates and keeps the CA', async () => {
   await using there = await place();
-  const certs = path.join(there.folder, 'certs');
+  const certs = path.join(there.dir, 'certs');
   const read = async (file: string): Promise<string> => await readFile(path.join(certs, file), 'utf8');
   const args = ['certs', '--dir', certs, '--peers', there.peers];
   await quorate(args);
@@ -103,14 +103,14 @@ test('running the command again renews the certificates and keeps the CA', async
 
 test('a node does not start with the certificate of another one, or on a network without TLS', async () => {
   await using there = await place();
-  const certs = path.join(there.folder, 'certs');
+  const certs = path.join(there.dir, 'certs');
   await quorate(['certs', '--dir', certs, '--peers', `${there.peers},n2=127.0.0.1:1`]);
   const args = [
     'start',
     '--id',
     'n1',
     '--data',
-    path.join(there.folder, 'data'),
+    path.join(there.dir, 'data'),
     '--cluster',
     'one',
     '--peers',

@@ -25,7 +25,7 @@ async function conflictOf(url: string): Promise<unknown> {
 
 test('no client or command chooses between a restored cluster and an old node that still runs', async () => {
   await using old = await startCluster();
-  const file = path.join(old.backend.folder, 'saved');
+  const file = path.join(old.backend.dir, 'saved');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', old.endpoints])).toMatchObject({ code: 0 });
   const { restore, ...planned } = await planRestored(file, old);
   await using fresh = planned.fresh;
@@ -97,8 +97,8 @@ async function doctorAt({ client }: { readonly client: string }): Promise<string
 
 test('the doctor names an old node that still runs, although it gets only addresses of the restored cluster', async () => {
   await using cluster = await startCluster();
-  const { folder, peers, name } = cluster.backend;
-  const [file, output] = [path.join(folder, 'saved'), path.join(folder, 'restored')];
+  const { dir, peers, name } = cluster.backend;
+  const [file, output] = [path.join(dir, 'saved'), path.join(dir, 'restored')];
   expect(await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints])).toMatchObject({
     code: 0,
   });

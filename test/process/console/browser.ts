@@ -25,10 +25,10 @@ export async function reads(page: Page, text: string | RegExp, within = 'main'):
   await page.locator(within, { hasText: text }).first().waitFor();
 }
 
-/** Saves a picture if CONSOLE_PICTURES names a folder, and checks that the page is not wider than the window. */
+/** Saves a picture if CONSOLE_PICTURES names a directory, and checks that the page is not wider than the window. */
 export async function look(page: Page, name: string): Promise<void> {
-  const folder = process.env['CONSOLE_PICTURES'];
-  if (folder !== undefined) await page.screenshot({ path: path.join(folder, `${name}.png`) });
+  const dir = process.env['CONSOLE_PICTURES'];
+  if (dir !== undefined) await page.screenshot({ path: path.join(dir, `${name}.png`) });
   expect(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), name).toBe(0);
 }
 

@@ -352,7 +352,7 @@ test('the page writes after its own node was killed, and still shows keys withou
 
 test('a user logs in with a form, has only the rights of the login, and every write is audited', async () => {
   await using secured = await planCluster();
-  const trail = path.join(secured.backend.folder, 'audit.log');
+  const trail = path.join(secured.backend.dir, 'audit.log');
   await Promise.all(secured.nodes.map((node) => node.start([...node.args, '--audit-file', trail])));
   const env = { QUORATE_ENDPOINTS: secured.endpoints, QUORATE_TIMEOUT: '30s' };
   await quorate(['put', 'shared', 'for all'], { env });

@@ -120,11 +120,11 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   const hosts = nodes.flatMap(({ client, peer }) => [client, peer]).map((each) => each.replace(/:.*/u, ''));
   const authority = new TestAuthority(hosts);
   // The harness needs this certificate for `init`.
-  await writeKeys(path.join(backend.folder, 'certs', 'root'), authority.keys('root', 'client'));
-  await writeKeys(path.join(backend.folder, 'certs', 'client'), authority.keys('client', 'client'));
+  await writeKeys(path.join(backend.dir, 'certs', 'root'), authority.keys('root', 'client'));
+  await writeKeys(path.join(backend.dir, 'certs', 'client'), authority.keys('client', 'client'));
   await Promise.all(
     nodes.map(async (node) => {
-      const tls = await writeKeys(path.join(backend.folder, 'certs', node.id), authority.keys(node.id));
+      const tls = await writeKeys(path.join(backend.dir, 'certs', node.id), authority.keys(node.id));
       await node.start([...node.args, '--tls', tls]);
     }),
   );
@@ -132,7 +132,7 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
     '--endpoints',
     nodes[0]?.client ?? '',
     '--tls',
-    path.join(backend.folder, 'certs', 'client'),
+    path.join(backend.dir, 'certs', 'client'),
   ];
   const token = (await quorate(['access', 'token', 'add', 'reader', ...asClient])).out.trim();
   const page = await browser.newPage({ ignoreHTTPSErrors: true });

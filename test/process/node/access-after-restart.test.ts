@@ -8,7 +8,7 @@ import { request as tlsRequest } from 'node:https';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { readTlsFolder } from '../../../src/client/tls-folder.ts';
+import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { type LocalNode, planCluster, startCluster } from '../../support/cluster.ts';
@@ -36,7 +36,7 @@ async function statusOf(target: string, { tls, ...sent }: Sent): Promise<number>
     const request =
       tls === undefined
         ? plainRequest(`http://${target}`, options)
-        : tlsRequest(`https://${target}`, { ...options, ...readTlsFolder(tls) });
+        : tlsRequest(`https://${target}`, { ...options, ...readTlsDirectory(tls) });
     request.on('response', (response) => resolve(response.resume().statusCode));
     request.on('upgrade', ({ statusCode }, socket) => {
       socket.destroy();
@@ -65,7 +65,7 @@ async function succeeds({ client }: LocalNode, line: readonly string[], input = 
 test('revocations hold on both ports while a node starts, waits for space or has given up its data', async () => {
   await using cluster = await startCluster({ tls: true });
   const node = cluster.node('n1');
-  const tlsOf = (name: string): string => path.join(cluster.backend.folder, 'certs', name);
+  const tlsOf = (name: string): string => path.join(cluster.backend.dir, 'certs', name);
   const admin = { tls: tlsOf('client') };
   const access = (line: readonly string[], input = '') =>
     succeeds(node, ['access', ...line, '--tls', admin.tls], input);
@@ -135,7 +135,7 @@ test('without TLS, only an administrator recovers a survivor that was retired an
 test('a log that ends before the stored rules does not bring the older rules back', async () => {
   await using cluster = await startCluster();
   const node = cluster.node('n3');
-  const older = path.join(cluster.backend.folder, 'older');
+  const older = path.join(cluster.backend.dir, 'older');
   await node.stop();
   await cp(fileOf(node, ''), older, { recursive: true });
   await node.start();
@@ -158,7 +158,7 @@ test('init refuses the certificate of an ordinary client, and accepts that of a 
   const node = cluster.node('n1');
   node.launch();
   const init = (name: string) =>
-    quorate(['init', '--endpoints', node.client, '--tls', path.join(cluster.backend.folder, 'certs', name)]);
+    quorate(['init', '--endpoints', node.client, '--tls', path.join(cluster.backend.dir, 'certs', name)]);
   expect((await init('client')).err).toMatch(/PERMISSION_DENIED.*init needs the certificate root/u);
   expect(await init('n1')).toMatchObject({ code: 0, err: '', out: expect.stringContaining('founded') });
 });

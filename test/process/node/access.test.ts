@@ -33,7 +33,7 @@ async function untilItEnds(watch: AsyncIterable<unknown>): Promise<void> {
 
 /** A cluster with TLS and `RULES`, and certificates for its users. */
 async function secure(cluster: Cluster) {
-  const certs = path.join(cluster.backend.folder, 'certs');
+  const certs = path.join(cluster.backend.dir, 'certs');
   const tlsOf = (name: string): string => path.join(certs, name);
   const endpoints = cluster.nodes.map(({ client }) => client).join();
   const cli = (name: string, line: readonly string[], input = '') =>
@@ -90,7 +90,7 @@ test('rights apply to all users, also after a change and on open connections', a
   expect(await codeOf(app.put('app/y', '1', { lease: lease.id }))).toBe('LEASE_NOT_FOUND');
   expect(await app.leases.get(lease.id)).toBeUndefined();
 
-  const saved = path.join(cluster.backend.folder, 'saved');
+  const saved = path.join(cluster.backend.dir, 'saved');
   for (const line of [['status'], ['compact'], ['snapshot', 'save', saved], ['access', 'export']])
     expect(await cli('app', line)).toMatchObject({ err: expect.stringContaining('PERMISSION_DENIED') });
   expect(await cli('backup', ['snapshot', 'save', saved])).toMatchObject({ code: 0 });
@@ -149,7 +149,7 @@ test('every node refuses what is revoked, also alone after a crash, and a forgot
     async () => (await readAt(alone, current)) === 'ok' || undefined,
   );
   expect(await outcomesAt(alone)).toEqual(refused);
-  const saved = path.join(cluster.backend.folder, 'saved');
+  const saved = path.join(cluster.backend.dir, 'saved');
   expect(await cli('backup', ['snapshot', 'save', '--local', saved])).toMatchObject({ code: 0 });
   expect(await cli('client', ['recover', '--dry-run'])).toMatchObject({
     out: expect.stringContaining(alone.id),

@@ -20,11 +20,11 @@ const RECORDS = 1_000;
 const ROOM_BYTES = 64 * 1_024;
 
 test('a line that a full disk has truncated is written again, and no record is missing', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-audit-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-audit-'));
   const leftovers = new Leftovers();
-  leftovers.folder(folder);
+  leftovers.dir(dir);
   try {
-    const disks = await SmallDisk.mountAll(['audit'], folder);
+    const disks = await SmallDisk.mountAll(['audit'], dir);
     if (typeof disks === 'string') throw new Error(disks);
     const disk = disks.get('audit') ?? expect.unreachable('it was made');
     const logs: string[] = [];

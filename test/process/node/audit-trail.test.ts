@@ -19,9 +19,9 @@ import { planCluster } from '../../support/cluster.ts';
 test('the trail names the principals that logged in, wrote, read, were refused or administered, and contains no values', async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node] = cluster.nodes;
-  const { folder, clientKeys } = cluster.backend;
+  const { dir, clientKeys } = cluster.backend;
   if (node === undefined || clientKeys === null) expect.unreachable('there is a node with TLS');
-  const fileAt = (name: string): string => path.join(folder, name);
+  const fileAt = (name: string): string => path.join(dir, name);
   const trail = fileAt('audit.log');
   await node.start([
     ...node.args,

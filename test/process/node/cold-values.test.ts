@@ -18,7 +18,7 @@ test('a node with little memory returns all values; if it loses its scratch file
   try {
     const node = cluster.node('n1');
     // The scratch file keeps this second name after its original one is removed.
-    const scratch = path.join(cluster.backend.folder, 'scratch');
+    const scratch = path.join(cluster.backend.dir, 'scratch');
     await symlink(scratch, path.join(node.dataDir, 'quorate.scratch'));
     const db = await connect(cluster.endpoints, { timeoutMs: 60_000 });
     await Promise.all(Array.from({ length: KEYS }, (_, place) => db.put(keyOf(place), valueOf(place))));

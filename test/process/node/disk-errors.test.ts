@@ -23,7 +23,7 @@ const watermarkOf = (node: TracedNode): string => path.join(node.dataDir, 'quora
 
 beforeAll(async () => {
   group = await ProcessGroup.create();
-  library = await compileLibrary('file-faults', group.folder);
+  library = await compileLibrary('file-faults', group.dir);
   killed = await TracedNode.create(group, library);
   await killed.start();
   earlyWatermark = await readFile(watermarkOf(killed));

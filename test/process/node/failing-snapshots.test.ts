@@ -17,18 +17,18 @@ test('a node that cannot write a snapshot serves on, and raises an alarm until i
     const node = cluster.node('n1');
     const run = (...args: readonly string[]) => quorate([...args, '--endpoints', node.client]);
     const metrics = async () => await (await fetch(`http://${node.client}/metrics`)).text();
-    const folder = path.join(node.dataDir, 'snapshots');
-    await mkdir(folder, { recursive: true });
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'ro', 'tmpfs', folder]);
+    const dir = path.join(node.dataDir, 'snapshots');
+    await mkdir(dir, { recursive: true });
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'ro', 'tmpfs', dir]);
     try {
-      const { err } = await run('snapshot', 'save', path.join(cluster.backend.folder, 'backup'));
+      const { err } = await run('snapshot', 'save', path.join(cluster.backend.dir, 'backup'));
       expect(node.alive).toBe(true);
       expect(err).toMatch(/a snapshot could not be made: .*EROFS/u);
       expect((await run('put', 'key', 'value')).code).toBe(0);
       expect((await run('doctor', '-o', 'json')).out).toContain('"snapshot-failing"');
       expect(await metrics()).toContain('\nquorate_snapshot_failing 1');
     } finally {
-      execFileSync('umount', ['--lazy', folder]);
+      execFileSync('umount', ['--lazy', dir]);
     }
     await waitFor(
       'the alarm ends',

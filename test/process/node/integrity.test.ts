@@ -14,17 +14,17 @@ import { Nodes, until } from '../../support/nodes-inside.ts';
  * (read-database.ts).
  */
 async function flipBitOf(value: Uint8Array, dataDir: string): Promise<void> {
-  const folder = path.join(dataDir, 'log');
-  for (const name of await readdir(folder)) {
-    const bytes = name.endsWith('.ldb') ? await readFile(path.join(folder, name)) : Buffer.of();
+  const dir = path.join(dataDir, 'log');
+  for (const name of await readdir(dir)) {
+    const bytes = name.endsWith('.ldb') ? await readFile(path.join(dir, name)) : Buffer.of();
     const begin = bytes.indexOf(value);
     if (begin === -1) continue;
     const at = begin + (value.length >> 1);
-    const file = await open(path.join(folder, name), 'r+');
+    const file = await open(path.join(dir, name), 'r+');
     await file.write(Buffer.of((bytes[at] ?? 0) ^ 0x10), 0, 1, at);
     return await file.close();
   }
-  throw new Error(`no table in ${folder} has the value`);
+  throw new Error(`no table in ${dir} has the value`);
 }
 
 /** Makes the node's state wrong from the next entry on. */

@@ -40,10 +40,10 @@ test.for([
   { tags: ['cc'] },
   async ([logLevel, words]) => {
     await using place = await Place.make();
-    const faults = buildMachineFaults(place.folder);
+    const faults = buildMachineFaults(place.dir);
     if ('why' in faults) throw new Error(faults.why);
-    const machine = new Machine(faults.library, place.folder, 'n1');
-    const go = path.join(place.folder, 'go');
+    const machine = new Machine(faults.library, place.dir, 'n1');
+    const go = path.join(place.dir, 'go');
     const node = place.start(SLOW_LOG_READER, ['--log-level', logLevel], { ...machine.env, GO: go });
     const said = text(node.stderr);
     await initWhile(place, ready(node));
@@ -58,7 +58,7 @@ test.for([
 
 test('a slow reader receives the whole result', async () => {
   await using place = await Place.make();
-  const go = path.join(place.folder, 'go');
+  const go = path.join(place.dir, 'go');
   const command = place.run(SLOW_READER, ['--version'], { GO: go });
   const said = text(command.stderr);
   await new Promise((resolve) => setTimeout(resolve, SLOW_MS));
@@ -82,29 +82,29 @@ async function ready(node: ChildProcessWithoutNullStreams): Promise<void> {
   throw new Error('it ended before it was ready');
 }
 
-/** A node of a one-node cluster, and its folder. */
+/** A node of a one-node cluster, and its directory. */
 class Place implements AsyncDisposable {
-  readonly folder: string;
+  readonly dir: string;
   readonly client: string;
   readonly #peer: string;
   readonly #leftovers: Leftovers;
 
-  private constructor(folder: string, [client = '', peer = '']: readonly string[], leftovers: Leftovers) {
-    this.folder = folder;
+  private constructor(dir: string, [client = '', peer = '']: readonly string[], leftovers: Leftovers) {
+    this.dir = dir;
     this.client = client;
     this.#peer = peer;
     this.#leftovers = leftovers;
   }
 
   static async make(): Promise<Place> {
-    const folder = await mkdtemp(path.join(tmpdir(), 'quorate-words-'));
+    const dir = await mkdtemp(path.join(tmpdir(), 'quorate-words-'));
     const leftovers = new Leftovers();
-    leftovers.folder(folder);
-    return new Place(folder, await freeAddresses(2), leftovers);
+    leftovers.dir(dir);
+    return new Place(dir, await freeAddresses(2), leftovers);
   }
 
   start(script: string, args: readonly string[], env: NodeJS.ProcessEnv): ChildProcessWithoutNullStreams {
-    const plan = { id: 'n1', client: this.client, peer: this.#peer, dataDir: path.join(this.folder, 'n1') };
+    const plan = { id: 'n1', client: this.client, peer: this.#peer, dataDir: path.join(this.dir, 'n1') };
     return this.run(script, ['start', ...startArgs(plan, 'words', `n1=${this.#peer}`), ...args], env);
   }
 

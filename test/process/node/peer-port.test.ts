@@ -44,12 +44,12 @@ test('a report of another history stops a node only if it comes from a member', 
   const { nodes, backend } = cluster;
   const hosts = nodes.flatMap(({ client, peer }) => [client, peer]).map((each) => each.replace(/:.*/u, ''));
   const authority = new TestAuthority(hosts);
-  const folderOf = (name: string): string => path.join(backend.folder, 'certs', name);
-  for (const { id } of nodes) await writeKeys(folderOf(id), authority.keys(id));
-  for (const name of ['client', 'root']) await writeKeys(folderOf(name), authority.keys(name, 'client'));
-  await Promise.all(nodes.map((node) => node.startWith(['--tls', folderOf(node.id)])));
+  const directoryOf = (name: string): string => path.join(backend.dir, 'certs', name);
+  for (const { id } of nodes) await writeKeys(directoryOf(id), authority.keys(id));
+  for (const name of ['client', 'root']) await writeKeys(directoryOf(name), authority.keys(name, 'client'));
+  await Promise.all(nodes.map((node) => node.startWith(['--tls', directoryOf(node.id)])));
   const { client, peer } = cluster.node('n1');
-  const status = async () => await readStatus({ client, tls: folderOf('client') }, 5_000);
+  const status = async () => await readStatus({ client, tls: directoryOf('client') }, 5_000);
   const { clusterId } = await status();
 
   for (const name of ['app', 'n2']) {

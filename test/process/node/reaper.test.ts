@@ -9,14 +9,14 @@ import { expect, test } from 'vitest';
 
 const REAPER = fileURLToPath(new URL('../../support/harness/reaper.mjs', import.meta.url));
 
-test('the reaper ends the processes of a registered folder, also those that were not registered', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-reaper-'));
+test('the reaper ends the processes of a registered directory, also those that were not registered', async () => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-reaper-'));
   const reaper = spawn(process.execPath, [REAPER], { stdio: ['pipe', 'inherit', 'inherit'] });
-  const node = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1_000)', '--', folder]);
+  const node = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1_000)', '--', dir]);
   await once(node, 'spawn');
   const ended = once(node, 'exit');
-  reaper.stdin.end(`folder ${folder}\n`);
+  reaper.stdin.end(`directory ${dir}\n`);
   await once(reaper, 'exit');
   expect(await ended).toEqual([null, 'SIGKILL']);
-  expect(existsSync(folder)).toBe(false);
+  expect(existsSync(dir)).toBe(false);
 });

@@ -42,7 +42,7 @@ class SmallNode implements AsyncDisposable {
   static async of(bytes: number, maxValueBytes: number): Promise<SmallNode> {
     const limit = await MemoryLimit.of(bytes / MIB);
     const args = ['--max-value-bytes', String(maxValueBytes)];
-    return new SmallNode(limit, await Cluster.plan({ nodes: 1, cgroup: limit.folder, args }));
+    return new SmallNode(limit, await Cluster.plan({ nodes: 1, cgroup: limit.dir, args }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

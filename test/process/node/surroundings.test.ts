@@ -40,7 +40,7 @@ const [CTRL_C, CTRL_S, CTRL_Q] = [Buffer.of(0x03), Buffer.of(0x13), Buffer.of(0x
 const run = promisify(execFile);
 
 interface Place {
-  readonly folder: string;
+  readonly dir: string;
   readonly data: string;
   readonly client: string;
   /** The arguments of `start` for a one-node cluster. */
@@ -48,12 +48,12 @@ interface Place {
 }
 
 async function place(): Promise<Place> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-surroundings-'));
-  onTestFinished(async () => await rm(folder, { recursive: true }));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-surroundings-'));
+  onTestFinished(async () => await rm(dir, { recursive: true }));
   const [client = '', peer = ''] = await freeAddresses(2);
-  const data = path.join(folder, 'data');
+  const data = path.join(dir, 'data');
   const args = ['start', '--id', 'n1', '--data', data, '--cluster', 'one', '--peers', `n1=${peer}`];
-  return { folder, data, client, args: [...args, '--client', client] };
+  return { dir, data, client, args: [...args, '--client', client] };
 }
 
 /**
@@ -166,13 +166,10 @@ test.for([
 );
 
 /** Returns the variables that give a process the name service of name-service.c. All names lead to the host of `client`. */
-async function nameService({
-  folder,
-  client,
-}: Pick<Place, 'folder' | 'client'>): Promise<Record<string, string>> {
+async function nameService({ dir, client }: Pick<Place, 'dir' | 'client'>): Promise<Record<string, string>> {
   return {
-    LD_PRELOAD: await compileLibrary('name-service', folder),
-    QUORATE_TEST_NAMES: folder,
+    LD_PRELOAD: await compileLibrary('name-service', dir),
+    QUORATE_TEST_NAMES: dir,
     QUORATE_TEST_ADDRESS: client.split(':')[0] ?? '',
   };
 }
@@ -184,9 +181,9 @@ test.for([
   'while the name of a member gets no response, the others find each other after a restart: %s is down, %s restarts',
   { tags: ['cc', 'long'] },
   async ([down, restarted]) => {
-    const { folder } = await place();
+    const { dir } = await place();
     const addresses = await freeAddresses(6);
-    const env = await nameService({ folder, client: addresses[0] ?? '' });
+    const env = await nameService({ dir, client: addresses[0] ?? '' });
     const plans = ['n1', 'n2', 'n3'].map((id, at) => ({
       id,
       client: addresses[at] ?? '',
@@ -196,7 +193,7 @@ test.for([
     const planOf = (id: string): (typeof plans)[number] =>
       plans.find((plan) => plan.id === id) ?? expect.unreachable();
     const start = (id: string): Running => {
-      const flags = { ...planOf(id), data: path.join(folder, id), cluster: 'names', peers };
+      const flags = { ...planOf(id), data: path.join(dir, id), cluster: 'names', peers };
       const node = new Running(
         ['start', ...Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value])],
         env,
@@ -206,7 +203,7 @@ test.for([
     };
     const nodes = new Map(plans.map(({ id }) => [id, start(id)]));
     await initWhile(planOf('n1'), Promise.all([...nodes.values()].map((node) => node.prints(READY))));
-    await writeFile(path.join(folder, `${down}.quorate.test.silent`), '');
+    await writeFile(path.join(dir, `${down}.quorate.test.silent`), '');
     await nodes.get(down)?.[Symbol.asyncDispose]();
     // By the second restart, the node that keeps running has dialed the silent name several times.
     for (let restart = 0; restart < 2; restart += 1) {
@@ -220,10 +217,10 @@ test.for([
 test('a node that starts while the names of two members get no response reaches the other members', {
   tags: ['cc', 'long'],
 }, async () => {
-  const { folder } = await place();
+  const { dir } = await place();
   const addresses = await freeAddresses(10);
   const [client = ''] = addresses;
-  const env = await nameService({ folder, client });
+  const env = await nameService({ dir, client });
   const ids = ['n1', 'n2', 'n3', 'n4', 'n5'];
   const peers = ids.map((id, at) => `${id}=${id}.quorate.test:${addresses[at + 5]?.split(':')[1]}`).join();
   const start = (id: string, at: number): Running => {
@@ -231,7 +228,7 @@ test('a node that starts while the names of two members get no response reaches 
       id,
       client: addresses[at] ?? '',
       peer: addresses[at + 5] ?? '',
-      data: path.join(folder, id),
+      data: path.join(dir, id),
     };
     const flags = Object.entries({ ...own, cluster: 'names', peers });
     const node = new Running(['start', ...flags.flatMap(([flag, value]) => [`--${flag}`, value])], env);
@@ -240,7 +237,7 @@ test('a node that starts while the names of two members get no response reaches 
   };
   const nodes = ids.map(start);
   await initWhile({ client }, Promise.all(nodes.map((node) => node.prints(READY))));
-  for (const id of ['n2', 'n3']) await writeFile(path.join(folder, `${id}.quorate.test.silent`), '');
+  for (const id of ['n2', 'n3']) await writeFile(path.join(dir, `${id}.quorate.test.silent`), '');
   for (const node of nodes.slice(0, 3)) await node[Symbol.asyncDispose]();
   // n1 dials all others, in the order of their ids.
   start('n1', 0);
@@ -251,10 +248,10 @@ test('in a program that uses the SDK, a name without a response delays no other 
   tags: ['cc'],
 }, async () => {
   const there = await place();
-  const { folder } = there;
+  const { dir } = there;
   const env = await nameService(there);
-  await writeFile(path.join(folder, 'n3.quorate.test.silent'), '');
-  const program = path.join(folder, 'program.mjs');
+  await writeFile(path.join(dir, 'n3.quorate.test.silent'), '');
+  const program = path.join(dir, 'program.mjs');
   await writeFile(
     program,
     `import { lookup } from 'node:dns/promises';
@@ -268,7 +265,7 @@ test('in a program that uses the SDK, a name without a response delays no other 
 
 test('a running node needs none of its program files', { tags: ['long'] }, async () => {
   const there = await place();
-  const installed = path.join(there.folder, 'package');
+  const installed = path.join(there.dir, 'package');
   for (const name of ['package.json', 'dist/bin', 'dist/console'])
     await cp(path.join(ROOT, name), path.join(installed, name), { recursive: true });
   await symlink(path.join(ROOT, 'node_modules'), path.join(installed, 'node_modules'));
@@ -292,11 +289,11 @@ test('a running node needs none of its program files', { tags: ['long'] }, async
   expect(await node.ended).toMatchObject({ code: 0 });
 });
 
-test('a node waits for its certificates and the folder of its audit file', {
+test('a node waits for its certificates and the directory of its audit file', {
   tags: ['long'],
 }, async () => {
   const there = await place();
-  const at = (name: string): string => path.join(there.folder, name);
+  const at = (name: string): string => path.join(there.dir, name);
   const files = ['--audit-file', at('logs/audit')];
   await using node = new Running([...there.args, '--tls', at('tls'), ...files]);
   const authority = new TestAuthority();
@@ -312,7 +309,7 @@ test('a node waits for its certificates and the folder of its audit file', {
 
 test('a node waits for its own host name', { tags: ['cc', 'long'] }, async () => {
   const there = await place();
-  const absent = path.join(there.folder, 'n1.quorate.test.absent');
+  const absent = path.join(there.dir, 'n1.quorate.test.absent');
   await writeFile(absent, '');
   const client = there.client.replace(/^[^:]+/u, 'n1.quorate.test');
   await using node = new Running([...there.args, '--client', client, '--insecure'], await nameService(there));
@@ -341,7 +338,7 @@ test('a node uses a volume and an audit file that belong to another user and to 
   tags: ['mount', 'long'],
 }, async () => {
   const there = await place();
-  const audit = path.join(there.folder, 'audit');
+  const audit = path.join(there.dir, 'audit');
   for (const name of ['lost+found', '.snapshot'])
     await mkdir(path.join(there.data, name), { recursive: true });
   await writeFile(audit, '');
@@ -367,7 +364,7 @@ test('a node whose output is not read serves, and exits when it is stopped', {
   tags: ['linux', 'long'],
 }, async () => {
   const there = await place();
-  const pipe = path.join(there.folder, 'pipe');
+  const pipe = path.join(there.dir, 'pipe');
   const intoFullPipe = shell(`mkfifo ${pipe}; exec 1<>${pipe} 2>&1; head -c 65536 /dev/zero; exec "$@"`);
   await using node = new Running(there.args, {}, MAIN, intoFullPipe);
   await initWhile(there, takesWrite(there.client));
@@ -386,17 +383,17 @@ test('a node whose terminal is halted serves, and prints its lines when the term
   expect(node.out).not.toMatch(READY);
   await node.feed(CTRL_Q);
   await node.prints(READY);
-  // If `script` were killed, the node would outlive it, and write into its folder while that is removed.
+  // If `script` were killed, the node would outlive it, and write into its directory while that is removed.
   await node.feed(CTRL_C);
   expect(await node.ended).toMatchObject({ code: 0 });
 });
 
 test('a node whose log file hangs serves, and writes its lines later', { tags: ['cc', 'long'] }, async () => {
   const there = await place();
-  const log = path.join(there.folder, 'log');
+  const log = path.join(there.dir, 'log');
   await writeFile(`${log}.hangs`, '');
   const env = {
-    LD_PRELOAD: await compileLibrary('hanging-log', there.folder),
+    LD_PRELOAD: await compileLibrary('hanging-log', there.dir),
     QUORATE_TEST_HANGS: `${log}.hangs`,
   };
   await using node = new Running(there.args, env, MAIN, shell(`exec "$@" 2>${log}`));
@@ -409,7 +406,7 @@ test('a node whose log file hangs serves, and writes its lines later', { tags: [
 });
 
 test('the lines before an uncaught exception reach a log file', { tags: ['long'] }, async () => {
-  const log = path.join((await place()).folder, 'log');
+  const log = path.join((await place()).dir, 'log');
   const program = `
     const { createLogStream } = await import(${JSON.stringify(path.join(MAIN, '../../cli/start/logger.js'))});
     const stream = createLogStream(process);
@@ -430,7 +427,7 @@ test('a node whose standard streams are closed serves', { tags: ['long'] }, asyn
 
 test('a node whose log has lost its reader serves', { tags: ['linux', 'long'] }, async () => {
   const there = await place();
-  const pipe = path.join(there.folder, 'pipe');
+  const pipe = path.join(there.dir, 'pipe');
   const intoBrokenPipe = shell(`mkfifo ${pipe}; exec 3<>${pipe} 2>${pipe} 3<&-; exec "$@"`);
   await using node = new Running(there.args, {}, MAIN, intoBrokenPipe);
   await initWhile(there, takesWrite(there.client));

@@ -28,12 +28,12 @@ async function secured(): Promise<Secured> {
   const cluster = await planCluster();
   const { nodes, backend } = cluster;
   const authority = new TestAuthority(hostsOf(nodes));
-  const folderOf = ({ id }: { readonly id: string }): string => path.join(backend.folder, 'certs', id);
-  for (const node of nodes) await writeKeys(folderOf(node), authority.keys(node.id));
-  await writeKeys(folderOf({ id: 'root' }), authority.keys('root', 'client'));
-  const tls = await writeKeys(folderOf({ id: 'client' }), authority.keys('client', 'client'));
+  const directoryOf = ({ id }: { readonly id: string }): string => path.join(backend.dir, 'certs', id);
+  for (const node of nodes) await writeKeys(directoryOf(node), authority.keys(node.id));
+  await writeKeys(directoryOf({ id: 'root' }), authority.keys('root', 'client'));
+  const tls = await writeKeys(directoryOf({ id: 'client' }), authority.keys('client', 'client'));
   const url = cluster.endpoints.replace('quorate:', 'quorates:');
-  return { cluster, authority, tls, url, argsOf: (node) => [...node.args, '--tls', folderOf(node)] };
+  return { cluster, authority, tls, url, argsOf: (node) => [...node.args, '--tls', directoryOf(node)] };
 }
 
 test('three nodes with TLS lose no write when their leader is killed, and accept it again after its restart', {
@@ -58,16 +58,18 @@ test('a client and a node with revoked certificates are disconnected at once, an
 }, async () => {
   const { cluster, authority, tls, url, argsOf } = await secured();
   await using _ = cluster;
-  const folderOf = (id: string): string => path.join(cluster.backend.folder, 'certs', id);
-  await writeKeys(folderOf('other'), authority.keys('other', 'client'));
+  const directoryOf = (id: string): string => path.join(cluster.backend.dir, 'certs', id);
+  await writeKeys(directoryOf('other'), authority.keys('other', 'client'));
   await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));
   await using revoked = await connect(url, { tls });
-  await using other = await connect(url, { tls: folderOf('other') });
+  await using other = await connect(url, { tls: directoryOf('other') });
   await revoked.put('a', 'before');
   const out =
     cluster.nodes.find(({ id }) => id !== other.status().leader) ?? expect.unreachable('there are three');
-  const asOther = ['--endpoints', url, '--tls', folderOf('other')];
-  expect(await quorate(['access', 'revoke', tls, folderOf(out.id), ...asOther])).toMatchObject({ code: 0 });
+  const asOther = ['--endpoints', url, '--tls', directoryOf('other')];
+  expect(await quorate(['access', 'revoke', tls, directoryOf(out.id), ...asOther])).toMatchObject({
+    code: 0,
+  });
   await waitFor('the client is refused', async () => {
     const failure = await revoked.put('a', 'after').catch((error: unknown) => error);
     return failure instanceof QuorateError && failure.code === 'UNAUTHENTICATED' ? true : undefined;
@@ -84,7 +86,7 @@ test('open connections are closed when their token is revoked or the CA of their
 }, async () => {
   const { cluster, authority, tls, url, argsOf } = await secured();
   await using _ = cluster;
-  const { folder } = cluster.backend;
+  const { dir } = cluster.backend;
   const { ca } = authority.keys('ci', 'client');
   await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));
   const flags = ['--endpoints', url, '--tls', tls];
@@ -98,7 +100,7 @@ test('open connections are closed when their token is revoked or the CA of their
   );
   await app.put('a', 'by certificate');
   const next = new TestAuthority(hostsOf(cluster.nodes));
-  for (const { id } of cluster.nodes) await writeKeys(path.join(folder, 'certs', id), next.keys(id));
+  for (const { id } of cluster.nodes) await writeKeys(path.join(dir, 'certs', id), next.keys(id));
   await waitFor('the old certificate is refused', async () => (await codeOf(app.put('a', 'x'))) ?? undefined);
   await using renewed = await connect(url, { tls: next.keys('app', 'client') });
   await renewed.put('a', 'by the new CA', { timeoutMs: 10_000 });
@@ -121,7 +123,7 @@ test('the result of an unknown write is available only to the principal that sen
   const { cluster, authority, tls, url, argsOf } = await secured();
   await using _ = cluster;
   const others = await writeKeys(
-    path.join(cluster.backend.folder, 'certs', 'other'),
+    path.join(cluster.backend.dir, 'certs', 'other'),
     authority.keys('other', 'client'),
   );
   await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));
@@ -147,10 +149,7 @@ test('no node accepts a node with a certificate of another CA, and the others lo
   const [one, two, three] = cluster.nodes;
   if (one === undefined || two === undefined || three === undefined) expect.unreachable('there are three');
   const hosts = [three.client, three.peer].map((each) => each.replace(/:.*/u, ''));
-  await writeKeys(
-    path.join(cluster.backend.folder, 'certs', three.id),
-    new TestAuthority(hosts).keys(three.id),
-  );
+  await writeKeys(path.join(cluster.backend.dir, 'certs', three.id), new TestAuthority(hosts).keys(three.id));
   for (const node of cluster.nodes) node.launch(argsOf(node));
   await waitFor('it is refused', () => {
     const rejected = one.log.some((line) => line.includes('not signed by the trusted CA'));

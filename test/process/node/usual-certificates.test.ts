@@ -16,7 +16,7 @@ import { expect, test } from 'vitest';
 import { freeAddresses } from '../../support/harness/free-ports.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
-import { readTlsFolder } from '../../../src/client/tls-folder.ts';
+import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { type Ended, quorate, Running } from '../cli/cli-process.ts';
 import { type LocalNode, planCluster } from '../../support/cluster.ts';
@@ -27,7 +27,7 @@ const BOTH = [...LEAF, 'extendedKeyUsage=serverAuth,clientAuth'];
 const RULES =
   'user plain  readwrite app/*\nuser both  read app/*\nuser spiffe://example.org/app  read app/*\n';
 
-/** Makes the folder `name` with a key, and a certificate that is followed by that of its intermediate CA. */
+/** Makes the directory `name` with a key, and a certificate that is followed by that of its intermediate CA. */
 async function issue(
   base: string,
   name: string,
@@ -80,7 +80,7 @@ async function issueAll(base: string, nodes: readonly LocalNode[]): Promise<void
 }
 
 /** Asks for a WebSocket, and returns the body of the refusal or the code of the error. */
-async function refusalOf(address: string, folder: string, protocol = PEER_SUBPROTOCOL): Promise<string> {
+async function refusalOf(address: string, dir: string, protocol = PEER_SUBPROTOCOL): Promise<string> {
   const headers = {
     connection: 'upgrade',
     upgrade: 'websocket',
@@ -88,7 +88,7 @@ async function refusalOf(address: string, folder: string, protocol = PEER_SUBPRO
     'sec-websocket-protocol': protocol,
     'sec-websocket-key': 'A'.repeat(22).concat('=='),
   };
-  const options = { ...readTlsFolder(folder), headers, agent: false, checkServerIdentity: () => undefined };
+  const options = { ...readTlsDirectory(dir), headers, agent: false, checkServerIdentity: () => undefined };
   try {
     const [response] = await once(request(`https://${address}/`, options).end(), 'response');
     return (await response.toArray()).join('');
@@ -102,21 +102,21 @@ test('usual certificates work for clients and nodes, and each CA gives only what
 }, async () => {
   await using cluster = await planCluster();
   const { nodes } = cluster;
-  const base = path.join(cluster.backend.folder, 'pki');
-  const folder = (name: string): string => path.join(base, name);
+  const base = path.join(cluster.backend.dir, 'pki');
+  const dir = (name: string): string => path.join(base, name);
   await issueAll(base, nodes);
   const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
   const as = async (name: string, ...line: readonly string[]): Promise<Ended> =>
-    await quorate([...line, '--endpoints', n1.client, '--tls', folder(name)]);
+    await quorate([...line, '--endpoints', n1.client, '--tls', dir(name)]);
   for (const node of nodes)
     node.launch([
       ...node.args,
       '--tls',
-      folder(node.id),
+      dir(node.id),
       ...(node === n3 ? ['--require-client-certificate'] : []),
     ]);
-  await writeFile(folder('rules'), RULES);
-  expect(await as('root', 'init', '--access', folder('rules'))).toMatchObject({ code: 0 });
+  await writeFile(dir('rules'), RULES);
+  expect(await as('root', 'init', '--access', dir('rules'))).toMatchObject({ code: 0 });
 
   expect(await as('plain', 'put', 'app/1', 'x')).toMatchObject({ code: 0 });
   expect(await as('both', 'get', 'app/1')).toMatchObject({ code: 0, out: 'x' });
@@ -127,17 +127,17 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   expect((await as('nameless', 'get', 'app/1')).err).toContain('neither a common name nor a URI name');
   expect((await as('n2', 'get', 'app/1')).err).toContain('only for connections between nodes');
   expect((await as('false-n1', 'get', 'app/1')).err).toContain('PERMISSION_DENIED');
-  expect(await refusalOf(n2.peer, folder('false-n1'))).toContain('a client certificate was sent');
-  expect(await refusalOf(n2.peer, folder('foreign-n1'))).toContain('not signed by the trusted CA');
+  expect(await refusalOf(n2.peer, dir('false-n1'))).toContain('a client certificate was sent');
+  expect(await refusalOf(n2.peer, dir('foreign-n1'))).toContain('not signed by the trusted CA');
 
   // `both` gets through the handshake of the peer port. It is a node only after `member add` with its name: a client
   // could state any address.
   const [client = '', peer = ''] = await freeAddresses(2);
   const peers = `${cluster.backend.peers},both=${peer}`;
-  const start = ['start', '--id', 'both', '--cluster', 'test', '--data', folder('data'), '--peers', peers];
+  const start = ['start', '--id', 'both', '--cluster', 'test', '--data', dir('data'), '--peers', peers];
   expect(await as('root', 'member', 'add', '--peer', peer, '--replica')).toMatchObject({ code: 0 });
   {
-    await using stranger = new Running([...start, '--client', client, '--tls', folder('both')]);
+    await using stranger = new Running([...start, '--client', client, '--tls', dir('both')]);
     await stranger.logs(/member add both/u);
     expect((await as('root', 'member', 'list')).out).not.toContain('both');
   }
@@ -145,7 +145,7 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   // `member add` does not help a node whose certificate is from a CA that is not trusted for peers.
   expect(await as('root', 'member', 'add', 'n4')).toMatchObject({ code: 0 });
   const startN4 = (keys: string): Running => {
-    const own = ['--id', 'n4', '--data', folder('data-n4'), '--client', client, '--tls', folder(keys)];
+    const own = ['--id', 'n4', '--data', dir('data-n4'), '--client', client, '--tls', dir(keys)];
     return new Running([
       'start',
       '--cluster',
@@ -169,10 +169,10 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   }
 
   // Only n3 ends the handshake of a client without a certificate.
-  await mkdir(folder('none'));
+  await mkdir(dir('none'));
   await concatenate(base, 'none/ca.crt', ['top']);
-  expect(await refusalOf(n2.client, folder('none'), CLIENT_SUBPROTOCOL)).toContain('UNAUTHENTICATED');
-  expect(await refusalOf(n3.client, folder('none'), CLIENT_SUBPROTOCOL)).toMatch(
+  expect(await refusalOf(n2.client, dir('none'), CLIENT_SUBPROTOCOL)).toContain('UNAUTHENTICATED');
+  expect(await refusalOf(n3.client, dir('none'), CLIENT_SUBPROTOCOL)).toMatch(
     /certificate required|EPIPE|ECONNRESET|hang up/u,
   );
 
@@ -185,9 +185,9 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   expect(n2.log.filter((line) => line.includes('link down') && !line.includes('"n4"'))).toEqual([]);
 
   // Revoking an intermediate CA revokes what it has issued.
-  await using db = await connect(`quorates://${n3.client}`, { tls: folder('plain'), discover: false });
+  await using db = await connect(`quorates://${n3.client}`, { tls: dir('plain'), discover: false });
   await db.put('app/1', 'before');
-  expect(await as('root', 'access', 'revoke', folder('client-ca/tls.crt'))).toMatchObject({ code: 0 });
+  expect(await as('root', 'access', 'revoke', dir('client-ca/tls.crt'))).toMatchObject({ code: 0 });
   await expect(db.put('app/1', 'after')).rejects.toThrow();
   expect(await as('both', 'get', 'app/1')).toMatchObject({ code: 0, out: 'before' });
 });

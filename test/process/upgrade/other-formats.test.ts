@@ -8,7 +8,7 @@ import { fingerprint } from '../../property/storage/damaged-files.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { freePorts } from '../../support/harness/free-ports.mjs';
 import { RECORDINGS, recordedVersions, unpack } from '../../support/versions/recordings.mjs';
-import { temporaryFolder } from '../../unit/storage/fixtures.ts';
+import { temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { quorate, Running } from '../cli/cli-process.ts';
 
 const SUPPORTED = recordedVersions().at(-1) ?? '';
@@ -19,12 +19,12 @@ const LONG = { tags: ['long'] };
 type Command = readonly string[];
 
 async function unpacked(version: string, name: 'data' | 'archive'): Promise<string> {
-  return await unpack(path.join(RECORDINGS, version, `${name}.tar.gz`), await temporaryFolder());
+  return await unpack(path.join(RECORDINGS, version, `${name}.tar.gz`), await temporaryDirectory());
 }
 
-async function fileEndingIn(folder: string, end: string): Promise<string> {
-  const names = await readdir(folder, { recursive: true });
-  return path.join(folder, names.find((name) => name.endsWith(end)) ?? end);
+async function fileEndingIn(dir: string, end: string): Promise<string> {
+  const names = await readdir(dir, { recursive: true });
+  return path.join(dir, names.find((name) => name.endsWith(end)) ?? end);
 }
 
 async function edit(file: string, change: (bytes: Buffer) => void): Promise<void> {
@@ -33,20 +33,20 @@ async function edit(file: string, change: (bytes: Buffer) => void): Promise<void
   await writeFile(file, bytes);
 }
 
-/** Every command must end with this error and no other, and leave `folder` as it is. */
+/** Every command must end with this error and no other, and leave `dir` as it is. */
 async function expectRefusal(
-  folder: string,
+  dir: string,
   commands: readonly Command[],
   code = 'FORMAT_UNSUPPORTED',
 ): Promise<void> {
-  const before = await fingerprint(folder);
+  const before = await fingerprint(dir);
   for (const args of commands) {
     await using command = new Running(args);
     await command.logs(new RegExp(code, 'u'));
     const { code: exitCode, out, err } = await command.ended;
     expect(exitCode).not.toBe(0);
     expect(new Set(`${out}${err}`.match(/CORRUPT|REPAIRING|FORMAT_UNSUPPORTED/gu))).toEqual(new Set([code]));
-    expect(await fingerprint(folder)).toEqual(before);
+    expect(await fingerprint(dir)).toEqual(before);
   }
 }
 
@@ -60,14 +60,14 @@ async function startOn(data: string): Promise<Command> {
 async function offlineReadersOf(data: string): Promise<readonly Command[]> {
   return [
     ...['log', 'state', 'identity', 'snapshot'].map((what) => ['inspect', what, data]),
-    ['snapshot', 'save', path.join(await temporaryFolder(), 'saved'), '--data', data],
+    ['snapshot', 'save', path.join(await temporaryDirectory(), 'saved'), '--data', data],
   ];
 }
 
 async function restorersOf(source: string): Promise<readonly Command[]> {
   return [
     ['snapshot', 'verify', source],
-    ['snapshot', 'restore', source, '--peers', 'n1=127.0.0.1:1', '--dir', await temporaryFolder()],
+    ['snapshot', 'restore', source, '--peers', 'n1=127.0.0.1:1', '--dir', await temporaryDirectory()],
   ];
 }
 
@@ -90,8 +90,8 @@ describe.each(OLDER)('the data of %s is refused and stays as it is', (version) =
 });
 
 test.each(['0.2-early', '0.2-last'])('a backup of %s is rejected and left unchanged', async (version) => {
-  const folder = path.join(RECORDINGS, 'unsupported', version);
-  await expectRefusal(folder, await restorersOf(path.join(folder, 'backup.snapshot')));
+  const dir = path.join(RECORDINGS, 'unsupported', version);
+  await expectRefusal(dir, await restorersOf(path.join(dir, 'backup.snapshot')));
 });
 
 test('a backup of 0.3-early still loads, because it contains no log', LONG, async () => {

@@ -17,7 +17,7 @@ const OPTIONS = { timeout: 300_000 };
 
 /** Runs a command as root, and returns its output. */
 async function operate({ alive, backend }: Cluster, line: string, input = ''): Promise<string> {
-  const tls = backend.clientKeys === null ? {} : { QUORATE_TLS: path.join(backend.folder, 'certs', 'root') };
+  const tls = backend.clientKeys === null ? {} : { QUORATE_TLS: path.join(backend.dir, 'certs', 'root') };
   const env = { QUORATE_ENDPOINTS: alive.map(({ client }) => client).join(), QUORATE_TIMEOUT: '30s', ...tls };
   const ended = await quorate(line.split(/\s+/u), { env, input });
   expect(ended, line).toMatchObject({ code: 0 });
@@ -94,7 +94,7 @@ test(
     expect(calls.tokens).toHaveLength(1);
 
     const nodes = cluster.alive;
-    const [file, restored] = [path.join(backend.folder, 'backup'), path.join(backend.folder, 'restored')];
+    const [file, restored] = [path.join(backend.dir, 'backup'), path.join(backend.dir, 'restored')];
     const peers = nodes.map(({ id, peer }) => `${id}=${peer}`).join();
     await operate(cluster, `snapshot save ${file}`);
     await operate(cluster, `snapshot restore ${file} --dir ${restored} --cluster test --peers ${peers}`);
@@ -112,7 +112,7 @@ test(
   OPTIONS,
   async () => {
     await using cluster = await startCluster({ tls: true });
-    const certs = path.join(cluster.backend.folder, 'certs');
+    const certs = path.join(cluster.backend.dir, 'certs');
     const run = (line: string, input = ''): Promise<string> => operate(cluster, line, input);
     await run(`certs --dir ${certs} --clients app,bot,web`);
     const accessToken = await run('access token add bot');
@@ -157,8 +157,8 @@ test(
 
 /** All trust both CAs, then all get new certificates, and then all trust only the new CA. */
 async function replaceAuthority(cluster: Cluster, clients: readonly string[]): Promise<void> {
-  const { folder, peers } = cluster.backend;
-  const [certs, fresh] = [path.join(folder, 'certs'), path.join(folder, 'fresh')];
+  const { dir, peers } = cluster.backend;
+  const [certs, fresh] = [path.join(dir, 'certs'), path.join(dir, 'fresh')];
   await operate(cluster, `certs --dir ${fresh} --peers ${peers} --clients ${clients.join()}`);
   const oldCa = await readFile(path.join(certs, 'ca.crt'), 'utf8');
   const newCa = await readFile(path.join(fresh, 'ca.crt'), 'utf8');

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 
 import { readLogFile } from '../../../src/server/restore/archive/log-file.ts';
-import { LocalArchiveFolder } from '../../../src/server/restore/archive/local-folder.ts';
+import { LocalArchiveDirectory } from '../../../src/server/restore/archive/local-directory.ts';
 import { encodeLogPage } from '../../../src/server/restore/archive/log-page.ts';
 import { openBackup } from '../../../src/server/restore/backups/read-backup.ts';
 import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
@@ -16,7 +16,7 @@ import {
   unpack,
 } from '../../support/versions/recordings.mjs';
 import { readText, ROOT } from '../../tidy/repository.ts';
-import { temporaryFolder } from '../../unit/storage/fixtures.ts';
+import { temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { contentsOf } from '../../support/store-contents.mjs';
 import { quorate, Running } from '../cli/cli-process.ts';
 import { planCluster, startCluster } from '../../support/cluster.ts';
@@ -64,12 +64,12 @@ describe.each(VERSIONS)('the files recorded from version %s', (version) => {
     'include %s that this version restores with the same entries',
     async (kind) => {
       await using cluster = await planCluster({ nodes: 1, name: 'restored' });
-      const { folder, peers } = cluster.backend;
-      const output = path.join(folder, 'restored');
+      const { dir, peers } = cluster.backend;
+      const output = path.join(dir, 'restored');
       const source =
         kind === 'a backup'
           ? at('backup.snapshot')
-          : await unpack(at('archive.tar.gz'), await temporaryFolder());
+          : await unpack(at('archive.tar.gz'), await temporaryDirectory());
       // Without --keep-times, keys would expire as the recording gets older.
       const flags = ['--keep-times', '--cluster', 'restored', '--peers', peers, '--dir', output];
       const restored = await quorate(['snapshot', 'restore', source, ...flags]);
@@ -99,7 +99,7 @@ describe.each(VERSIONS)('the files recorded from version %s', (version) => {
   });
 });
 
-/** If one of these fails, two builds would have the same level and misread each other. See README.md in this folder. */
+/** If one of these fails, two builds would have the same level and misread each other. See README.md in this directory. */
 describe.each(VERSIONS.filter((version) => version === LEVEL))(
   'without a new feature level after %s',
   (version) => {
@@ -114,10 +114,10 @@ describe.each(VERSIONS.filter((version) => version === LEVEL))(
     });
 
     test('the recorded directory gives the same identity and the same backup', async () => {
-      const data = await unpack(at('data.tar.gz'), await temporaryFolder());
+      const data = await unpack(at('data.tar.gz'), await temporaryDirectory());
       const identity = await readFile(path.join(data, IDENTITY_FILE));
       expect(Buffer.from(encodeIdentity(decodeIdentity(identity, data)))).toEqual(identity);
-      const file = path.join(await temporaryFolder(), 'again.snapshot');
+      const file = path.join(await temporaryDirectory(), 'again.snapshot');
       expect(await quorate(['snapshot', 'save', file, '--data', data])).toMatchObject({ code: 0 });
       await using again = await openBackup(file);
       await using recorded = await openBackup(at('backup.snapshot'));
@@ -127,11 +127,8 @@ describe.each(VERSIONS.filter((version) => version === LEVEL))(
     });
 
     test('the pages of the recorded archive get the same bytes', async () => {
-      const folder = new LocalArchiveFolder(await unpack(at('archive.tar.gz'), await temporaryFolder()));
-      const file = await readLogFile(
-        folder,
-        (await folder.list()).find((name) => name.endsWith('.log')) ?? '',
-      );
+      const dir = new LocalArchiveDirectory(await unpack(at('archive.tar.gz'), await temporaryDirectory()));
+      const file = await readLogFile(dir, (await dir.list()).find((name) => name.endsWith('.log')) ?? '');
       expect(file?.damage).toBeNull();
       expect(Buffer.concat(file?.pages.map(encodeLogPage) ?? [])).toEqual(Buffer.from(file?.pageBytes ?? []));
     });

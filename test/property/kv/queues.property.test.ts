@@ -27,8 +27,8 @@ const anySettings = fc
   )
   .map(bytes);
 
-function idsIn({ records }: ModelState, folder: string): string[] {
-  const start = `${QUEUE}${folder}/`;
+function idsIn({ records }: ModelState, dir: string): string[] {
+  const start = `${QUEUE}${dir}/`;
   return records.values(start, `${start}~`).map(({ key }) => text(key).slice(start.length));
 }
 
@@ -58,14 +58,14 @@ const anyTake = fc
 
 const anyKey = fc.oneof(
   fc.tuple(fc.constantFrom('item', ...JOB_STATUSES), fc.nat(2)).map(
-    ([folder, at]): Draw<string> =>
+    ([dir, at]): Draw<string> =>
       (state) =>
-        `${folder}/${idsIn(state, 'item')[at] ?? storedJobId(state.revision + 1, at)}`,
+        `${dir}/${idsIn(state, 'item')[at] ?? storedJobId(state.revision + 1, at)}`,
   ),
   fc.tuple(fc.constantFrom('worker', 'idle', 'woken'), anyLease).map(
-    ([folder, lease]) =>
+    ([dir, lease]) =>
       () =>
-        `${folder}/${workerIdOf(lease)}`,
+        `${dir}/${workerIdOf(lease)}`,
   ),
   fc.constantFrom('dedup/x', 'waiting/!').map((key) => () => key),
 );
@@ -74,15 +74,15 @@ const anyDamage = fc
   .tuple(
     anyKey,
     anySettings,
-    fc.constantFrom('key' as const, 'folder' as const, {}, { lease: 1n }, { ttlMs: 50 }),
+    fc.constantFrom('key' as const, 'directory' as const, {}, { lease: 1n }, { ttlMs: 50 }),
   )
   .map(
     ([keyOf, value, how]): Draw<Operation & TxnStep> =>
       (state) => {
         const key = QUEUE + keyOf(state);
         if (typeof how !== 'string') return { type: 'put', key: bytes(key), value, ...PLAIN, ...how };
-        const folder = key.slice(0, key.lastIndexOf('/'));
-        return { type: 'delete', target: how === 'key' ? one(key) : between(folder, `${folder}~`), ...PLAIN };
+        const dir = key.slice(0, key.lastIndexOf('/'));
+        return { type: 'delete', target: how === 'key' ? one(key) : between(dir, `${dir}~`), ...PLAIN };
       },
   );
 

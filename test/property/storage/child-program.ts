@@ -1,4 +1,4 @@
-/** Runs in a separate process, so that it can be killed: `write FOLDER` or `open FOLDER`. */
+/** Runs in a separate process, so that it can be killed: `write DIRECTORY` or `open DIRECTORY`. */
 import { randomBytes } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { openDataDirectory } from '../../../src/storage/index.ts';
@@ -14,8 +14,8 @@ function say(line: string): void {
 
 const { schedule } = systemClock;
 
-async function main(mode: string, folder: string, from: number): Promise<void> {
-  const directory = await openDataDirectory({ path: folder, nodeId: 'n1', randomBytes, schedule });
+async function main(mode: string, dir: string, from: number): Promise<void> {
+  const directory = await openDataDirectory({ path: dir, nodeId: 'n1', randomBytes, schedule });
   const log = await directory.openLog(MEMBERS);
   say('open');
   if (mode !== 'write') return;

@@ -11,8 +11,8 @@ const HERE = path.dirname(fileURLToPath(import.meta.url));
  * Bundles the program into one JavaScript file, because Node 20 does not run TypeScript. `level` is not included
  * because of its native part.
  */
-export async function buildChild(folder: string): Promise<string> {
-  const outfile = path.join(folder, 'child.mjs');
+export async function buildChild(dir: string): Promise<string> {
+  const outfile = path.join(dir, 'child.mjs');
   await build({
     entryPoints: [path.join(HERE, 'child-program.ts')],
     outfile,

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { crashCopy, openLogIn, temporaryFolder } from '../../unit/storage/fixtures.ts';
+import { crashCopy, openLogIn, temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { append, commands, written } from '../../unit/storage/log-calls.ts';
 
 export const LAST = 60;
@@ -12,14 +12,14 @@ const POSITIONS = 16;
  * Creates a directory whose data is partly in a table file and partly in LevelDB's own log. It is closed, so the
  * watermark is at the end.
  */
-export async function closedFolder(): Promise<string> {
-  const folder = await temporaryFolder();
+export async function closedDirectory(): Promise<string> {
+  const dir = await temporaryDirectory();
   for (const first of [1, 31]) {
-    const { directory, log } = await openLogIn(folder);
+    const { directory, log } = await openLogIn(dir);
     for (let at = first; at < first + 30; at += 10) await written(log, append(commands(at, at + 9, at)));
     await directory.close();
   }
-  return folder;
+  return dir;
 }
 
 export type Damage = (file: string) => Promise<void>;
@@ -45,26 +45,26 @@ export const DAMAGES: Readonly<Record<string, readonly Damage[]>> = {
 
 /** Returns a copy for each kind of damage to each file, except LevelDB's lock file and its info log. */
 export async function* damagedCopies(
-  folder: string,
+  dir: string,
   damages: readonly Damage[],
 ): AsyncGenerator<{ readonly copy: string; readonly file: string }> {
-  const names = await readdir(folder, { recursive: true, withFileTypes: true });
+  const names = await readdir(dir, { recursive: true, withFileTypes: true });
   for (const each of names.filter((name) => name.isFile() && !name.name.startsWith('LO'))) {
-    const file = path.relative(folder, path.join(each.parentPath, each.name));
+    const file = path.relative(dir, path.join(each.parentPath, each.name));
     for (const damage of damages) {
-      const copy = await crashCopy(folder);
+      const copy = await crashCopy(dir);
       await damage(path.join(copy, file));
       yield { copy, file };
     }
   }
 }
 
-/** Returns the content and the times of every file and folder. */
-export async function fingerprint(folder: string): Promise<readonly string[]> {
-  const names = (await readdir(folder, { recursive: true })).toSorted();
+/** Returns the content and the times of every file and directory. */
+export async function fingerprint(dir: string): Promise<readonly string[]> {
+  const names = (await readdir(dir, { recursive: true })).toSorted();
   return await Promise.all(
     names.map(async (name) => {
-      const file = path.join(folder, name);
+      const file = path.join(dir, name);
       const { mtimeMs, ctimeMs, size, mode } = await stat(file);
       const bytes = (await stat(file)).isFile() ? await readFile(file) : '';
       return [name, mtimeMs, ctimeMs, size, mode, createHash('sha256').update(bytes).digest('hex')].join(' ');

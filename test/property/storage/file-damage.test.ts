@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
 import { commands, wholeLog } from '../../unit/storage/log-calls.ts';
-import { closedFolder, DAMAGES, damagedCopies, LAST } from './damaged-files.ts';
+import { closedDirectory, DAMAGES, damagedCopies, LAST } from './damaged-files.ts';
 
 /** Returns `same`, or the code of the rejection. Anything else is a wrong value or undetected data loss. */
-async function outcome(folder: string): Promise<string> {
+async function outcome(dir: string): Promise<string> {
   try {
-    const { directory, log } = await openLogIn(folder);
+    const { directory, log } = await openLogIn(dir);
     const { hardState, last } = log.recovered;
     const entries = await wholeLog(log, last.index);
     await directory.close();
@@ -26,9 +26,9 @@ const sound = [1, 11, 21, 31, 41, 51].flatMap((first) => commands(first, first +
 describe('damage to any file of a data directory', () => {
   for (const [name, damages] of Object.entries(DAMAGES)) {
     it(`${name} is refused with a specific error or harmless`, async () => {
-      const folder = await closedFolder();
+      const dir = await closedDirectory();
       const seen = new Set<string>();
-      for await (const { copy } of damagedCopies(folder, damages)) seen.add(await outcome(copy));
+      for await (const { copy } of damagedCopies(dir, damages)) seen.add(await outcome(copy));
       expect(
         [...seen].filter((code) => !['same', 'CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED'].includes(code)),
       ).toEqual([]);
@@ -39,17 +39,17 @@ describe('damage to any file of a data directory', () => {
   // LevelDB does not verify the tables here, and some damage crashes the process, for example a flipped bit in the
   // length of a key.
   it('a flipped byte anywhere in a table is detected before LevelDB reads it', async () => {
-    const folder = await closedFolder();
-    const log = path.join(folder, 'log');
+    const dir = await closedDirectory();
+    const log = path.join(dir, 'log');
     const table = path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? '');
     const bytes = await readFile(table);
     for (let at = 0; at < bytes.length; at += 9) {
       const spoilt = Buffer.from(bytes);
       spoilt[at] = (spoilt[at] ?? 0) ^ (1 << (at % 8));
       await writeFile(table, spoilt);
-      expect(await outcome(folder), `byte ${at}`).toBe('CORRUPT');
+      expect(await outcome(dir), `byte ${at}`).toBe('CORRUPT');
     }
     await writeFile(table, bytes);
-    expect(await outcome(folder)).toBe('same');
+    expect(await outcome(dir)).toBe('same');
   });
 });

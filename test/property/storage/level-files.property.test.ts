@@ -28,11 +28,11 @@ test('reading the files of a database directly returns the same as LevelDB', asy
     fc.asyncProperty(
       fc.array(fc.array(batch, { maxLength: 20 }), { minLength: 1, maxLength: 4 }),
       async (lives) => {
-        const folder = await mkdtemp(path.join(tmpdir(), 'quorate-level-'));
+        const dir = await mkdtemp(path.join(tmpdir(), 'quorate-level-'));
         try {
           // Each opening converts the log of the process before it into tables.
           for (const batches of lives) {
-            const engine = await openLevelEngine(folder, { createIfMissing: true });
+            const engine = await openLevelEngine(dir, { createIfMissing: true });
             for (const each of batches) {
               await new Promise((resolve) => {
                 engine.write(each, resolve);
@@ -41,8 +41,8 @@ test('reading the files of a database directly returns the same as LevelDB', asy
             const told = await engine.range(Uint8Array.of(), Uint8Array.of(255), 1_000, false);
             await engine.close();
             const read = await readDatabase({
-              names: await readdir(folder),
-              read: (name) => readFile(path.join(folder, name)).catch(() => null),
+              names: await readdir(dir),
+              read: (name) => readFile(path.join(dir, name)).catch(() => null),
             });
             expect(read).toMatchObject({ damages: [], unusable: null });
             const found: [string, string][] = [];
@@ -50,7 +50,7 @@ test('reading the files of a database directly returns the same as LevelDB', asy
             expect(found).toEqual(told.map((record) => [latin1(record.key), latin1(record.value)]));
           }
         } finally {
-          await rm(folder, { recursive: true, force: true });
+          await rm(dir, { recursive: true, force: true });
         }
       },
     ),

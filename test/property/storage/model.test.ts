@@ -4,7 +4,7 @@ import type { DurableState } from '../../../src/raft/contract/io.ts';
 import type { LogPosition } from '../../../src/raft/contract/types.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
 import { encodeEntries } from '../../../src/wire/log/entry-codec.ts';
-import { crashCopy, type OpenedLog, openLogIn, temporaryFolder } from '../../unit/storage/fixtures.ts';
+import { crashCopy, type OpenedLog, openLogIn, temporaryDirectory } from '../../unit/storage/fixtures.ts';
 import { MEMBERS, readEntries, wholeLog, written } from '../../unit/storage/log-calls.ts';
 import { fetchSnapshot, makeSnapshot, snapshotAt } from '../../unit/storage/snapshot-calls.ts';
 import { runs } from '../../support/runs.ts';
@@ -36,7 +36,7 @@ type Pause = typeof anyPause extends fc.Arbitrary<infer T> ? T : never;
 /** A directory on LevelDB, with the model of its log. */
 class Life {
   model = EMPTY;
-  #folder = '';
+  #dir = '';
   #opened: OpenedLog | null = null;
   #seq = 0;
   /** The index up to which a snapshot contains the log. */
@@ -51,9 +51,9 @@ class Life {
     return this.#opened;
   }
 
-  async open(folder: string): Promise<void> {
-    this.#folder = folder;
-    this.#opened = await openLogIn(folder);
+  async open(dir: string): Promise<void> {
+    this.#dir = dir;
+    this.#opened = await openLogIn(dir);
   }
 
   async write(step: Step): Promise<void> {
@@ -84,10 +84,10 @@ class Life {
       }
       case 'closed and opened':
         await directory.close();
-        await this.open(this.#folder);
+        await this.open(this.#dir);
         break;
       case 'crashed and opened': {
-        const copy = await crashCopy(this.#folder);
+        const copy = await crashCopy(this.#dir);
         await directory.close();
         await this.open(copy);
       }
@@ -120,7 +120,7 @@ describe('a log on LevelDB', () => {
     await fc.assert(
       fc.asyncProperty(steps, async (script) => {
         const life = new Life();
-        await life.open(await temporaryFolder());
+        await life.open(await temporaryDirectory());
         for (const [step, pause] of script) {
           await life.write(step);
           const left = behind(life.model, life.log.baseIndex);
@@ -135,8 +135,8 @@ describe('a log on LevelDB', () => {
   });
 
   it('returns any range in parts of any size, without a gap', async () => {
-    const folder = await temporaryFolder();
-    const { log } = await openLogIn(folder);
+    const dir = await temporaryDirectory();
+    const { log } = await openLogIn(dir);
     let model = EMPTY;
     for (const [seq, sizes] of [
       [40, 1, 300],

@@ -8,12 +8,12 @@ import {
 import { listLog } from '../../../src/server/restore/inspection/log-listing.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
-import { closedFolder, DAMAGES, damagedCopies, fingerprint } from './damaged-files.ts';
+import { closedDirectory, DAMAGES, damagedCopies, fingerprint } from './damaged-files.ts';
 
 /** The message of a node that starts with this directory. */
-async function started(folder: string): Promise<string> {
+async function started(dir: string): Promise<string> {
   try {
-    const { directory } = await openLogIn(folder);
+    const { directory } = await openLogIn(dir);
     const { warnings } = directory;
     await directory.close();
     return warnings.length === 0 ? 'sound' : 'repaired';
@@ -23,8 +23,8 @@ async function started(folder: string): Promise<string> {
   }
 }
 
-async function inspected(folder: string): Promise<{ readonly verdict: string; readonly damage: number }> {
-  await using place = await openOfflineDirectory(folder);
+async function inspected(dir: string): Promise<{ readonly verdict: string; readonly damage: number }> {
+  await using place = await openOfflineDirectory(dir);
   let damage = 0;
   for await (const line of listLog(place, 1, 1_000)) if ('damage' in line) damage += 1;
   const found = await checkNodeCanStart(place);
@@ -34,7 +34,7 @@ async function inspected(folder: string): Promise<{ readonly verdict: string; re
 for (const [name, damages] of Object.entries(DAMAGES)) {
   test(`${name}: inspecting a damaged directory gives the same verdict as opening it, and changes no byte`, async () => {
     const differences: string[] = [];
-    for await (const { copy, file } of damagedCopies(await closedFolder(), damages)) {
+    for await (const { copy, file } of damagedCopies(await closedDirectory(), damages)) {
       const before = await fingerprint(copy);
       const { verdict, damage } = await inspected(copy);
       expect(await fingerprint(copy)).toEqual(before);

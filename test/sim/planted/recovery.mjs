@@ -113,7 +113,7 @@ export const RECOVERY = [
   {
     name: 'recovery-returning-node-deletes-newer-writes',
     effect: 'An old node that is added again deletes the only copy of writes that the successor lacks.',
-    file: 'src/storage/directory/lost-folders.ts',
+    file: 'src/storage/directory/lost-directories.ts',
     find: "return { kind: 'kept', fromIndex: shared === null ? null : shared + 1 };",
     replace: "return { kind: 'taken over' };",
     finder: { firstSeed: 2, ...SIMULATED },

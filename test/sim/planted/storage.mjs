@@ -61,8 +61,8 @@ export const STORAGE = [
     name: 'storage-inspection-writes',
     effect: 'An inspection writes to the inspected directory, so examining damage changes it.',
     file: 'src/storage/offline/offline-directory.ts',
-    find: 'this.files = new OverlayFiles(new NodeFileEngine(folder));',
-    replace: 'this.files = new NodeFileEngine(folder);',
+    find: 'this.files = new OverlayFiles(new NodeFileEngine(dir));',
+    replace: 'this.files = new NodeFileEngine(dir);',
     finder: { test: 'test/property/storage/offline.test.ts' },
   },
   {

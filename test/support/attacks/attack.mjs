@@ -198,7 +198,7 @@ class HonestClients {
     this.#loops = clients.map((db, place) => this.#write(db, place));
   }
 
-  /** @param {string} endpoints @param {string | null} tls the folder with a client's certificates */
+  /** @param {string} endpoints @param {string | null} tls the directory with a client's certificates */
   static async start(endpoints, tls) {
     const options = tls === null ? {} : { tls };
     return new HonestClients(
@@ -249,11 +249,11 @@ async function peakResidentMiB(pid) {
 /**
  * Turns before the attack do not count: to load its code, a node needs more than a tenth of a second.
  *
- * @param {string} folder @param {number} beganAt
+ * @param {string} dir @param {number} beganAt
  */
-async function longestTurnMs(folder, beganAt) {
-  const files = await readdir(folder);
-  const texts = await Promise.all(files.map((file) => readFile(path.join(folder, file), 'utf8')));
+async function longestTurnMs(dir, beganAt) {
+  const files = await readdir(dir);
+  const texts = await Promise.all(files.map((file) => readFile(path.join(dir, file), 'utf8')));
   const turns = texts.flatMap((text) => text.trim().split('\n')).map((line) => line.split(' ').map(Number));
   return Math.round(Math.max(0, ...turns.map(([at = 0, ms = 0]) => (at < beganAt ? 0 : ms))));
 }

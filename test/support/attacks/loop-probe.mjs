@@ -1,6 +1,6 @@
 /**
  * Loaded into a node with `NODE_OPTIONS=--import …/loop-probe.mjs`. Writes the long turns of the node's event loop to a
- * file in the folder `QUORATE_LOOP_PROBE`: a line for each, with the time at its end (milliseconds since 1970) and its
+ * file in the directory `QUORATE_LOOP_PROBE`: a line for each, with the time at its end (milliseconds since 1970) and its
  * milliseconds of processor time. Elapsed time would also depend on other processes.
  */
 import { appendFileSync, readFileSync } from 'node:fs';
@@ -8,14 +8,14 @@ import path from 'node:path';
 
 const LOOK_EVERY_MS = 5;
 const LONG_MS = 20;
-const folder = process.env['QUORATE_LOOP_PROBE'];
+const dir = process.env['QUORATE_LOOP_PROBE'];
 
-if (folder !== undefined && process.platform === 'linux') {
+if (dir !== undefined && process.platform === 'linux') {
   let beforeMs = mainThreadMs();
   setInterval(() => {
     const nowMs = mainThreadMs();
     if (nowMs - beforeMs >= LONG_MS)
-      appendFileSync(path.join(folder, String(process.pid)), `${Date.now()} ${nowMs - beforeMs}\n`);
+      appendFileSync(path.join(dir, String(process.pid)), `${Date.now()} ${nowMs - beforeMs}\n`);
     beforeMs = nowMs;
   }, LOOK_EVERY_MS).unref();
 }

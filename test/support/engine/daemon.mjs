@@ -15,7 +15,7 @@ import { ENGINE_PROGRAMS, findProgram, howToInstall, missingOf, provide } from '
  * @property {() => Promise<void>} stop nothing for an engine that was there before
  */
 
-/** Separate from the folders of an installed Docker. */
+/** Separate from the directories of an installed Docker. */
 const RUN_DIR = '/run/quorate-docker';
 /** Contains images, and cached layers for the next build. */
 const DATA_DIR = '/var/lib/quorate-docker';
@@ -64,7 +64,7 @@ async function askEngine() {
 }
 
 /**
- * This run holds the lock, so a running daemon in our folder was left by a run that crashed. @param {(line: string) =>
+ * This run holds the lock, so a running daemon in our directory was left by a run that crashed. @param {(line: string) =>
  * void} print
  */
 async function endLeftover(print) {
@@ -98,7 +98,7 @@ export async function startEngine(print) {
   const stop = async () => {
     child.kill('SIGTERM');
     await ended;
-    // A daemon that was killed leaves its data folder mounted on itself. Otherwise this does nothing.
+    // A daemon that was killed leaves its data directory mounted on itself. Otherwise this does nothing.
     await attempt('umount', [DATA_DIR]);
     leftovers.gone(child.pid);
     await leftovers.close();

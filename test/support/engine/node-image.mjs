@@ -41,29 +41,29 @@ export function filesOfImage() {
 
 /** @param {string} name @param {string} base @param {readonly string[]} files @param {Env} env */
 async function build(name, base, files, env) {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-image-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-image-'));
   try {
-    const context = path.join(folder, 'context.tar');
+    const context = path.join(dir, 'context.tar');
     await run('tar', ['-c', '-f', context, '-T', '-'], { cwd: ROOT, input: `${files.join('\n')}\n` });
     const options = ['--network', 'none', '--file', DOCKERFILE, '--build-arg', `BASE_IMAGE=${base}`];
     await run('docker', ['build', ...options, '--tag', name, '-'], { env, input: readFileSync(context) });
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 }
 
 /**
- * The folders of the packages that `npm ci --omit=dev` would install. The lock file tells which are needed.
+ * The directories of the packages that `npm ci --omit=dev` would install. The lock file tells which are needed.
  * @returns {readonly string[]}
  */
 function productionPackages() {
   const lock = JSON.parse(readFileSync(path.join(ROOT, 'package-lock.json'), 'utf8'));
   /** @type {string[]} */
   const found = [];
-  for (const [folder, each] of Object.entries(lock.packages)) {
-    if (folder === '' || each.dev === true || each.devOptional === true) continue;
-    if (existsSync(path.join(ROOT, folder))) found.push(folder);
-    else if (each.optional !== true) throw new Error(`${folder} is not installed: npm ci`);
+  for (const [dir, each] of Object.entries(lock.packages)) {
+    if (dir === '' || each.dev === true || each.devOptional === true) continue;
+    if (existsSync(path.join(ROOT, dir))) found.push(dir);
+    else if (each.optional !== true) throw new Error(`${dir} is not installed: npm ci`);
   }
   return found;
 }
@@ -77,15 +77,15 @@ function digestOf(baseId, files) {
 
 /**
  * Excludes packages in nested node_modules, which have their own entries in the lock file.
- * @param {string} folder @returns {readonly string[]} relative to the root, in order
+ * @param {string} dir @returns {readonly string[]} relative to the root, in order
  */
-function filesIn(folder) {
-  const top = path.join(ROOT, folder);
+function filesIn(dir) {
+  const top = path.join(ROOT, dir);
   return readdirSync(top, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && !NOT_LOADED.test(entry.name))
     .map((entry) => path.relative(top, path.join(entry.parentPath, entry.name)))
     .filter((file) => !file.startsWith('node_modules/'))
-    .map((file) => path.join(folder, file))
+    .map((file) => path.join(dir, file))
     .toSorted();
 }
 

@@ -115,7 +115,7 @@ function packagesOf(requirements) {
 
 /** @param {string} program @returns {string | null} its path */
 export function findProgram(program) {
-  const folders = [
+  const dirs = [
     ...(process.env['PATH'] ?? '').split(':'),
     '/usr/local/sbin',
     '/usr/sbin',
@@ -123,13 +123,13 @@ export function findProgram(program) {
     // The plugin of `docker compose` also runs by itself.
     '/usr/libexec/docker/cli-plugins',
     path.join(homedir(), '.docker/cli-plugins'),
-    ...postgresFolders(),
+    ...postgresDirectories(),
   ];
-  return folders.map((folder) => path.resolve(folder, program)).find((file) => existsSync(file)) ?? null;
+  return dirs.map((dir) => path.resolve(dir, program)).find((file) => existsSync(file)) ?? null;
 }
 
 /** Debian keeps the servers of each version of PostgreSQL outside of PATH. The newest is first. */
-function postgresFolders() {
+function postgresDirectories() {
   const root = '/usr/lib/postgresql';
   const versions = existsSync(root) ? readdirSync(root) : [];
   return versions.toSorted((a, b) => Number(b) - Number(a)).map((version) => path.join(root, version, 'bin'));

@@ -25,26 +25,26 @@ const SMALL_LIMITS = ['--snapshot-log-bytes', '65536', '--memory-budget-bytes', 
 
 /** A standalone node whose file operations can be listed and failed. It remembers the writes that it acknowledged. */
 export class TracedNode extends LocalNode implements AsyncDisposable {
-  readonly #folder: string;
+  readonly #dir: string;
   #acknowledged = new Map<string, string>();
 
-  private constructor(folder: string, group: ProcessGroup, library: string) {
-    const [dataDir, client] = [path.join(folder, 'data'), '127.0.0.1:0'];
+  private constructor(dir: string, group: ProcessGroup, library: string) {
+    const [dataDir, client] = [path.join(dir, 'data'), '127.0.0.1:0'];
     const env = {
       LD_PRELOAD: library,
       QUORATE_TEST_FILES: dataDir,
-      QUORATE_TEST_TRACE: path.join(folder, 'trace'),
-      QUORATE_TEST_FAULT: path.join(folder, 'fault'),
+      QUORATE_TEST_TRACE: path.join(dir, 'trace'),
+      QUORATE_TEST_FAULT: path.join(dir, 'fault'),
       UV_USE_IO_URING: '0',
     };
     const args = ['--standalone', '--data', dataDir, '--client', client, ...SMALL_LIMITS];
     super({ id: 'n1', client, peer: '', dataDir, args, env }, group);
-    this.#folder = folder;
+    this.#dir = dir;
   }
 
   /** Creates a stopped node, with no data or with a copy of the data of the stopped node `original`. */
   static async create(group: ProcessGroup, library: string, original?: TracedNode): Promise<TracedNode> {
-    const node = new TracedNode(await mkdtemp(path.join(group.folder, 'node-')), group, library);
+    const node = new TracedNode(await mkdtemp(path.join(group.dir, 'node-')), group, library);
     if (original === undefined) return node;
     await cp(original.dataDir, node.dataDir, { recursive: true });
     node.#acknowledged = new Map(original.#acknowledged);
@@ -64,12 +64,12 @@ export class TracedNode extends LocalNode implements AsyncDisposable {
 
   async inject({ operation, error, skip = 0, count = 1 }: FileFault): Promise<void> {
     const errno = error === 'crash' ? 0 : constants.errno[error];
-    await writeFile(path.join(this.#folder, 'fault'), `${errno} ${skip} ${count} ${operation}`);
+    await writeFile(path.join(this.#dir, 'fault'), `${errno} ${skip} ${count} ${operation}`);
   }
 
   /** Returns the file operations so far. Those that were failed begin with `!`. */
   async trace(): Promise<readonly string[]> {
-    return (await readFile(path.join(this.#folder, 'trace'), 'utf8')).split('\n').slice(0, -1);
+    return (await readFile(path.join(this.#dir, 'trace'), 'utf8')).split('\n').slice(0, -1);
   }
 
   async wasInjected(): Promise<boolean> {
@@ -116,6 +116,6 @@ export class TracedNode extends LocalNode implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.alive) await this.kill9();
-    await rm(this.#folder, { recursive: true });
+    await rm(this.#dir, { recursive: true });
   }
 }

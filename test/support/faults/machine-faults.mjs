@@ -5,13 +5,13 @@ import { fileURLToPath } from 'node:url';
 const SOURCE = fileURLToPath(new URL('machine-faults.c', import.meta.url));
 
 /**
- * Builds the library that simulates hardware and system faults for a process, in `folder`. Returns the reason if that
+ * Builds the library that simulates hardware and system faults for a process, in `dir`. Returns the reason if that
  * is impossible: no compiler, or no LD_PRELOAD.
- * @param {string} folder @returns {{ readonly library: string } | { readonly why: string }}
+ * @param {string} dir @returns {{ readonly library: string } | { readonly why: string }}
  */
-export function buildMachineFaults(folder) {
+export function buildMachineFaults(dir) {
   if (process.platform !== 'linux') return { why: 'it needs LD_PRELOAD, which only Linux has' };
-  const library = path.join(folder, 'machine-faults.so');
+  const library = path.join(dir, 'machine-faults.so');
   const built = spawnSync('cc', ['-shared', '-fPIC', '-O1', '-o', library, SOURCE, '-ldl'], {
     encoding: 'utf8',
   });

@@ -30,10 +30,10 @@ export class Machine {
   readonly #orders = Buffer.alloc(PAGE_BYTES);
   #clockAheadMs = 0;
 
-  constructor(library: string, folder: string, name: string) {
+  constructor(library: string, dir: string, name: string) {
     this.#library = library;
-    this.#page = path.join(folder, `${name}.machine`);
-    this.#ledger = path.join(folder, `${name}.ledger`);
+    this.#page = path.join(dir, `${name}.machine`);
+    this.#ledger = path.join(dir, `${name}.ledger`);
     writeFileSync(this.#page, this.#orders);
   }
 
@@ -92,9 +92,9 @@ export class Machine {
     this.#write();
   }
 
-  /** Removes what was not synced from the files in the folder, while the process is down. */
-  async forgetUnsynced(folder: string): Promise<number> {
-    return await forgetUnsynced(folder, await this.syncedSizes());
+  /** Removes what was not synced from the files in the directory, while the process is down. */
+  async forgetUnsynced(dir: string): Promise<number> {
+    return await forgetUnsynced(dir, await this.syncedSizes());
   }
 
   /** Returns the length of each file at its last sync, by `device:inode`. */

@@ -3,12 +3,12 @@ import { readdir, stat, truncate } from 'node:fs/promises';
 import path from 'node:path';
 
 /**
- * Truncates every file in the folder to its length at the last sync. Returns the number of removed bytes.
- * @param {string} folder @param {ReadonlyMap<string, number>} synced the lengths by `device:inode`
+ * Truncates every file in the directory to its length at the last sync. Returns the number of removed bytes.
+ * @param {string} dir @param {ReadonlyMap<string, number>} synced the lengths by `device:inode`
  */
-export async function forgetUnsynced(folder, synced) {
+export async function forgetUnsynced(dir, synced) {
   let forgotten = 0;
-  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+  for (const entry of await readdir(dir, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
     const file = path.join(entry.parentPath, entry.name);
     const { dev, ino, size } = await stat(file);

@@ -103,7 +103,7 @@ export interface FaultNode {
   readonly id: string;
   /** HOST:PORT for clients and HTTP, as reachable from the tests. It does not change when the node restarts. */
   readonly client: string;
-  /** The folder with the clients' certificates, if the node uses TLS. */
+  /** The directory with the clients' certificates, if the node uses TLS. */
   readonly tls?: string | undefined;
 }
 

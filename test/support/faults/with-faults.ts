@@ -31,24 +31,22 @@ export function withFaults({
     name: 'faults',
     ...options,
     tls: secured,
-    faults: (folder, nodes) => prepare(folder, nodes, { ownDisks, hasRoster: options.zones !== undefined }),
+    faults: (dir, nodes) => prepare(dir, nodes, { ownDisks, hasRoster: options.zones !== undefined }),
   };
 }
 
 async function prepare(
-  folder: string,
+  dir: string,
   nodes: readonly NodeAddress[],
   { ownDisks, hasRoster }: { readonly ownDisks: boolean; readonly hasRoster: boolean },
 ): Promise<ProcessFaults> {
   const ids = nodes.map(({ id }) => id);
   const network = await PeerNetwork.between(nodes);
-  const disks = ownDisks ? await SmallDisk.mountAll(ids, folder) : SHARE_A_DISK;
-  const built = buildMachineFaults(folder);
-  const machines = new Map(
-    'why' in built ? [] : ids.map((id) => [id, new Machine(built.library, folder, id)]),
-  );
+  const disks = ownDisks ? await SmallDisk.mountAll(ids, dir) : SHARE_A_DISK;
+  const built = buildMachineFaults(dir);
+  const machines = new Map('why' in built ? [] : ids.map((id) => [id, new Machine(built.library, dir, id)]));
   const wiringOf = (id: string): Wiring => {
-    const busyFile = path.join(folder, `${id}.busy`);
+    const busyFile = path.join(dir, `${id}.busy`);
     return {
       proxy: network.addressFor(CLIENTS, id),
       // With zones the leader writes its addresses of all nodes to the log, so they must not be those of its proxies.
@@ -77,12 +75,11 @@ function peersAsSeenBy(own: string, ids: readonly string[], network: PeerNetwork
 }
 
 /** The certificates also contain the nodes' real addresses, because some connections bypass the proxies. */
-async function certify(folder: string, nodes: readonly NodeAddress[], network: PeerNetwork): Promise<void> {
+async function certify(dir: string, nodes: readonly NodeAddress[], network: PeerNetwork): Promise<void> {
   const addresses = nodes.flatMap(({ id, client }) => [client, network.addressFor(CLIENTS, id)]);
   const authority = new TestAuthority(addresses.map((address) => address.replace(/:.*/u, '')));
-  for (const { id } of nodes) await writeKeys(path.join(folder, id), authority.keys(id));
-  for (const name of [CLIENT, 'root'])
-    await writeKeys(path.join(folder, name), authority.keys(name, 'client'));
+  for (const { id } of nodes) await writeKeys(path.join(dir, id), authority.keys(id));
+  for (const name of [CLIENT, 'root']) await writeKeys(path.join(dir, name), authority.keys(name, 'client'));
 }
 
 /** Maps the peer address of each other node to the proxy through which `own` reaches it. */

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 const REAPER = fileURLToPath(new URL('reaper.mjs', import.meta.url));
 
 /**
- * Cleans up processes and folders when `close` is called, and also when this process ends in any way. A separate
+ * Cleans up processes and directories when `close` is called, and also when this process ends in any way. A separate
  * process does the work (reaper.mjs).
  */
 export class Leftovers {
@@ -25,9 +25,9 @@ export class Leftovers {
     if (pid !== undefined) this.#reaper.stdin.write(`gone ${pid}\n`);
   }
 
-  /** Also unmounts all disks in the folder. @param {string} path */
-  folder(path) {
-    this.#reaper.stdin.write(`folder ${path}\n`);
+  /** Also unmounts all disks in the directory. @param {string} path */
+  dir(path) {
+    this.#reaper.stdin.write(`directory ${path}\n`);
   }
 
   /** @returns {Promise<void>} once everything is gone */

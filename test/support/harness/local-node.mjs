@@ -15,8 +15,8 @@ import { SupervisedProcess } from './supervised-process.mjs';
  * @property {string | undefined} [proxy] HOST:PORT at which clients reach the node, if that is not `client`
  * @property {string | undefined} [main] another program than the `quorate` of this tree
  * @property {Readonly<Record<string, string>>} [env] more variables
- * @property {string | undefined} [cgroup] the folder of the control group that it runs in; that of this process unless given
- * @property {string | undefined} [tls] it speaks TLS, and this folder has a client's certificates
+ * @property {string | undefined} [cgroup] the directory of the control group that it runs in; that of this process unless given
+ * @property {string | undefined} [tls] it speaks TLS, and this directory has a client's certificates
  * @property {import('./backend.ts').Machine | null | undefined} [machine] simulates faults of its clock and disk
  */
 
@@ -34,12 +34,12 @@ export class LocalNode extends SupervisedProcess {
   /** @readonly */ peer;
   /** The addresses on which the process itself listens, without any proxy. @readonly */ addresses;
   /** @readonly */ dataDir;
-  /** The folder with a client's certificates, if the node uses TLS. @readonly */ tls;
+  /** The directory with a client's certificates, if the node uses TLS. @readonly */ tls;
   /** The default arguments. @readonly */ args;
   #plan;
   #main;
   #isReady = false;
-  /** With `--tls`: the folder `client` beside the node's own, as `quorate certs` makes it. @type {string | undefined} */
+  /** With `--tls`: the directory `client` beside the node's own, as `quorate certs` makes it. @type {string | undefined} */
   #clientKeys;
 
   /** @param {NodePlan} plan @param {import('./process-group.mjs').ProcessGroup} group */

@@ -14,12 +14,12 @@ import { STATUS_UNDER_FAULTS_TIMEOUT_MS } from './status.mjs';
  * @property {string} [name] the cluster's name
  * @property {readonly string[]} [args] more arguments for every `quorate start`
  * @property {readonly string[]} [zones] one for each node, from n1 on
- * @property {readonly string[]} [dataDirs] one for each node; in the cluster's folder unless given
+ * @property {readonly string[]} [dataDirs] one for each node; in the cluster's directory unless given
  * @property {Readonly<Record<string, string>>} [env] more variables for every node
  * @property {string | undefined} [main] another program than the `quorate` of this tree
- * @property {string | undefined} [cgroup] the folder of the control group that all nodes run in
+ * @property {string | undefined} [cgroup] the directory of the control group that all nodes run in
  * @property {boolean} [tls] with certificates for every node, and for a client in `clientKeys`
- * @property {(folder: string, nodes: readonly Address[]) => Promise<ProcessFaults>} [faults] see `withFaults` in test/support/faults
+ * @property {(dir: string, nodes: readonly Address[]) => Promise<ProcessFaults>} [faults] see `withFaults` in test/support/faults
  *
  * @typedef {{ id: string, client: string, peer: string }} Address HOST:PORT on which a process listens
  * @typedef {{ id: string }} Named
@@ -27,7 +27,7 @@ import { STATUS_UNDER_FAULTS_TIMEOUT_MS } from './status.mjs';
 
 /**
  * @typedef {import('./backend.ts').Faults & {
- *   certify: (folder: string) => Promise<void>,
+ *   certify: (dir: string) => Promise<void>,
  *   wiringOf: (id: string) => Wiring,
  * }} ProcessFaults
  *
@@ -40,16 +40,16 @@ import { STATUS_UNDER_FAULTS_TIMEOUT_MS } from './status.mjs';
 
 /**
  * @typedef {object} BesideOptions
- * @property {string} [data] a fresh folder by default
+ * @property {string} [data] a fresh directory by default
  * @property {string} [cluster] this cluster's name by default
  * @property {boolean} [inPlace] uses the ports of the node itself, which must be down
  */
 
-/** The back end of a `Cluster` whose nodes are processes on this machine, in a folder of their own. */
+/** The back end of a `Cluster` whose nodes are processes on this machine, in a directory of their own. */
 export class Processes {
   /** @readonly */ name;
-  /** @readonly */ folder;
-  /** The folder with a client's certificates, or null without TLS. @readonly @type {string | null} */
+  /** @readonly */ dir;
+  /** The directory with a client's certificates, or null without TLS. @readonly @type {string | null} */
   clientKeys;
   /** @readonly */ faults;
   #group;
@@ -62,14 +62,14 @@ export class Processes {
   /** @param {ProcessGroup} group @param {ProcessFaults | null} faults @param {ProcessOptions} options */
   constructor(group, faults, options) {
     this.name = options.name ?? 'test';
-    this.folder = group.folder;
+    this.dir = group.dir;
     this.faults = faults;
     this.#group = group;
     this.#options = options;
     this.clientKeys = options.tls === true ? path.join(this.#certs, 'client') : null;
   }
 
-  /** Chooses ports and folders and creates the nodes, without starting them. @param {ProcessOptions} [options] */
+  /** Chooses ports and directories and creates the nodes, without starting them. @param {ProcessOptions} [options] */
   static async plan(options = {}) {
     const { nodes = 3, dataDirs = [], tls = false } = options;
     const group = await ProcessGroup.create();
@@ -79,7 +79,7 @@ export class Processes {
       client: String(free[index * 2]),
       peer: String(free[index * 2 + 1]),
     }));
-    const faults = (await options.faults?.(group.folder, addresses)) ?? null;
+    const faults = (await options.faults?.(group.dir, addresses)) ?? null;
     const processes = new Processes(group, faults, options);
     if (tls) await (faults?.certify(processes.#certs) ?? makeKeys(processes.#certs, addresses));
     for (const [index, address] of addresses.entries())
@@ -131,7 +131,7 @@ export class Processes {
   async launchBeside({ id }, { data, cluster = this.name, inPlace = false } = {}) {
     const address = inPlace ? { id, ...this.host({ id }).node.addresses } : await freshAddress(id);
     this.#strangers += 1;
-    const plan = { ...address, dataDir: data ?? path.join(this.folder, `stranger-${this.#strangers}`) };
+    const plan = { ...address, dataDir: data ?? path.join(this.dir, `stranger-${this.#strangers}`) };
     const peers = this.faults?.wiringOf(id).peers ?? this.#peersWith(address);
     const args = [...startArgs(plan, cluster, peers), ...this.#moreArgs(id)];
     const { main } = this.#options;
@@ -150,7 +150,7 @@ export class Processes {
     const { id } = address;
     const { env, main, cgroup } = this.#options;
     const wiring = this.faults?.wiringOf(id);
-    const plan = { ...address, dataDir: dataDir ?? path.join(wiring?.disk?.path ?? this.folder, id) };
+    const plan = { ...address, dataDir: dataDir ?? path.join(wiring?.disk?.path ?? this.dir, id) };
     const args = [
       ...startArgs(plan, this.name, wiring?.peers ?? peers),
       ...(wiring === undefined ? [] : ['--advertise', wiring.proxy]),
@@ -177,9 +177,9 @@ export class Processes {
     return peersOf(this.nodes.map((node) => (node.id === changed.id ? changed : node)));
   }
 
-  /** The folder with a folder of certificates for each node and one for clients. */
+  /** The directory with a directory of certificates for each node and one for clients. */
   get #certs() {
-    return path.join(this.folder, 'certs');
+    return path.join(this.dir, 'certs');
   }
 }
 
@@ -194,7 +194,7 @@ function peersOf(nodes) {
   return nodes.map(({ id, peer }) => `${id}=${peer}`).join(',');
 }
 
-/** Creates the certificates of these nodes and of a client. @param {string} folder @param {readonly Address[]} nodes */
-async function makeKeys(folder, nodes) {
-  await promisify(execFile)(process.execPath, [MAIN, 'certs', '--dir', folder, '--peers', peersOf(nodes)]);
+/** Creates the certificates of these nodes and of a client. @param {string} dir @param {readonly Address[]} nodes */
+async function makeKeys(dir, nodes) {
+  await promisify(execFile)(process.execPath, [MAIN, 'certs', '--dir', dir, '--peers', peersOf(nodes)]);
 }

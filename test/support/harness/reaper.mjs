@@ -1,9 +1,9 @@
 /**
  * Ends shortly after the process that started it. When its standard input ends for any reason, including a crash or
- * SIGKILL of that process, it kills the registered processes, and unmounts and removes the registered folders. Reads
+ * SIGKILL of that process, it kills the registered processes, and unmounts and removes the registered directories. Reads
  * one command per line:
  *
- *   born 123 · gone 123 · folder /tmp/x
+ *   born 123 · gone 123 · directory /tmp/x
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ const LAST_WORK_MS = 10_000;
 /** @type {Set<number>} */
 const alive = new Set();
 /** @type {Set<string>} */
-const folders = new Set();
+const dirs = new Set();
 
 // Ctrl-C reaches the whole process group, but this process must first wait for the end of its input.
 process.on('SIGINT', () => {});
@@ -26,23 +26,23 @@ for await (const line of createInterface({ input: process.stdin })) {
   const argument = rest.join(' ');
   if (command === 'born') alive.add(Number(argument));
   if (command === 'gone') alive.delete(Number(argument));
-  if (command === 'folder') folders.add(argument);
+  if (command === 'directory') dirs.add(argument);
 }
 
 for (const pid of alive) kill(pid);
-for (const folder of folders) {
+for (const dir of dirs) {
   // Commands that the ended process had started can still run. For example, a mount could finish after the last umount.
   const deadline = performance.now() + LAST_WORK_MS;
   while (performance.now() < deadline) {
-    const others = atWorkIn(folder);
+    const others = atWorkIn(dir);
     if (others.length === 0) break;
     // The owner was killed after it had started a process and before it had registered it.
     for (const pid of others) if (commandOf(pid).startsWith(process.execPath)) kill(pid);
     await pause(10);
   }
   // Lazy, because a killed process can still use the mount for a moment. The kernel frees it after that.
-  for (const place of mountedIn(folder)) spawnSync('umount', ['--lazy', place]);
-  rmSync(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
+  for (const place of mountedIn(dir)) spawnSync('umount', ['--lazy', place]);
+  rmSync(dir, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
 }
 
 /** @param {number} pid */
@@ -54,12 +54,12 @@ function kill(pid) {
   }
 }
 
-/** Processes whose command line contains the folder. @param {string} folder */
-function atWorkIn(folder) {
+/** Processes whose command line contains the directory. @param {string} dir */
+function atWorkIn(dir) {
   if (!existsSync('/proc/mounts')) return [];
   return readdirSync('/proc')
     .map(Number)
-    .filter((pid) => pid > 0 && commandOf(pid).includes(folder));
+    .filter((pid) => pid > 0 && commandOf(pid).includes(dir));
 }
 
 /** @param {number} pid @returns {string} empty when it has ended */
@@ -71,11 +71,11 @@ function commandOf(pid) {
   }
 }
 
-/** The newest mount is first, because mounts can be nested. @param {string} folder */
-function mountedIn(folder) {
+/** The newest mount is first, because mounts can be nested. @param {string} dir */
+function mountedIn(dir) {
   if (!existsSync('/proc/mounts')) return [];
   const places = readFileSync('/proc/mounts', 'utf8')
     .split('\n')
     .map((line) => line.split(' ')[1] ?? '');
-  return places.filter((place) => place.startsWith(`${folder}/`)).toReversed();
+  return places.filter((place) => place.startsWith(`${dir}/`)).toReversed();
 }

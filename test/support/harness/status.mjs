@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * @typedef {import('../../../src/admin/status.ts').NodeStatus} Status
- * @typedef {{ client: string, tls?: string | undefined }} Target HOST:PORT, and the folder with a client's certificates
+ * @typedef {{ client: string, tls?: string | undefined }} Target HOST:PORT, and the directory with a client's certificates
  */
 
 /** A node that is busy on purpose must not delay a request to all nodes for long. */

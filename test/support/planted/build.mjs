@@ -20,14 +20,14 @@ export class Build {
   main;
   /** The copy's `quorate`. */
   client;
-  #folder;
+  #dir;
 
-  /** @param {string} folder */
-  constructor(folder) {
-    this.#folder = folder;
-    this.entry = path.join(folder, 'dist', 'sim', 'index.js');
-    this.main = path.join(folder, 'dist', 'cli', 'main.js');
-    this.client = path.join(folder, 'dist', 'client', 'index.js');
+  /** @param {string} dir */
+  constructor(dir) {
+    this.#dir = dir;
+    this.entry = path.join(dir, 'dist', 'sim', 'index.js');
+    this.main = path.join(dir, 'dist', 'cli', 'main.js');
+    this.client = path.join(dir, 'dist', 'client', 'index.js');
   }
 
   /** Builds the source as it is. */
@@ -48,8 +48,8 @@ export class Build {
   static async #in(fill) {
     const build = new Build(await mkdtemp(path.join(tmpdir(), 'quorate-build-')));
     try {
-      await cp(path.join(ROOT, 'package.json'), path.join(build.#folder, 'package.json'));
-      await symlink(path.join(ROOT, 'node_modules'), path.join(build.#folder, 'node_modules'));
+      await cp(path.join(ROOT, 'package.json'), path.join(build.#dir, 'package.json'));
+      await symlink(path.join(ROOT, 'node_modules'), path.join(build.#dir, 'node_modules'));
       await fill(build);
       return build;
     } catch (error) {
@@ -67,7 +67,7 @@ export class Build {
 
   /** @param {readonly Edit[]} edits @param {string} dist */
   async #copy(edits, dist) {
-    await this.#run('cp', ['-R', dist, path.join(this.#folder, 'dist')]);
+    await this.#run('cp', ['-R', dist, path.join(this.#dir, 'dist')]);
     for (const [file, source] of editedSources(edits)) await this.#compile(file, source);
   }
 
@@ -76,13 +76,13 @@ export class Build {
     const tsconfigRaw = { compilerOptions: { verbatimModuleSyntax: true } };
     const { code } = await transform(source, { loader: 'ts', target: 'es2023', tsconfigRaw });
     const compiled = file.replace(/^src/u, 'dist').replace(/\.ts$/u, '.js');
-    await writeFile(path.join(this.#folder, compiled), code.replaceAll(RELATIVE_IMPORT, '$1.js$2'));
+    await writeFile(path.join(this.#dir, compiled), code.replaceAll(RELATIVE_IMPORT, '$1.js$2'));
   }
 
   /** @param {string} command @param {readonly string[]} args @returns {Promise<void>} */
   #run(command, args) {
     return new Promise((resolve, reject) => {
-      execFile(command, args, { cwd: this.#folder }, (error, stdout, stderr) => {
+      execFile(command, args, { cwd: this.#dir }, (error, stdout, stderr) => {
         if (error === null) resolve();
         else reject(new Error(`${command} ${args.join(' ')}:\n${stdout}${stderr}`, { cause: error }));
       });
@@ -90,6 +90,6 @@ export class Build {
   }
 
   async dispose() {
-    await rm(this.#folder, { recursive: true, force: true });
+    await rm(this.#dir, { recursive: true, force: true });
   }
 }

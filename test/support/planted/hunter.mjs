@@ -161,8 +161,8 @@ async function runTests(bug, file, seeds) {
  * @returns {Promise<import('vitest/reporters').JsonTestResults>}
  */
 async function reportOf(bug, file, seed) {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-hunt-'));
-  const report = path.join(folder, 'report.json');
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-hunt-'));
+  const report = path.join(dir, 'report.json');
   const args = [VITEST, 'run', `--config=${CONFIG}`, '--reporter=json', `--outputFile=${report}`, file];
   const env = { ...process.env, QUORATE_PLANTED: bug?.name ?? '', QUORATE_SEED: `${seed}` };
   try {
@@ -175,7 +175,7 @@ async function reportOf(bug, file, seed) {
     });
     return JSON.parse(text);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 }
 

@@ -40,14 +40,14 @@ const FILE_SYSTEMS = {
 
 /** Contains the racks. */
 export class MachineRoom {
-  /** @readonly */ folder;
+  /** @readonly */ dir;
   #fileSystem;
   #leftovers;
   #racks = 0;
 
-  /** @param {string} folder @param {FileSystem} fileSystem @param {Leftovers} leftovers */
-  constructor(folder, fileSystem, leftovers) {
-    this.folder = folder;
+  /** @param {string} dir @param {FileSystem} fileSystem @param {Leftovers} leftovers */
+  constructor(dir, fileSystem, leftovers) {
+    this.dir = dir;
     this.#fileSystem = fileSystem;
     this.#leftovers = leftovers;
   }
@@ -57,13 +57,13 @@ export class MachineRoom {
    * @param {FileSystem} fileSystem of the disks
    */
   static async open(fileSystem) {
-    const folder = await mkdtemp(path.join(PARENT, 'quorate-powercuts-'));
+    const dir = await mkdtemp(path.join(PARENT, 'quorate-powercuts-'));
     const leftovers = new Leftovers();
-    leftovers.folder(folder);
-    const room = new MachineRoom(folder, fileSystem, leftovers);
+    leftovers.dir(dir);
+    const room = new MachineRoom(dir, fileSystem, leftovers);
     try {
-      await makeFileSystem(path.join(folder, 'room.img'), ROOM_BYTES, XFS);
-      await mountFile(path.join(folder, 'room.img'), path.join(folder, 'room'), XFS);
+      await makeFileSystem(path.join(dir, 'room.img'), ROOM_BYTES, XFS);
+      await mountFile(path.join(dir, 'room.img'), path.join(dir, 'room'), XFS);
       return room;
     } catch (error) {
       await room.close();
@@ -76,7 +76,7 @@ export class MachineRoom {
   async newRack(disks) {
     const rack = this.#nextRack(disks);
     await makeFileSystem(rack.file, ROOM_BYTES, XFS);
-    await mountFile(rack.file, rack.folder, XFS);
+    await mountFile(rack.file, rack.dir, XFS);
     await Promise.all(
       rack.disks.map((disk) => makeFileSystem(disk.file, DISK_BYTES, FILE_SYSTEMS[this.#fileSystem])),
     );
@@ -87,14 +87,14 @@ export class MachineRoom {
   async afterPowerCut(rack) {
     const copy = this.#nextRack(rack.disks.length);
     await copyFile(rack.file, copy.file, constants.COPYFILE_FICLONE_FORCE);
-    await mountFile(copy.file, copy.folder, XFS);
+    await mountFile(copy.file, copy.dir, XFS);
     return await this.#mountDisks(copy);
   }
 
   /** The rack must not be in use. @param {Rack} rack */
-  async discard({ file, folder, disks }) {
-    await Promise.all(disks.map((disk) => run('umount', [disk.folder])));
-    await run('umount', [folder]);
+  async discard({ file, dir, disks }) {
+    await Promise.all(disks.map((disk) => run('umount', [disk.dir])));
+    await run('umount', [dir]);
     await rm(file);
   }
 
@@ -107,13 +107,13 @@ export class MachineRoom {
   #nextRack(disks) {
     this.#racks += 1;
     const name = `rack-${this.#racks}`;
-    return new Rack(path.join(this.folder, 'room', name), path.join(this.folder, name), disks);
+    return new Rack(path.join(this.dir, 'room', name), path.join(this.dir, name), disks);
   }
 
   /** @param {Rack} rack */
   async #mountDisks(rack) {
     await Promise.all(
-      rack.disks.map(({ file, folder }) => mountFile(file, folder, FILE_SYSTEMS[this.#fileSystem])),
+      rack.disks.map(({ file, dir }) => mountFile(file, dir, FILE_SYSTEMS[this.#fileSystem])),
     );
     return rack;
   }
@@ -122,22 +122,22 @@ export class MachineRoom {
 /** The disks of all machines, as files on a file system that is itself a file. */
 export class Rack {
   /** @readonly */ file;
-  /** Where it is mounted. @readonly */ folder;
+  /** Where it is mounted. @readonly */ dir;
   /** @readonly */ disks;
 
-  /** @param {string} file @param {string} folder @param {number} disks */
-  constructor(file, folder, disks) {
+  /** @param {string} file @param {string} dir @param {number} disks */
+  constructor(file, dir, disks) {
     this.file = file;
-    this.folder = folder;
+    this.dir = dir;
     this.disks = Array.from({ length: disks }, (_, index) => ({
-      file: path.join(folder, `disk-${index + 1}`),
-      folder: `${folder}-disk-${index + 1}`,
+      file: path.join(dir, `disk-${index + 1}`),
+      dir: `${dir}-disk-${index + 1}`,
     }));
   }
 
   /** Writes both caches of every disk, as operating systems occasionally do by themselves. */
   async writeOut() {
-    for (const { folder } of this.disks) await run('sync', ['--file-system', folder]);
+    for (const { dir } of this.disks) await run('sync', ['--file-system', dir]);
   }
 }
 
@@ -148,8 +148,8 @@ async function makeFileSystem(file, bytes, { make: [program = '', ...args] }) {
   await run(findProgram(program) ?? program, [...args, file]);
 }
 
-/** @param {string} file @param {string} folder @param {{ mount: string }} fileSystem */
-async function mountFile(file, folder, { mount }) {
-  await mkdir(folder);
-  await run('mount', ['-o', mount, file, folder]);
+/** @param {string} file @param {string} dir @param {{ mount: string }} fileSystem */
+async function mountFile(file, dir, { mount }) {
+  await mkdir(dir);
+  await run('mount', ['-o', mount, file, dir]);
 }

@@ -37,7 +37,7 @@ const AGAIN_SHARE = 0.3;
 
 /** @param {MachineRoom} room @param {Plan} plan @param {(verdict: Verdict) => void} tell each, once it is known */
 export async function playPowerCuts(room, { cuts, nodes, seed, noFsync = false }, tell) {
-  const env = noFsync ? neverSyncing(room.folder) : {};
+  const env = noFsync ? neverSyncing(room.dir) : {};
   const site = await Site.on(room, await room.newRack(nodes), env);
   try {
     await site.cluster.startAll();
@@ -116,9 +116,9 @@ async function withClient({ cluster }, use) {
   }
 }
 
-/** @param {string} folder for what has to be built */
-function neverSyncing(folder) {
-  const faults = buildMachineFaults(folder);
+/** @param {string} dir for what has to be built */
+function neverSyncing(dir) {
+  const faults = buildMachineFaults(dir);
   if ('why' in faults) throw new CannotCutPower(`The library for faults is missing: ${faults.why}.`);
   return { LD_PRELOAD: faults.library, QUORATE_TEST_SYNC: 'lies' };
 }

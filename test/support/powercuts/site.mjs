@@ -28,7 +28,7 @@ export class Site {
    * every node
    */
   static async on(room, rack, env) {
-    const dataDirs = rack.disks.map(({ folder }) => path.join(folder, 'data'));
+    const dataDirs = rack.disks.map(({ dir }) => path.join(dir, 'data'));
     const cluster = await Cluster.plan({ name: 'powercuts', nodes: dataDirs.length, dataDirs, env });
     return new Site(room, rack, cluster, env);
   }

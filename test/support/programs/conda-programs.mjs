@@ -1,8 +1,8 @@
 /**
- * Provides programs that Debian lacks from conda-forge. Each set of packages gets a cache folder, and nothing is
- * installed on the machine. Delete that folder to look for newer versions.
+ * Provides programs that Debian lacks from conda-forge. Each set of packages gets a cache directory, and nothing is
+ * installed on the machine. Delete that directory to look for newer versions.
  * @typedef {object} CondaPrograms
- * @property {string} name of the cache folder
+ * @property {string} name of the cache directory
  * @property {readonly string[]} packages as conda names them, such as `vault` or `kubernetes-server>=1.34`
  * @property {readonly string[]} programs the files that the packages put into `bin`
  */
@@ -12,19 +12,19 @@ import path from 'node:path';
 
 import { run } from '../engine/command.mjs';
 import { findProgram } from '../engine/system-packages.mjs';
-import { CACHE } from './cache-folder.mjs';
+import { CACHE } from './cache-directory.mjs';
 
 const INSTALLERS = ['micromamba', 'mamba', 'conda'];
 const INSTALL_TIMEOUT_MS = 600_000;
 
 /**
- * Returns the folder that contains the programs, and downloads them first if one is missing. Rejects with the reason if
+ * Returns the directory that contains the programs, and downloads them first if one is missing. Rejects with the reason if
  * that is impossible. Two processes must not download the same set at once, so the test command does it before the tests.
  * @param {CondaPrograms} wanted
  */
 export async function provideFromConda({ name, packages, programs }) {
-  const folder = path.join(CACHE, name);
-  const bin = path.join(folder, 'bin');
+  const dir = path.join(CACHE, name);
+  const bin = path.join(dir, 'bin');
   const missing = () => programs.filter((program) => !existsSync(path.join(bin, program))).join(', ');
   if (missing() === '') return bin;
   const installer = INSTALLERS.map(findProgram).find((found) => found !== null);
@@ -32,13 +32,13 @@ export async function provideFromConda({ name, packages, programs }) {
     throw new Error(
       `Not found in ${bin}: ${missing()}. Put the programs there, or put one of ${INSTALLERS.join(', ')} on the PATH, which then gets them from conda-forge.`,
     );
-  // Packages can contain the path of their folder, so it cannot be filled elsewhere and renamed.
-  await rm(folder, { recursive: true, force: true });
-  const args = ['create', '-y', '-q', '-p', folder, '--override-channels', '-c', 'conda-forge', ...packages];
+  // Packages can contain the path of their directory, so it cannot be filled elsewhere and renamed.
+  await rm(dir, { recursive: true, force: true });
+  const args = ['create', '-y', '-q', '-p', dir, '--override-channels', '-c', 'conda-forge', ...packages];
   try {
     await run(installer, args, { timeoutMs: INSTALL_TIMEOUT_MS });
   } catch (error) {
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
     throw error;
   }
   if (missing() !== '') throw new Error(`The packages ${packages.join(', ')} do not contain ${missing()}.`);
@@ -68,7 +68,7 @@ export const KUBERNETES = {
   ],
 };
 
-/** Returns the folder with `node` and `npm` of a major version. @param {string} version */
+/** Returns the directory with `node` and `npm` of a major version. @param {string} version */
 export async function provideNode(version) {
   return await provideFromConda({
     name: `nodejs-${version}`,

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
-/** Debian's folder for the sources of Go packages. */
+/** Debian's directory for the sources of Go packages. */
 const DEBIAN_GOPATH = '/usr/share/gocode';
 
 /** The Debian packages that `buildGoProgram` needs, each with a file that shows that it is installed. */
@@ -20,9 +20,9 @@ export const GO = [
  * @param {string} source
  */
 export async function buildGoProgram(source) {
-  const folder = mkdtempSync(path.join(tmpdir(), 'quorate-go-'));
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-  const binary = path.join(folder, path.basename(source, '.go'));
+  const dir = mkdtempSync(path.join(tmpdir(), 'quorate-go-'));
+  process.once('exit', () => rmSync(dir, { recursive: true, force: true }));
+  const binary = path.join(dir, path.basename(source, '.go'));
   await promisify(execFile)('go', ['build', '-o', binary, source], {
     env: { ...process.env, GO111MODULE: 'off', GOPATH: DEBIAN_GOPATH, GOFLAGS: '' },
   });

@@ -1,12 +1,12 @@
 /**
  * Provides the runtimes, frameworks and test runners of `test/package/runtimes`, from the npm packages of their makers. They take
- * about a gigabyte, so they go into a cache folder and are no development dependencies.
+ * about a gigabyte, so they go into a cache directory and are no development dependencies.
  */
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import { run } from '../engine/command.mjs';
-import { CACHE } from './cache-folder.mjs';
+import { CACHE } from './cache-directory.mjs';
 
 /** docs/guide/runtimes.md names these versions. */
 export const VERSIONS = {
@@ -24,7 +24,7 @@ export const VERSIONS = {
   workerd: '1.20261211.1',
 };
 
-/** A project below this folder finds the packages. */
+/** A project below this directory finds the packages. */
 export const RUNTIMES = path.join(CACHE, 'runtimes');
 const INSTALL_TIMEOUT_MS = 600_000;
 

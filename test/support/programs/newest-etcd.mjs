@@ -1,6 +1,6 @@
 /**
- * Provides the newest etcd that Debian has. The package of Debian's unstable release is unpacked into a cache folder, and
- * nothing is installed. Delete that folder to look for a newer version.
+ * Provides the newest etcd that Debian has. The package of Debian's unstable release is unpacked into a cache directory, and
+ * nothing is installed. Delete that directory to look for a newer version.
  */
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
@@ -8,7 +8,7 @@ import path from 'node:path';
 
 import { linesOf, run } from '../engine/command.mjs';
 import { findProgram } from '../engine/system-packages.mjs';
-import { CACHE } from './cache-folder.mjs';
+import { CACHE } from './cache-directory.mjs';
 
 /**
  * @typedef {object} Etcd
@@ -64,31 +64,31 @@ export async function describeEtcd(program) {
  */
 async function download(debianPackage, target) {
   await mkdir(CACHE, { recursive: true });
-  const folder = await mkdtemp(path.join(CACHE, 'download-'));
+  const dir = await mkdtemp(path.join(CACHE, 'download-'));
   try {
-    await mkdir(path.join(folder, 'lists/partial'), { recursive: true });
+    await mkdir(path.join(dir, 'lists/partial'), { recursive: true });
     await writeFile(
-      path.join(folder, 'sid.list'),
+      path.join(dir, 'sid.list'),
       `deb [signed-by=${KEYRING}] ${await debianMirror()} sid main\n`,
     );
     const settings = [
-      `Dir::Etc::SourceList=${folder}/sid.list`,
+      `Dir::Etc::SourceList=${dir}/sid.list`,
       'Dir::Etc::SourceParts=-',
-      `Dir::State::Lists=${folder}/lists`,
-      `Dir::Cache=${folder}`,
+      `Dir::State::Lists=${dir}/lists`,
+      `Dir::Cache=${dir}`,
       'Acquire::Languages=none',
     ].flatMap((setting) => ['-o', setting]);
-    const options = { cwd: folder, timeoutMs: APT_TIMEOUT_MS };
+    const options = { cwd: dir, timeoutMs: APT_TIMEOUT_MS };
     await run('apt-get', ['update', '-qq', ...settings], options);
     await run('apt-get', ['download', `${debianPackage}/sid`, '-qq', ...settings], options);
-    const [archive = ''] = (await readdir(folder)).filter((name) => name.endsWith('.deb'));
+    const [archive = ''] = (await readdir(dir)).filter((name) => name.endsWith('.deb'));
     await run('dpkg-deb', ['-x', archive, 'unpacked'], options);
-    await rename(path.join(folder, 'unpacked'), target).catch((/** @type {unknown} */ error) => {
+    await rename(path.join(dir, 'unpacked'), target).catch((/** @type {unknown} */ error) => {
       // Another process may have downloaded it meanwhile.
       if (!existsSync(target)) throw error;
     });
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 }
 

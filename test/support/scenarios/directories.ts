@@ -229,12 +229,12 @@ async function flipInLog(dataDir: string): Promise<void> {
 }
 
 async function flipInSnapshot(dataDir: string): Promise<void> {
-  const folder = path.join(dataDir, 'snapshots');
-  const ids = (await readdir(folder))
+  const dir = path.join(dataDir, 'snapshots');
+  const ids = (await readdir(dir))
     .filter((name) => name.endsWith('.manifest'))
     .map((name) => name.slice(0, -9));
   const newest = ids.toSorted((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10))[0];
-  await flipHalfWay(path.join(folder, newest ?? 'none'));
+  await flipHalfWay(path.join(dir, newest ?? 'none'));
 }
 
 async function flipHalfWay(name: string): Promise<void> {

@@ -8,10 +8,10 @@ import type { LeaderTrace } from './leader-trace.ts';
 import type { Recorder } from './recorder.ts';
 import { faultsIn, type Report } from './scenario.ts';
 
-/** One for each user, who cannot write to the folder of another. */
-const FOLDER = path.join(tmpdir(), `quorate-failed-scenarios-${process.getuid?.() ?? 0}`);
+/** One for each user, who cannot write to the directory of another. */
+const DIRECTORY = path.join(tmpdir(), `quorate-failed-scenarios-${process.getuid?.() ?? 0}`);
 
-/** Returns the folder and prints it beside the failure. */
+/** Returns the directory and prints it beside the failure. */
 export async function keepEvidence(
   report: Report,
   cluster: FaultableCluster,
@@ -19,18 +19,18 @@ export async function keepEvidence(
   trace: LeaderTrace,
 ): Promise<string> {
   const stamp = new Date().toISOString().replaceAll(':', '-');
-  const folder = path.join(FOLDER, `row-${report.scenario.row}-${stamp}`);
-  await mkdir(folder, { recursive: true });
+  const dir = path.join(DIRECTORY, `row-${report.scenario.row}-${stamp}`);
+  await mkdir(dir, { recursive: true });
   const history = recorder.history().map((operation) => JSON.stringify(operation, plain));
-  await writeFile(path.join(folder, 'history.jsonl'), history.join('\n'));
+  await writeFile(path.join(dir, 'history.jsonl'), history.join('\n'));
   const changes = trace.changes.map((change) => JSON.stringify(change));
-  await writeFile(path.join(folder, 'leaders.jsonl'), changes.join('\n'));
+  await writeFile(path.join(dir, 'leaders.jsonl'), changes.join('\n'));
   for (const node of cluster.nodes) {
-    await writeFile(path.join(folder, `${node.id}.log`), (await cluster.said(node)).join('\n'));
+    await writeFile(path.join(dir, `${node.id}.log`), (await cluster.said(node)).join('\n'));
   }
-  await writeFile(path.join(folder, 'complaints.txt'), faultsIn(report).join('\n'));
-  process.stderr.write(`the logs and the history of this run: ${folder}\n`);
-  return folder;
+  await writeFile(path.join(dir, 'complaints.txt'), faultsIn(report).join('\n'));
+  process.stderr.write(`the logs and the history of this run: ${dir}\n`);
+  return dir;
 }
 
 function plain(_name: string, value: unknown): unknown {

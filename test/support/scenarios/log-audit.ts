@@ -23,9 +23,9 @@ export interface StoredLog {
 
 /** The node must be down. */
 export async function readStoredLog(node: string, dataDirectory: string): Promise<StoredLog> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-audit-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-audit-'));
   try {
-    const copy = path.join(folder, node);
+    const copy = path.join(dir, node);
     await cp(dataDirectory, copy, { recursive: true });
     const directory = await openDataDirectory({
       path: copy,
@@ -43,7 +43,7 @@ export async function readStoredLog(node: string, dataDirectory: string): Promis
       await directory.close();
     }
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 }
 

@@ -4,7 +4,7 @@ import { connect as connectPlainly } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 
-import { readTlsFolder } from '../../../src/client/tls-folder.ts';
+import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { processesOf } from './operators.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
@@ -67,7 +67,7 @@ export const lorises: Scenario = {
 async function stayOf({ isSecure, says }: Loris, address: string, tls: string | undefined): Promise<number> {
   const [host = '', port] = address.split(':');
   const at = { host, port: Number(port) };
-  const { ca } = readTlsFolder(tls ?? '');
+  const { ca } = readTlsDirectory(tls ?? '');
   const socket: Socket = isSecure ? connectSecurely({ ...at, ca }) : connectPlainly(at);
   socket.on('error', () => {});
   const closed = once(socket, 'close');

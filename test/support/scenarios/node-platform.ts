@@ -8,7 +8,7 @@ import type {
   ClientSocket,
   SocketEvents,
 } from '../../../src/client/requests/platform.ts';
-import { readTlsFolder } from '../../../src/client/tls-folder.ts';
+import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 
 const HANDSHAKE_MS = 1_000;
 
@@ -22,7 +22,7 @@ class TestSocket implements ClientSocket {
   readonly #socket: WebSocket;
 
   constructor(url: string, subprotocol: string, events: SocketEvents, line: ClientCredentials | null) {
-    const { ca, cert, key } = typeof line?.tls === 'string' ? readTlsFolder(line.tls) : {};
+    const { ca, cert, key } = typeof line?.tls === 'string' ? readTlsDirectory(line.tls) : {};
     const socket = new WebSocket(url, [subprotocol], {
       ca,
       cert,

@@ -48,18 +48,18 @@ export const nodeTwice: Scenario = {
     // The node with the smallest id connects to the others, so both it and its copy will do that.
     const [original, ...others] = cluster.nodes;
     if (original === undefined) throw new Error('there are nodes');
-    const folder = await mkdtemp(path.join(tmpdir(), 'quorate-copy-'));
+    const dir = await mkdtemp(path.join(tmpdir(), 'quorate-copy-'));
     try {
       await cluster.stop(original);
-      await cp(cluster.node(original.id).dataDir, folder, { recursive: true });
+      await cp(cluster.node(original.id).dataDir, dir, { recursive: true });
       await cluster.restart(original);
-      const copy = await cluster.backend.launchBeside(original, { data: folder });
+      const copy = await cluster.backend.launchBeside(original, { data: dir });
       await untilSaid(cluster, others, 'WRONG_NODE');
       stage.prove('a copy ran', () => copy.log.length > 1);
       if (copy.alive) await copy.kill9();
       await stage.servedAfter(stage.now);
     } finally {
-      await rm(folder, { recursive: true });
+      await rm(dir, { recursive: true });
     }
   },
 };

@@ -61,10 +61,10 @@ export const restored: Scenario = {
       await client.ask({ type: 'write', operation });
     }
     await client.close();
-    const folder = await mkdtemp(path.join(tmpdir(), 'quorate-restored-'));
+    const dir = await mkdtemp(path.join(tmpdir(), 'quorate-restored-'));
     try {
       const { clusterId } = await stage.cluster.status(await stage.cluster.leader());
-      await inNewCluster(stage, folder, async (db, newId) => {
+      await inNewCluster(stage, dir, async (db, newId) => {
         stage.prove('another cluster has the data', () => newId !== null && newId !== clusterId);
         const found = await db.getMany(Array.from({ length: KEYS }, (_, place) => key(place)));
         const right = found.filter((record, place) => record?.text() === `value ${place}`);
@@ -77,7 +77,7 @@ export const restored: Scenario = {
         if (revision <= (await newestRevision(stage))) stage.complain(`revision ${revision} comes twice`);
       });
     } finally {
-      await rm(folder, { recursive: true });
+      await rm(dir, { recursive: true });
     }
   },
 };
@@ -89,11 +89,11 @@ function key(place: number): Uint8Array {
 /** The old cluster continues to run. */
 async function inNewCluster(
   stage: Stage,
-  folder: string,
+  dir: string,
   use: (db: Awaited<ReturnType<typeof connect>>, clusterId: string | null) => Promise<void>,
 ): Promise<void> {
-  const file = path.join(folder, 'saved');
-  const output = path.join(folder, 'data');
+  const file = path.join(dir, 'saved');
+  const output = path.join(dir, 'data');
   const endpoints = `quorate://${stage.cluster.nodes.map(({ client }) => client).join(',')}`;
   const dataDirs = stage.cluster.nodes.map(({ id }) => path.join(output, id));
   const cluster = await Cluster.plan({ name: 'restored', dataDirs });

@@ -5,7 +5,7 @@
  * @property {string} offers
  * @property {'linux' | 'root'} [requires] `root` means root on Linux
  * @property {readonly Requirement[]} [programs] they must be present, and root on Debian installs them
- * @property {() => Promise<unknown>} [download] fills a cache folder, and rejects with the reason if that fails
+ * @property {() => Promise<unknown>} [download] fills a cache directory, and rejects with the reason if that fails
  * @property {() => Promise<unknown>} [probe] uses the capability once, and rejects with the reason if that fails
  * @property {true} [onlyFull] only long tests need it, so `npm test` neither installs nor checks it
  * @typedef {keyof typeof TABLE} CapabilityName
@@ -84,23 +84,23 @@ const TABLE = {
     ],
   },
   'newest-etcd': {
-    offers: 'etcd 3.5, unpacked into a cache folder, to compare users, roles and rights with',
+    offers: 'etcd 3.5, unpacked into a cache directory, to compare users, roles and rights with',
     requires: 'linux',
     download: etcdToCompareAccess,
     onlyFull: true,
   },
   'clients-of-etcd': {
-    offers: 'Vault, CoreDNS and Traefik, from conda-forge into a cache folder',
+    offers: 'Vault, CoreDNS and Traefik, from conda-forge into a cache directory',
     download: async () => await provideFromConda(CLIENTS_OF_ETCD),
     onlyFull: true,
   },
   runtimes: {
-    offers: 'Bun, Deno, workerd, Next.js, Jest and bundlers, from npm into a cache folder',
+    offers: 'Bun, Deno, workerd, Next.js, Jest and bundlers, from npm into a cache directory',
     download: provideRuntimes,
     onlyFull: true,
   },
   'earlier-builds': {
-    offers: "earlier versions, built from this clone's history into a cache folder",
+    offers: "earlier versions, built from this clone's history into a cache directory",
     programs: [{ program: 'git', packages: ['git'] }],
     download: async () => await Promise.all(earlierVersions().map(provideEarlierBuild)),
     onlyFull: true,
@@ -149,7 +149,7 @@ const TABLE = {
     onlyFull: true,
   },
   kubernetes: {
-    offers: 'Kubernetes and etcd 3.5 in cache folders, and hosts with their own networks for them',
+    offers: 'Kubernetes and etcd 3.5 in cache directories, and hosts with their own networks for them',
     requires: 'root',
     programs: NETWORK_TOOLS,
     download: async () =>
@@ -196,11 +196,11 @@ async function failureOf(action) {
 }
 
 async function mountOnce() {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-mount-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-mount-'));
   try {
-    await run('mount', ['-t', 'tmpfs', 'tmpfs', folder]);
-    await run('umount', [folder]);
+    await run('mount', ['-t', 'tmpfs', 'tmpfs', dir]);
+    await run('umount', [dir]);
   } finally {
-    await rmdir(folder);
+    await rmdir(dir);
   }
 }

@@ -1,8 +1,8 @@
 /**
- * The tiers of tests. Each is a folder of `test/` and a project of vitest.
+ * The tiers of tests. Each is a directory of `test/` and a project of vitest.
  * @typedef {object} Tier
  * @property {string} name
- * @property {string} [parent] the folder of `test/` that contains its folder, if it is a subfolder
+ * @property {string} [parent] the directory of `test/` that contains its directory, if it is a subdirectory
  * @property {number} timeoutMs of one test. It is generous, because it must hold on a busy machine
  * @property {number} group groups run one after another, in ascending order
  * @property {boolean} parallel whether its files may run beside each other and beside those of its group
@@ -111,7 +111,7 @@ export const TIERS = [
   { name: 'soak', parent: 'faults', timeoutMs: 120 * SECOND, group: 4, parallel: false, campaign: true },
 ];
 
-/** Returns the folder of a tier, relative to the repository. @param {Tier} tier */
-export function folderOf({ name, parent }) {
+/** Returns the directory of a tier, relative to the repository. @param {Tier} tier */
+export function directoryOf({ name, parent }) {
   return parent === undefined ? `test/${name}` : `test/${parent}/${name}`;
 }

@@ -1,10 +1,10 @@
-/** Builds earlier commits of this repository with their own dependencies, in a cache folder. */
+/** Builds earlier commits of this repository with their own dependencies, in a cache directory. */
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 
 import { linesOf, run } from '../engine/command.mjs';
-import { CACHE } from '../programs/cache-folder.mjs';
+import { CACHE } from '../programs/cache-directory.mjs';
 import { CHECKSUMS_FILE, RECORDINGS, recordedVersions, unpack } from './recordings.mjs';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
@@ -15,23 +15,23 @@ export function earlierVersions() {
   return chosen === undefined ? recordedVersions() : [chosen];
 }
 
-/** Returns the folder of the built checkout. @param {string} version one of `earlierVersions()` */
+/** Returns the directory of the built checkout. @param {string} version one of `earlierVersions()` */
 export async function provideEarlierBuild(version) {
   const commit = recordedVersions().includes(version)
     ? await commitOfRecording(version)
     : await git('rev-parse', '--verify', `${version}^{commit}`);
-  const folder = path.join(CACHE, `commit-${commit}`);
-  if (existsSync(folder)) return folder;
+  const dir = path.join(CACHE, `commit-${commit}`);
+  if (existsSync(dir)) return dir;
   await mkdir(CACHE, { recursive: true });
-  const scratch = await mkdtemp(`${folder}-`);
+  const scratch = await mkdtemp(`${dir}-`);
   try {
     const sources = path.join(scratch, 'sources.tar.gz');
     await git('archive', '--output', sources, commit);
     const cwd = await unpack(sources, path.join(scratch, 'checkout'));
     await run('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline', '--no-audit'], { cwd });
     await run('npm', ['run', 'build'], { cwd });
-    await rename(cwd, folder);
-    return folder;
+    await rename(cwd, dir);
+    return dir;
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
@@ -39,7 +39,7 @@ export async function provideEarlierBuild(version) {
 
 /**
  * Returns the commit that added a recording. It is found by content, because a rebase changes the ids of commits, a
- * copy of the repository may lack the tags, and the folder may move.
+ * copy of the repository may lack the tags, and the directory may move.
  * @param {string} version
  */
 async function commitOfRecording(version) {

@@ -14,20 +14,20 @@ export function recordedVersions() {
   return readdirSync(RECORDINGS).filter((name) => /^\d+\.\d+$/u.test(name));
 }
 
-/** Returns what `sha256sum` prints for the files of a folder, without `CHECKSUMS_FILE`. @param {string} folder */
-export async function checksumsOf(folder) {
+/** Returns what `sha256sum` prints for the files of a directory, without `CHECKSUMS_FILE`. @param {string} dir */
+export async function checksumsOf(dir) {
   let lines = '';
-  for (const name of (await readdir(folder)).toSorted()) {
+  for (const name of (await readdir(dir)).toSorted()) {
     if (name === CHECKSUMS_FILE) continue;
-    const hash = createHash('sha256').update(await readFile(path.join(folder, name)));
+    const hash = createHash('sha256').update(await readFile(path.join(dir, name)));
     lines += `${hash.digest('hex')}  ${name}\n`;
   }
   return lines;
 }
 
-/** Unpacks a `.tar.gz` file, and returns `folder`. @param {string} file @param {string} folder */
-export async function unpack(file, folder) {
-  await mkdir(folder, { recursive: true });
-  await run('tar', ['-xzf', file, '-C', folder]);
-  return folder;
+/** Unpacks a `.tar.gz` file, and returns `dir`. @param {string} file @param {string} dir */
+export async function unpack(file, dir) {
+  await mkdir(dir, { recursive: true });
+  await run('tar', ['-xzf', file, '-C', dir]);
+  return dir;
 }

@@ -55,7 +55,7 @@ test('the pages, scripts and units use only commands and flags that exist', () =
   const names = ['README.md', 'SECURITY.md', 'CONTRIBUTING.md', ...paths('cluster/systemd')];
   const files = [
     ...names.map((path) => ({ path, text: readText(path) })),
-    ...['docs', 'cluster', 'examples'].flatMap((folder) => textFiles(folder)),
+    ...['docs', 'cluster', 'examples'].flatMap((dir) => textFiles(dir)),
     // The decisions also name what was not built.
   ].filter(({ path }) => /\.(?:md|sh|service)$/u.test(path) && path !== 'docs/internals/decisions.md');
   expect(files.flatMap((file) => unknownCommands(file, program))).toEqual([]);

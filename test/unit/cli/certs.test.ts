@@ -19,11 +19,11 @@ import {
 import { TestAuthority } from '../../support/test-authority.ts';
 import { fakeIo } from './fake-io.ts';
 
-let folder = '';
+let dir = '';
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'quorate-certs-'));
+  dir = await mkdtemp(path.join(tmpdir(), 'quorate-certs-'));
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(dir, { recursive: true }));
 
 const PEERS = ['--peers', 'n1=127.0.0.1:7401'];
 
@@ -34,7 +34,7 @@ async function certs(output: string, ...args: readonly string[]): Promise<string
 }
 
 async function withAuthority(name: string, { cert, key }: ExternalAuthority): Promise<string> {
-  const output = path.join(folder, name);
+  const output = path.join(dir, name);
   await mkdir(output);
   await writeFile(path.join(output, 'ca.crt'), cert);
   await writeFile(path.join(output, 'ca.key'), key);
@@ -78,7 +78,7 @@ test('a CA that cannot sign is refused with the reason, and no file is created',
   expect(await certs(strange, ...PEERS)).toContain('ca.key has the type ed25519');
   const mixed = await withAuthority('mixed', { cert: RSA_AUTHORITY.cert, key: P384_AUTHORITY.key });
   expect(await certs(mixed, ...PEERS)).toContain('ca.key is not the key of');
-  const own = path.join(folder, 'own');
+  const own = path.join(dir, 'own');
   await certs(own, ...PEERS);
   const { cert, key } = await keysIn(`${own}/n1`);
   const node = await withAuthority('node', { cert, key });
@@ -95,15 +95,15 @@ test('certificates that are signed by a CA that expires within a day expire at t
   expect(new X509Certificate(cert).validTo).toBe(new X509Certificate(authority.cert).validTo);
 });
 
-test('if the CA file contains an old and a new CA, the folder of a node trusts both', async () => {
+test('if the CA file contains an old and a new CA, the directory of a node trusts both', async () => {
   const both = `${P384_AUTHORITY.cert}${RSA_AUTHORITY.cert}`;
   const output = await withAuthority('both', { cert: both, key: RSA_AUTHORITY.key });
   await certs(output, ...PEERS);
   expect((await keysIn(`${output}/n1`)).ca).toBe(both);
 });
 
-test('a client certificate is not written into the folder of a node, nor a node certificate into that of a client', async () => {
-  const output = path.join(folder, 'roles');
+test('a client certificate is not written into the directory of a node, nor a node certificate into that of a client', async () => {
+  const output = path.join(dir, 'roles');
   await certs(output, ...PEERS);
   const before = await keysIn(`${output}/n1`);
   const peers = ['--peers', 'n2=127.0.0.1:7402'];
@@ -121,7 +121,7 @@ async function certificateIn(place: string): Promise<X509Certificate> {
 }
 
 test('the serial numbers of a name include those of its replaced certificates, and no others', async () => {
-  const output = path.join(folder, 'serials');
+  const output = path.join(dir, 'serials');
   const serials: string[] = [];
   for (const args of [[...PEERS, '--clients', 'ci,web-ci'], ['--renew'], ['--clients', 'ci']]) {
     await certs(output, ...args);
@@ -135,7 +135,7 @@ test('the serial numbers of a name include those of its replaced certificates, a
 test.each([[['--renew']], [['--renew', 'n1']], [PEERS]])(
   'a certificate that is renewed with %j keeps its names',
   async (args) => {
-    const output = await mkdtemp(path.join(folder, 'renewed-'));
+    const output = await mkdtemp(path.join(dir, 'renewed-'));
     await certs(output, ...PEERS, '--names', 'kv.example.com,10.0.0.9');
     const before = await certificateIn(`${output}/n1`);
     await certs(output, ...args);
@@ -148,7 +148,7 @@ test.each([[['--renew']], [['--renew', 'n1']], [PEERS]])(
 );
 
 test('root is made if it is missing, and is replaced only on request', async () => {
-  const output = path.join(folder, 'root');
+  const output = path.join(dir, 'root');
   await certs(output, ...PEERS);
   expect(await certs(output, '--clients', 'ci')).toBe(`${output}/ci\n`);
   expect(await certs(output, '--renew', 'root')).toBe(`${output}/root\n`);
@@ -157,8 +157,8 @@ test('root is made if it is missing, and is replaced only on request', async () 
   expect(await certs(output, '--peers', 'root=127.0.0.1:7401')).toContain('give the node another id');
 });
 
-test('a misspelled folder or name is refused, and no CA is created', async () => {
-  const output = path.join(folder, 'misspelled');
+test('a misspelled directory or name is refused, and no CA is created', async () => {
+  const output = path.join(dir, 'misspelled');
   expect(await certs(output)).toContain('--peers is missing');
   expect(await certs(output, '--clients', 'ci')).toContain('misspelled has no CA');
   expect(await certs(output, '--renew')).toContain('misspelled has no certificate to renew');
@@ -170,7 +170,7 @@ test('a misspelled folder or name is refused, and no CA is created', async () =>
 const CLUSTER = ['--cluster', 'prod', '--peers', 'n1=a:7401,n2=[fd00::2]:2380', '--clients', 'app,backup'];
 
 async function newCluster(): Promise<string> {
-  const output = await mkdtemp(path.join(folder, 'cluster-'));
+  const output = await mkdtemp(path.join(dir, 'cluster-'));
   await certs(output, ...CLUSTER);
   return output;
 }
@@ -183,7 +183,7 @@ async function editSettings(place: string, more: object): Promise<void> {
   await writeFile(`${place}/node.json`, JSON.stringify({ ...(await settingsIn(place)), ...more }));
 }
 
-test('--cluster writes the whole folder of each node and of the backup job, without the key of the CA', async () => {
+test('--cluster writes the whole directory of each node and of the backup job, without the key of the CA', async () => {
   const output = await newCluster();
   const list = async (name: string): Promise<string> =>
     (await readdir(`${output}/${name}`)).toSorted().join(' ');
@@ -210,7 +210,7 @@ test.each([[CLUSTER], [['--renew']], [['--clients', 'ci']]])(
   },
 );
 
-test('all folders get the addresses of new and moved nodes, and lose that of a deleted folder', async () => {
+test('all directories get the addresses of new and moved nodes, and lose that of a deleted directory', async () => {
   const output = await newCluster();
   await editSettings(`${output}/n1`, { zone: 'a', client: '0.0.0.0:9000' });
   expect(await certs(output, '--peers', 'n2=b:7401,n3=c:7401')).toBe(`${output}/n2\n${output}/n3\n`);

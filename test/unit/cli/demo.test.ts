@@ -5,10 +5,10 @@ import path from 'node:path';
 import { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
 import {
-  deleteFolderIfTemporary,
-  prepareDataFolder,
+  deleteDirectoryIfTemporary,
+  prepareDataDirectory,
   readMarkerFile,
-} from '../../../src/cli/demo/data-folder.ts';
+} from '../../../src/cli/demo/data-directory.ts';
 import { assertPortsFree, assignPorts, isPortFree } from '../../../src/cli/demo/ports.ts';
 import { restartNode, SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
 import { splitWords } from '../../../src/cli/demo/shell.ts';
@@ -91,27 +91,27 @@ describe('ports', () => {
   });
 });
 
-describe('the data folder of a demo', () => {
+describe('the data directory of a demo', () => {
   test('is kept if the user named it, and records the number of nodes', async () => {
     await using place = await scratch();
     const kept = path.join(place.path, 'deep', 'demo');
     expect(await readMarkerFile(kept)).toBe(null);
-    await deleteFolderIfTemporary(
-      await prepareDataFolder(kept, { nodes: 5, hasSites: false, isFounded: false }),
+    await deleteDirectoryIfTemporary(
+      await prepareDataDirectory(kept, { nodes: 5, hasSites: false, isFounded: false }),
     );
     expect(await readMarkerFile(kept)).toEqual({ nodes: 5, hasSites: false, isFounded: false });
   });
 
   test('is temporary if the user named none, and is deleted at the end', async () => {
-    const folder = await prepareDataFolder(undefined, { nodes: 3, hasSites: false, isFounded: false });
-    expect(folder.temporary).toBe(true);
-    await deleteFolderIfTemporary(folder);
-    await expect(readdir(folder.path)).rejects.toMatchObject({ code: 'ENOENT' });
+    const dir = await prepareDataDirectory(undefined, { nodes: 3, hasSites: false, isFounded: false });
+    expect(dir.temporary).toBe(true);
+    await deleteDirectoryIfTemporary(dir);
+    await expect(readdir(dir.path)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
   test('causes DATA_DIR_UNUSABLE if it is temporary and cannot be created', async () => {
     vi.stubEnv('TMPDIR', '/nowhere');
-    const opening = prepareDataFolder(undefined, { nodes: 3, hasSites: false, isFounded: false });
+    const opening = prepareDataDirectory(undefined, { nodes: 3, hasSites: false, isFounded: false });
     vi.unstubAllEnvs();
     await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   });
@@ -128,8 +128,8 @@ describe('the data folder of a demo', () => {
 });
 
 async function scratch(): Promise<AsyncDisposable & { readonly path: string }> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-demo-test-'));
-  return { path: folder, [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) };
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-demo-test-'));
+  return { path: dir, [Symbol.asyncDispose]: () => rm(dir, { recursive: true }) };
 }
 
 const never = (): Promise<void> => new Promise(() => {});

@@ -1,7 +1,7 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { prepareDataFolder } from '../../../src/cli/demo/data-folder.ts';
+import { prepareDataDirectory } from '../../../src/cli/demo/data-directory.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
 import { encodeStateAsBackup } from '../../../src/server/restore/backups/backup-of-state.ts';
@@ -10,19 +10,19 @@ import { nonessentialWriteError } from '../../../src/storage/contract/errors.ts'
 import { SnapshotFiles } from '../../../src/storage/snapshots/snapshot-files.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { survivor } from '../server/restore/inspection/survivor.ts';
-import { temporaryFolder } from '../storage/fixtures.ts';
+import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 
 vi.mock(import('../../../src/server/restore/backups/backup-of-state.ts'), { spy: true });
 vi.mock(import('../../../src/server/restore/backups/new-cluster.ts'), { spy: true });
 vi.mock(import('node:fs/promises'), { spy: true });
 
-test('a demo without enough disk space leaves no folder behind', async () => {
-  const parent = await temporaryFolder();
+test('a demo without enough disk space leaves no directory behind', async () => {
+  const parent = await temporaryDirectory();
   vi.stubEnv('TMPDIR', parent);
   vi.mocked(writeFile).mockRejectedValueOnce(new Error('ENOSPC: no space left on device'));
-  const opening = prepareDataFolder(undefined, { nodes: 3, hasSites: false, isFounded: false }).finally(() =>
-    vi.unstubAllEnvs(),
+  const opening = prepareDataDirectory(undefined, { nodes: 3, hasSites: false, isFounded: false }).finally(
+    () => vi.unstubAllEnvs(),
   );
   await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   expect(await readdir(parent)).toEqual([]);
@@ -64,14 +64,14 @@ function diskIsFull(): never {
 
 test('snapshot save and restore retry without temporary files if the disk fills up, and succeed', async () => {
   const data = await survivor();
-  const folder = await temporaryFolder();
-  const saved = path.join(folder, 'saved');
+  const dir = await temporaryDirectory();
+  const saved = path.join(dir, 'saved');
   vi.mocked(encodeStateAsBackup).mockImplementationOnce(diskIsFull);
   expect(await runCli(['snapshot', 'save', saved, '--data', data], fakeIo())).toBe(0);
-  expect(await readdir(folder)).toEqual(['saved']);
+  expect(await readdir(dir)).toEqual(['saved']);
 
   vi.spyOn(SnapshotFiles.prototype, 'begin').mockImplementationOnce(diskIsFull);
-  const output = path.join(folder, 'restored');
+  const output = path.join(dir, 'restored');
   const line = ['snapshot', 'restore', saved, '--dir', output, '--peers', 'n1=127.0.0.1:7401'];
   expect(await runCli(line, fakeIo())).toBe(0);
   expect(await readdir(output)).toEqual(['n1']);

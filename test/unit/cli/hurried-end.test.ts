@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 
 import { createOutput } from '../../../src/cli/command/client-flags.ts';
 import { saveAtomically } from '../../../src/cli/snapshot/atomic-save.ts';
-import { StagingFolder } from '../../../src/server/restore/backups/staging-folder.ts';
-import { temporaryFolder } from '../storage/fixtures.ts';
+import { StagingDirectory } from '../../../src/server/restore/backups/staging-directory.ts';
+import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 
 /** Calls the exit listeners that were added since then, as when a second Ctrl-C ends the process at once. */
@@ -14,14 +14,14 @@ function endProcess(before: readonly NodeJS.ExitListener[]): void {
 }
 
 test('an incomplete snapshot file is deleted if the process exits while saving it', async () => {
-  const folder = await temporaryFolder();
+  const dir = await temporaryDirectory();
   const before = process.listeners('exit');
   const left: (readonly string[])[] = [];
-  const saving = saveAtomically(createOutput(fakeIo(), 'raw'), path.join(folder, 'saved'), async (beside) => {
+  const saving = saveAtomically(createOutput(fakeIo(), 'raw'), path.join(dir, 'saved'), async (beside) => {
     await writeFile(beside, 'a part');
-    left.push(await readdir(folder));
+    left.push(await readdir(dir));
     endProcess(before);
-    left.push(await readdir(folder));
+    left.push(await readdir(dir));
     throw new Error('no more');
   });
   await expect(saving).rejects.toThrow('no more');
@@ -30,13 +30,13 @@ test('an incomplete snapshot file is deleted if the process exits while saving i
 });
 
 test('an incompletely restored directory is deleted if the process exits during the restore', async () => {
-  const folder = await temporaryFolder();
+  const dir = await temporaryDirectory();
   const before = process.listeners('exit');
   {
-    await using place = await StagingFolder.create(folder);
-    await writeFile(path.join(place.folder, 'n1'), 'a part');
+    await using place = await StagingDirectory.create(dir);
+    await writeFile(path.join(place.dir, 'n1'), 'a part');
     endProcess(before);
-    expect(await readdir(folder)).toEqual([]);
+    expect(await readdir(dir)).toEqual([]);
   }
   expect(process.listeners('exit')).toEqual(before);
 });

@@ -7,32 +7,32 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { etcdAddressOf } from '../../../src/cli/migration/etcd-address.ts';
 import { runCli } from '../../../src/cli/program.ts';
 import { connect } from '../../../src/client/index.ts';
-import { readTlsFolder } from '../../../src/client/tls-folder.ts';
+import { readTlsDirectory } from '../../../src/client/tls-directory.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
 let store: StoreNode;
-let folder: string;
+let dir: string;
 
 beforeEach(async () => {
   store = await StoreNode.start();
-  folder = await mkdtemp(path.join(tmpdir(), 'quorate-input-'));
+  dir = await mkdtemp(path.join(tmpdir(), 'quorate-input-'));
 });
 
 afterEach(async () => {
   await store[Symbol.asyncDispose]();
-  await rm(folder, { recursive: true });
+  await rm(dir, { recursive: true });
 });
 
 async function quorate(line: string, input: string | Buffer = '', env: Record<string, string> = {}) {
-  const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url, XDG_CONFIG_HOME: folder, ...env }, input });
+  const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url, XDG_CONFIG_HOME: dir, ...env }, input });
   const code = await runCli(line.split(' '), io);
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
 async function fileWith(content: string | Buffer, name = 'input'): Promise<string> {
-  const file = path.join(folder, name);
+  const file = path.join(dir, name);
   await mkdir(path.dirname(file), { recursive: true });
   await writeFile(file, content);
   return file;
@@ -63,7 +63,7 @@ describe.each([
 
   test('is read as a secret, and as the file of contexts', async () => {
     await quorate('context set a --endpoints a:1 --user -', encode('me:pé\n'));
-    const file = path.join(folder, 'quorate/contexts.json');
+    const file = path.join(dir, 'quorate/contexts.json');
     const text = await readFile(file, 'utf8');
     expect(text).toContain('"me:pé"');
     await writeFile(file, encode(text));
@@ -73,7 +73,7 @@ describe.each([
   test('is read as a certificate', async () => {
     const { ca } = new TestAuthority().keys('n1');
     const fromCa = await fileWith(encode(ca), 'ca.crt');
-    expect([readTlsFolder(folder).ca, etcdAddressOf('from', { from: 'a:1', fromCa }).tls.ca]).toEqual([
+    expect([readTlsDirectory(dir).ca, etcdAddressOf('from', { from: 'a:1', fromCa }).tls.ca]).toEqual([
       ca,
       ca,
     ]);
@@ -134,7 +134,7 @@ test.each([
 
 test('every command says how to import a data directory of etcd', async () => {
   const file = await fileWith('', 'member/snap/db');
-  const restore = `snapshot restore --dir ${folder}/new --cluster new --peers n1=127.0.0.1:7401`;
+  const restore = `snapshot restore --dir ${dir}/new --cluster new --peers n1=127.0.0.1:7401`;
   for (const command of [...READERS, restore])
-    expect((await quorate(`${command} ${folder}`)).err, command).toContain(`--from-snapshot ${file}`);
+    expect((await quorate(`${command} ${dir}`)).err, command).toContain(`--from-snapshot ${file}`);
 });

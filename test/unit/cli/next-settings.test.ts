@@ -12,7 +12,7 @@ const START = `ExecStart=env quorate ${ARGS.join(' ')}`;
 const MAIN = 'lib/q.service';
 const DROP_IN = 'etc/q.service.d/b.conf';
 
-/** A node in the zone `first`. In the lines of a file, ROOT stands for the folder of the test. */
+/** A node in the zone `first`. In the lines of a file, ROOT stands for the directory of the test. */
 async function startedBy(unitLines = `${START}\nEnvironment=QUORATE_ZONE=first`) {
   const root = await mkdtemp(path.join(tmpdir(), 'quorate-unit-'));
   onTestFinished(() => rm(root, { recursive: true }));
@@ -28,7 +28,7 @@ async function startedBy(unitLines = `${START}\nEnvironment=QUORATE_ZONE=first`)
     input: { flags: parseStartArgs(ARGS, env).flags, env, file: null },
     config: undefined,
     args: ARGS,
-    unit: { name: 'q.service', folders: [`${root}/etc`, `${root}/lib`] },
+    unit: { name: 'q.service', dirs: [`${root}/etc`, `${root}/lib`] },
     parse: parseStartArgs,
   });
   return { root, write, zone: async () => (await read()).zone };
@@ -78,7 +78,7 @@ test.each([
   expect(await zone()).toBe('first');
 });
 
-test('drop-ins apply in the order of their names, and hide those of the same name in later folders', async () => {
+test('drop-ins apply in the order of their names, and hide those of the same name in later directories', async () => {
   const { write, zone } = await startedBy();
   await write('lib/q.service.d/b.conf', START);
   await write(`${DROP_IN}.old`, START);

@@ -5,10 +5,10 @@ import type { NodeSettings } from '../../../src/server/config/settings.ts';
 
 const CLUSTER = new URL('../../../cluster/', import.meta.url);
 
-async function settingsIn(folder: string): Promise<readonly NodeSettings[]> {
-  const names = (await readdir(new URL(folder, CLUSTER))).toSorted();
+async function settingsIn(dir: string): Promise<readonly NodeSettings[]> {
+  const names = (await readdir(new URL(dir, CLUSTER))).toSorted();
   const files = await Promise.all(
-    names.map((name) => readSettingsFile(new URL(folder + name, CLUSTER).pathname)),
+    names.map((name) => readSettingsFile(new URL(dir + name, CLUSTER).pathname)),
   );
   return files.map((file) => resolveSettings({ file }).settings);
 }
@@ -18,8 +18,8 @@ test.each([
   ['five-node/', 5],
 ])(
   'the files in cluster/%s describe one cluster on loopback without conflicting ports',
-  async (folder, count) => {
-    const nodes = await settingsIn(folder);
+  async (dir, count) => {
+    const nodes = await settingsIn(dir);
     expect(nodes).toHaveLength(count);
     const [first] = nodes;
     for (const node of nodes) {

@@ -251,7 +251,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
     [{ client: '::1:7400' }, 'an IPv6 address in brackets'],
     [{ insecure: 'perhaps' }, 'allowed: true or false'],
     [{ allowedOrigins: 'https://a.example/path' }, 'an origin as browsers send it'],
-    [{ data: '' }, 'allowed: the path of a folder'],
+    [{ data: '' }, 'allowed: the path of a directory'],
   ])('%j', (flags, sentence) => {
     expect(rejected(flags)).toContain(sentence);
   });
@@ -290,7 +290,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
     expect(rejected({ [key]: undefined })).toMatch(new RegExp(`^${key} is not set\\..*\\| give --${key} `));
   });
 
-  test('the trailing slash that a shell adds to a folder is removed, so that printed paths can be extended', () => {
+  test('the trailing slash that a shell adds to a directory is removed, so that printed paths can be extended', () => {
     const named = ['/', '/data', '/data/', 'a//'].map(
       (data) => resolveSettings({ flags: { ...ENOUGH, data } }).settings.dataDir,
     );
@@ -379,9 +379,9 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
 });
 
 test('a configuration file that cannot be read or is not a JSON object is refused', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-settings-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-settings-'));
   try {
-    const file = path.join(folder, 'n1.json');
+    const file = path.join(dir, 'n1.json');
     await expect(readSettingsFile(file)).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
     await writeFile(file, '{\n  "id": "n1",\n}\n');
     await expect(readSettingsFile(file)).rejects.toMatchObject({
@@ -397,7 +397,7 @@ test('a configuration file that cannot be read or is not a JSON object is refuse
       'is not a JSON object of settings',
     );
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 });
 

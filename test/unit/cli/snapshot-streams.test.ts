@@ -6,7 +6,7 @@ import { runCli } from '../../../src/cli/program.ts';
 import { SnapshotOutput } from '../../../src/cli/snapshot/standard-streams.ts';
 import { writeSnapshotFile } from '../../../src/cli/snapshot/snapshot-file.ts';
 import { survivor } from '../server/restore/inspection/survivor.ts';
-import { temporaryFolder } from '../storage/fixtures.ts';
+import { temporaryDirectory } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 
 const PEERS = ['--peers', 'n1=127.0.0.1:7401'];
@@ -21,7 +21,7 @@ async function savedToStandardOutput(): Promise<Buffer> {
 test('a snapshot on standard output can be verified and restored from standard input', async () => {
   const input = await savedToStandardOutput();
   expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input }))).toBe(0);
-  const output = await temporaryFolder();
+  const output = await temporaryDirectory();
   const io = fakeIo({ input });
   expect(await runCli(['snapshot', 'restore', '-', '--dir', output, ...PEERS], io)).toBe(0);
   expect(io.said.err()).toMatch(/the state of revision \d{1,4} \(keys: \d+\), and no later write/u);
@@ -30,14 +30,14 @@ test('a snapshot on standard output can be verified and restored from standard i
 
 test('input that is empty, cut short or too long is refused, and nothing is restored', async () => {
   const whole = await savedToStandardOutput();
-  const folder = await temporaryFolder();
-  const restore = ['snapshot', 'restore', '-', '--dir', path.join(folder, 'new'), ...PEERS];
+  const dir = await temporaryDirectory();
+  const restore = ['snapshot', 'restore', '-', '--dir', path.join(dir, 'new'), ...PEERS];
   const parts = [0, 10, 100, -32, -1].map((end) => whole.subarray(0, end));
   for (const input of [...parts, Buffer.concat([whole, whole])]) {
     expect(await runCli(['snapshot', 'verify', '-'], fakeIo({ input }))).toBe(7);
     expect(await runCli(restore, fakeIo({ input }))).toBe(7);
   }
-  expect(await readdir(folder)).toEqual([]);
+  expect(await readdir(dir)).toEqual([]);
 });
 
 test('a download that breaks after its last byte leaves no valid snapshot on standard output', async () => {
@@ -67,7 +67,7 @@ test('a slow save shows its progress', async () => {
 
 test('a download to a file is refused if a bit is flipped, or if it is cut short or too long', async () => {
   const whole = await savedToStandardOutput();
-  const file = path.join(await temporaryFolder(), 'saved');
+  const file = path.join(await temporaryDirectory(), 'saved');
   const flipped = [30, whole.length >> 1, whole.length - 1].map((at) =>
     whole.with(at, whole.readUInt8(at) ^ 1),
   );

@@ -35,23 +35,23 @@ function span(operation: string, node: string | undefined, error?: string): obje
 }
 
 test('the example of docs/guide/sdk.md creates a span with operation, node and error for each request', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-tracing-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-tracing-'));
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const [, example = ''] = /```javascript\n(.+?)```/su.exec(readText('docs/guide/sdk.md')) ?? [];
-  const api = path.join(folder, 'node_modules/@opentelemetry/api');
+  const api = path.join(dir, 'node_modules/@opentelemetry/api');
   await mkdir(api, { recursive: true });
   await writeFile(path.join(api, 'package.json'), '{"type":"module","exports":"./index.js"}');
   await writeFile(path.join(api, 'index.js'), API);
-  await writeFile(path.join(folder, 'tracing.mjs'), example);
+  await writeFile(path.join(dir, 'tracing.mjs'), example);
   await db.put('before', 'it');
-  await import(pathToFileURL(path.join(folder, 'tracing.mjs')).href);
+  await import(pathToFileURL(path.join(dir, 'tracing.mjs')).href);
   await db.put('key', 'value');
   await db.get('key', { signal: new AbortController().signal });
   await expect(db.get('key', { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
   await expect(db.put('key', 'value', { ifAbsent: true })).rejects.toMatchObject({ code: 'CONFLICT' });
   await db.get('key', { atRevision: 2 });
-  await rm(folder, { recursive: true });
+  await rm(dir, { recursive: true });
   expect(Reflect.get(globalThis, 'quorateSpans')).toEqual([
     span('put', 'n1'),
     span('get', 'n1'),

@@ -24,8 +24,8 @@ function withLeases(...ids: readonly bigint[]): Store {
   return store;
 }
 
-function count(store: Store, folder: string): number {
-  return store.keys(between(`${QUEUE}${folder}/`, `${QUEUE}${folder}0`)).length;
+function count(store: Store, dir: string): number {
+  return store.keys(between(`${QUEUE}${dir}/`, `${QUEUE}${dir}0`)).length;
 }
 
 test('due and abandoned jobs move without a worker', () => {
@@ -214,8 +214,8 @@ test('the estimated cost of a take grows with the payloads that takes have retur
   expect(store.machine.estimateKeyCount(take(1n, 1), Infinity)).toBeGreaterThan(3 * before);
 });
 
-test.each(['running', 'delayed', 'woken'])('a put cannot attach a lease to a key in %s/', (folder) => {
-  const step = leasedPut(`${QUEUE}${folder}/${FIRST}`, '');
+test.each(['running', 'delayed', 'woken'])('a put cannot attach a lease to a key in %s/', (dir) => {
+  const step = leasedPut(`${QUEUE}${dir}/${FIRST}`, '');
   const limits = { maxKeyBytes: 99, maxValueBytes: 99 };
   for (const operation of [step, { type: 'txn', when: [], do: [step], otherwise: [] } as const])
     expect(decodeOperation(encodeOperation(operation), limits)).toMatchObject({ code: 'INVALID_ARGUMENT' });

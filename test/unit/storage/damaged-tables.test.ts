@@ -26,36 +26,36 @@ import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
 import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
 import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
 import type { QuorateError } from '../../../src/wire/errors.ts';
-import { openFolder, openLogIn, temporaryFolder } from './fixtures.ts';
+import { openDirectory, openLogIn, temporaryDirectory } from './fixtures.ts';
 import { append, commands, written } from './log-calls.ts';
 
 /** A log of a cluster with this number of nodes. Part of it is in a table with damaged filters, which no node needs. */
-async function damagedFolder(nodes: number): Promise<string> {
-  const folder = await temporaryFolder();
+async function damagedDirectory(nodes: number): Promise<string> {
+  const dir = await temporaryDirectory();
   for (const first of [1, 11]) {
-    const { directory, log } = await openLogIn(folder);
+    const { directory, log } = await openLogIn(dir);
     const { incarnation } = directory.identity;
     const voters = ['n1', 'n2', 'n3'].slice(0, nodes).map((id) => ({ id, incarnation }));
     await directory.saveGenesis({ clusterId: 'c'.repeat(32), clusterName: 'orders', voters });
     await written(log, append(commands(first, first + 9, first)));
     await directory.close();
   }
-  const log = path.join(folder, 'log');
+  const log = path.join(dir, 'log');
   const table = path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? '');
   await writeFile(table, withDamagedFilters(await readFile(table)));
-  return folder;
+  return dir;
 }
 
 /** LevelDB converts earlier writes into a table whenever it is opened again. */
 async function logWithTables(count: number): Promise<string> {
-  const folder = await temporaryFolder();
+  const dir = await temporaryDirectory();
   for (let opened = 0; opened <= count; opened += 1) {
-    const { directory, log } = await openLogIn(folder);
+    const { directory, log } = await openLogIn(dir);
     const first = 10 * opened + 1;
     await written(log, append(commands(first, first + 9, first)));
     await directory.close();
   }
-  return path.join(folder, 'log');
+  return path.join(dir, 'log');
 }
 
 function withDamagedFilters(table: Uint8Array): Uint8Array {
@@ -112,20 +112,20 @@ test('a damaged table is reported even if reading the next table fails', async (
 });
 
 test('a node of a three-node cluster replaces its data directory if a table is damaged, and records the reason', async () => {
-  const { identity } = await openFolder(await damagedFolder(3));
+  const { identity } = await openDirectory(await damagedDirectory(3));
   expect(identity.replaces?.reason).toMatch(
     /cannot be used: log\/\d+\.ldb, at byte \d+: its filters are damaged$/u,
   );
 });
 
 test('a table file that disappears once during the check is not reported as damage, and the log opens', async () => {
-  const folder = await temporaryFolder();
+  const dir = await temporaryDirectory();
   for (const first of [1, 11]) {
-    const { directory, log } = await openLogIn(folder);
+    const { directory, log } = await openLogIn(dir);
     await written(log, append(commands(first, first + 9, first)));
     await directory.close();
   }
-  const place = LOCAL_DISK.at(folder);
+  const place = LOCAL_DISK.at(dir);
   const read = place.files.read.bind(place.files);
   let isChanging = true;
   place.files.read = (name) => {
@@ -139,8 +139,8 @@ test('a table file that disappears once during the check is not reported as dama
 });
 
 test('a single node with a damaged table block refuses to start with CORRUPT, and names the file', async () => {
-  const folder = await damagedFolder(1);
-  const log = path.join(folder, 'log');
+  const dir = await damagedDirectory(1);
+  const log = path.join(dir, 'log');
   const table = path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? '');
   const content = await readFile(table);
   content[20] = (content[20] ?? 0) ^ 1;
@@ -150,62 +150,62 @@ test('a single node with a damaged table block refuses to start with CORRUPT, an
     message: expect.stringMatching(/log\/\d+\.ldb, at byte 0: a block fails its check$/u),
   };
   {
-    await using place = await openOfflineDirectory(folder);
+    await using place = await openOfflineDirectory(dir);
     expect(await checkNodeCanStart(place)).toMatchObject({ verdict: 'rejected', error: { code: 'CORRUPT' } });
   }
-  await expect(openLogIn(folder)).rejects.toMatchObject(rejection);
+  await expect(openLogIn(dir)).rejects.toMatchObject(rejection);
 });
 
 test('a single node starts with a warning if only the filters of a LevelDB table are damaged', async () => {
-  const folder = await damagedFolder(1);
+  const dir = await damagedDirectory(1);
   const warning = /^log\/\d+\.ldb, at byte \d+: its filters are damaged; Quorate still uses the file/u;
   {
-    await using place = await openOfflineDirectory(folder);
+    await using place = await openOfflineDirectory(dir);
     expect(await checkNodeCanStart(place)).toEqual({
       verdict: 'repaired',
       how: [expect.stringMatching(warning)],
     });
   }
-  const { directory, log } = await openLogIn(folder);
+  const { directory, log } = await openLogIn(dir);
   expect(log.recovered.last.index).toBe(20);
   expect(directory.warnings).toEqual([expect.stringMatching(warning)]);
 });
 
 test('if a LevelDB log file is temporarily unreadable, opening fails and no entries are lost', async () => {
-  const folder = await temporaryFolder();
-  const { directory, log } = await openLogIn(folder);
+  const dir = await temporaryDirectory();
+  const { directory, log } = await openLogIn(dir);
   await written(log, append(commands(1, 9, 1)));
   await directory.close();
-  const levelFolder = path.join(folder, 'log');
-  const name = (await readdir(levelFolder)).find((each) => each.endsWith('.log')) ?? '';
-  const [there, aside] = [path.join(levelFolder, name), path.join(folder, 'aside')];
+  const levelDirectory = path.join(dir, 'log');
+  const name = (await readdir(levelDirectory)).find((each) => each.endsWith('.log')) ?? '';
+  const [there, aside] = [path.join(levelDirectory, name), path.join(dir, 'aside')];
   await rename(there, aside);
   // Permissions do not stop root, but a link to itself does.
   await symlink(there, there);
-  await expect(openLogIn(folder)).rejects.toMatchObject({ message: expect.stringContaining('ELOOP') });
+  await expect(openLogIn(dir)).rejects.toMatchObject({ message: expect.stringContaining('ELOOP') });
   await rename(aside, there);
-  expect((await openLogIn(folder)).log.recovered.last.index).toBe(9);
+  expect((await openLogIn(dir)).log.recovered.last.index).toBe(9);
 });
 
 test('if LevelDB cannot write while it opens, the error is IO_FAILED and the log opens intact later', async () => {
-  const folder = await temporaryFolder();
-  const { directory, log } = await openLogIn(folder);
+  const dir = await temporaryDirectory();
+  const { directory, log } = await openLogIn(dir);
   await written(log, append(commands(1, 9, 1)));
   await directory.close();
-  // These folders block the table that LevelDB creates from its newest log.
-  const inTheWay = ['000004.ldb', '000005.ldb', '000006.ldb'].map((name) => path.join(folder, 'log', name));
+  // These directories block the table that LevelDB creates from its newest log.
+  const inTheWay = ['000004.ldb', '000005.ldb', '000006.ldb'].map((name) => path.join(dir, 'log', name));
   for (const each of inTheWay) await mkdir(each);
-  await expect(openLogIn(folder)).rejects.toMatchObject({ code: 'IO_FAILED' });
+  await expect(openLogIn(dir)).rejects.toMatchObject({ code: 'IO_FAILED' });
   for (const each of inTheWay) await rmdir(each);
-  expect((await openLogIn(folder)).log.recovered.last.index).toBe(9);
+  expect((await openLogIn(dir)).log.recovered.last.index).toBe(9);
 });
 
 test('a start with a truncated MANIFEST keeps the tables that it no longer lists', async () => {
-  const folder = await temporaryFolder();
-  const { directory, log } = await openLogIn(folder);
+  const dir = await temporaryDirectory();
+  const { directory, log } = await openLogIn(dir);
   await written(log, append(commands(1, 9, 1)));
   await directory.close();
-  const level = new Level(path.join(folder, 'log'));
+  const level = new Level(path.join(dir, 'log'));
   await level.open();
   const manifest = path.join(level.location, (await readFile(`${level.location}/CURRENT`, 'utf8')).trim());
   const { size } = await stat(manifest);
@@ -215,7 +215,7 @@ test('a start with a truncated MANIFEST keeps the tables that it no longer lists
   await level.close();
   await truncate(manifest, size);
   const before = await readdir(level.location);
-  await expect(openLogIn(folder)).rejects.toMatchObject({ code: 'CORRUPT' });
+  await expect(openLogIn(dir)).rejects.toMatchObject({ code: 'CORRUPT' });
   expect(await readdir(level.location)).toEqual(before);
 });
 
@@ -230,9 +230,9 @@ test('a page of the log fails instead of skipping an unreadable table', async ()
 });
 
 test('of several concurrent starts in one process, one opens the whole log', async () => {
-  const folder = path.dirname(await logWithTables(1));
+  const dir = path.dirname(await logWithTables(1));
   const starts = Array.from({ length: 4 }, () =>
-    openLogIn(folder).then(
+    openLogIn(dir).then(
       ({ log }) => `${log.recovered.last.index} entries`,
       (error: QuorateError) => error.code,
     ),

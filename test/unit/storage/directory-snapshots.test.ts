@@ -8,34 +8,34 @@ import { NodeFileEngine } from '../../../src/storage/disk/file-engine.ts';
 import { IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../src/storage/index.ts';
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
-import { openLogIn, rejection, temporaryFolder } from './fixtures.ts';
+import { openLogIn, rejection, temporaryDirectory } from './fixtures.ts';
 import { append, commands, MEMBERS, wholeLog, written } from './log-calls.ts';
 import { fetchSnapshot, makeSnapshot, readSnapshot, snapshotAt } from './snapshot-calls.ts';
 
 describe('a data directory with snapshots', () => {
   it('stores snapshots in 256 KiB chunks that only its owner can read, and finds them after a restart', async () => {
-    const folder = await temporaryFolder();
-    const { directory, log } = await openLogIn(folder);
+    const dir = await temporaryDirectory();
+    const { directory, log } = await openLogIn(dir);
     await written(log, append(commands(1, 9, 1)));
     const { manifest, content } = await makeSnapshot(directory.snapshots, { index: 9, term: 1 });
     expect(manifest.bytes).toBe(2.5 * 256 * 1024);
     await directory.close();
     const modes = async (name: string): Promise<string> =>
-      ((await stat(path.join(folder, name))).mode & 0o777).toString(8);
+      ((await stat(path.join(dir, name))).mode & 0o777).toString(8);
     expect(await modes('snapshots')).toBe('700');
     expect(await modes(`snapshots/${manifest.id}`)).toBe('600');
     expect(await modes(`snapshots/${manifest.id}.manifest`)).toBe('600');
 
-    const { snapshots } = (await openLogIn(folder)).directory;
+    const { snapshots } = (await openLogIn(dir)).directory;
     expect(snapshots.manifests).toEqual([manifest]);
     expect(Buffer.compare((await readSnapshot(snapshots, manifest.id, 3)) ?? content, content)).toBe(0);
     await snapshots.deleteAllExcept(new Set());
-    expect(await readdir(path.join(folder, 'snapshots'))).toEqual([]);
+    expect(await readdir(path.join(dir, 'snapshots'))).toEqual([]);
   });
 
   it('reopens its log so that it continues after a snapshot that was fetched while the log was open', async () => {
-    const folder = await temporaryFolder();
-    const { directory, log } = await openLogIn(folder);
+    const dir = await temporaryDirectory();
+    const { directory, log } = await openLogIn(dir);
     await written(log, append(commands(1, 9, 1)));
     await expect(directory.openLog(MEMBERS)).rejects.toThrow('open already');
     const last = { index: 500, term: 3 };
@@ -45,34 +45,34 @@ describe('a data directory with snapshots', () => {
     expect(again.recovered).toMatchObject({ base: last, last });
     await written(again, append(commands(501, 509, 3)));
     await directory.close();
-    expect(await wholeLog((await openLogIn(folder)).log, 509)).toEqual(commands(501, 509, 3));
+    expect(await wholeLog((await openLogIn(dir)).log, 509)).toEqual(commands(501, 509, 3));
   });
 
   it('refuses to reopen its log after a failed write, because LevelDB could then lose acknowledged writes', async () => {
-    const folder = await temporaryFolder();
-    const { directory, log } = await openLogIn(folder);
-    await rm(path.join(folder, 'log', 'LOCK'));
+    const dir = await temporaryDirectory();
+    const { directory, log } = await openLogIn(dir);
+    await rm(path.join(dir, 'log', 'LOCK'));
     expect(await rejection(written(log, append(commands(1, 9, 1))))).toBe('DATA_DIR_UNUSABLE');
     await log.close();
     expect(await rejection(directory.openLog(MEMBERS))).toBe('DATA_DIR_UNUSABLE');
   });
 
   it('is refused as corrupt if its identity is missing, even if its log is missing too', async () => {
-    const folder = await temporaryFolder();
-    const { directory } = await openLogIn(folder);
+    const dir = await temporaryDirectory();
+    const { directory } = await openLogIn(dir);
     await makeSnapshot(directory.snapshots, { index: 9, term: 1 }, { chunks: 1 });
     await directory.close();
     for (const lost of [IDENTITY_FILE, 'log', WATERMARK_FILE]) {
-      await rm(path.join(folder, lost), { recursive: true });
-      expect(await rejection(openLogIn(folder))).toBe('CORRUPT');
+      await rm(path.join(dir, lost), { recursive: true });
+      expect(await rejection(openLogIn(dir))).toBe('CORRUPT');
     }
   });
 });
 
 describe('a file that is overwritten in place', () => {
   it('is closed only after its pending write, so the data cannot reach a file that reuses the descriptor', async () => {
-    const folder = await temporaryFolder();
-    const files = new NodeFileEngine(folder);
+    const dir = await temporaryDirectory();
+    const files = new NodeFileEngine(dir);
     await files.replace('a', Uint8Array.of(1));
     const overwrite = (): Promise<unknown> =>
       new Promise((resolve) => {
@@ -83,7 +83,7 @@ describe('a file that is overwritten in place', () => {
     const busy = Array.from({ length: 4 }, () => promisify(pbkdf2)('', '', 100_000, 64, 'sha512'));
     const late = overwrite();
     files.close();
-    const other = openSync(path.join(folder, 'b'), 'w');
+    const other = openSync(path.join(dir, 'b'), 'w');
     expect(await late).toBeNull();
     await Promise.all(busy);
     closeSync(other);

@@ -10,17 +10,17 @@ import { MEMBERS } from './log-calls.ts';
 import { systemClock } from '../../../src/transport/sockets/clock.ts';
 
 /** An empty directory that is deleted after the test. */
-export async function temporaryFolder(): Promise<string> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-storage-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
-  return folder;
+export async function temporaryDirectory(): Promise<string> {
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-storage-'));
+  onTestFinished(() => rm(dir, { recursive: true, force: true }));
+  return dir;
 }
 
 const { schedule } = systemClock;
 
-/** Opens the folder. It is closed at the end of the test at the latest. */
-export async function openFolder(folder: string, id = 'n1'): Promise<DataDirectory> {
-  const directory = await openDataDirectory({ path: folder, nodeId: id, randomBytes, schedule });
+/** Opens the directory. It is closed at the end of the test at the latest. */
+export async function openDirectory(dir: string, id = 'n1'): Promise<DataDirectory> {
+  const directory = await openDataDirectory({ path: dir, nodeId: id, randomBytes, schedule });
   onTestFinished(() => directory.close());
   return directory;
 }
@@ -30,8 +30,8 @@ export interface OpenedLog {
   readonly log: LogStore;
 }
 
-export async function openLogIn(folder: string): Promise<OpenedLog> {
-  const directory = await openFolder(folder);
+export async function openLogIn(dir: string): Promise<OpenedLog> {
+  const directory = await openDirectory(dir);
   return { directory, log: await directory.openLog(MEMBERS) };
 }
 
@@ -39,11 +39,11 @@ function isNoLock(from: string): boolean {
   return path.basename(from) !== 'LOCK';
 }
 
-/** Copies the folder as a crash at this moment would leave it. LevelDB's lock file is not copied. */
-export async function crashCopy(folder: string): Promise<string> {
-  const names = await readdir(folder, { recursive: true });
-  const copy = await temporaryFolder();
-  const copied = await cp(folder, copy, { recursive: true, filter: isNoLock }).then(
+/** Copies the directory as a crash at this moment would leave it. LevelDB's lock file is not copied. */
+export async function crashCopy(dir: string): Promise<string> {
+  const names = await readdir(dir, { recursive: true });
+  const copy = await temporaryDirectory();
+  const copied = await cp(dir, copy, { recursive: true, filter: isNoLock }).then(
     () => true,
     (error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
@@ -51,8 +51,8 @@ export async function crashCopy(folder: string): Promise<string> {
     },
   );
   // LevelDB can merge tables at any time, but a crash never leaves a mixture of files from two moments.
-  const isOfOneMoment = copied && isDeepStrictEqual(await readdir(folder, { recursive: true }), names);
-  return isOfOneMoment ? copy : await crashCopy(folder);
+  const isOfOneMoment = copied && isDeepStrictEqual(await readdir(dir, { recursive: true }), names);
+  return isOfOneMoment ? copy : await crashCopy(dir);
 }
 
 /** Returns the code of the rejection, and checks that it has a hint. Throws if it is another kind of error. */

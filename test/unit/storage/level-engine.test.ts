@@ -2,24 +2,24 @@ import { mkdir, readdir, rm, truncate } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type LevelEngine, openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
-import { temporaryFolder, rejection } from './fixtures.ts';
+import { temporaryDirectory, rejection } from './fixtures.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 /** The second opening moves the record from LevelDB's log to a table, which the third one has not read yet. */
 async function engineWithTable(): Promise<{ engine: LevelEngine; tables: readonly string[] }> {
-  const folder = await temporaryFolder();
-  const first = await openLevelEngine(folder, { createIfMissing: true });
+  const dir = await temporaryDirectory();
+  const first = await openLevelEngine(dir, { createIfMissing: true });
   await new Promise<void>((resolve, reject) => {
     const done = (error: Error | null): void => (error === null ? resolve() : reject(error));
     first.write({ deletes: [], puts: [{ key: bytes('k'), value: bytes('v') }] }, done);
   });
   await first.close();
-  await (await openLevelEngine(folder, { createIfMissing: false })).close();
-  const engine = await openLevelEngine(folder, { createIfMissing: false });
-  const tables = (await readdir(folder)).filter((name) => name.endsWith('.ldb'));
+  await (await openLevelEngine(dir, { createIfMissing: false })).close();
+  const engine = await openLevelEngine(dir, { createIfMissing: false });
+  const tables = (await readdir(dir)).filter((name) => name.endsWith('.ldb'));
   expect(tables).not.toEqual([]);
-  return { engine, tables: tables.map((name) => path.join(folder, name)) };
+  return { engine, tables: tables.map((name) => path.join(dir, name)) };
 }
 
 async function read(engine: LevelEngine): Promise<unknown> {
@@ -49,7 +49,7 @@ describe('a read from LevelDB', () => {
 });
 
 it('a write to a closed LevelDB database fails, and does not crash the process', async () => {
-  const engine = await openLevelEngine(await temporaryFolder(), { createIfMissing: true });
+  const engine = await openLevelEngine(await temporaryDirectory(), { createIfMissing: true });
   await engine.close();
   const error = await new Promise((resolve) => {
     engine.write({ deletes: [], puts: [{ key: bytes('k'), value: bytes('v') }] }, resolve);

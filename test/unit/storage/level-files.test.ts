@@ -5,13 +5,13 @@ import { expect, test } from 'vitest';
 import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
 import { readLogFile } from '../../../src/storage/level-files/log-file.ts';
 import { readTable } from '../../../src/storage/level-files/table-file.ts';
-import { temporaryFolder } from './fixtures.ts';
+import { temporaryDirectory } from './fixtures.ts';
 
 /** One log file and one table, as LevelDB wrote them. */
 async function filesOfLevel(): Promise<Record<'log' | 'table', Uint8Array>> {
-  const folder = await temporaryFolder();
+  const dir = await temporaryDirectory();
   for (const life of ['first', 'second']) {
-    const engine = await openLevelEngine(folder, { createIfMissing: true });
+    const engine = await openLevelEngine(dir, { createIfMissing: true });
     for (const name of ['a', 'b', 'c']) {
       const key = Buffer.from(name);
       const put = { key, value: Buffer.from(`${life} ${name} `.repeat(20)) };
@@ -21,9 +21,9 @@ async function filesOfLevel(): Promise<Record<'log' | 'table', Uint8Array>> {
     }
     await engine.close();
   }
-  const names = await readdir(folder);
+  const names = await readdir(dir);
   const read = (end: string): Promise<Uint8Array> =>
-    readFile(path.join(folder, names.find((name) => name.endsWith(end)) ?? ''));
+    readFile(path.join(dir, names.find((name) => name.endsWith(end)) ?? ''));
   return { log: await read('.log'), table: await read('.ldb') };
 }
 

@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
 import { blockKey } from '../../../src/storage/log/keys.ts';
-import { openLogIn, rejection, temporaryFolder } from './fixtures.ts';
+import { openLogIn, rejection, temporaryDirectory } from './fixtures.ts';
 import { append, command, commands, nodeId, readEntries, wholeLog, written } from './log-calls.ts';
 import { turn } from './memory-disk.ts';
 import { freshDisk, openOn } from './memory-log.ts';
 
 describe('the durable log', () => {
   it('is empty in a new directory, and knows the genesis membership', async () => {
-    const { log } = await openLogIn(await temporaryFolder());
+    const { log } = await openLogIn(await temporaryDirectory());
     expect(log.recovered.last).toEqual({ index: 0, term: 0 });
     expect(log.recovered.hardState).toEqual({ term: 0, votedFor: null });
     expect(log.recovered.memberships).toHaveLength(1);
@@ -15,8 +15,8 @@ describe('the durable log', () => {
   });
 
   it('returns the same entries, hard state and commit hint after it was closed and opened', async () => {
-    const folder = await temporaryFolder();
-    const { directory, log } = await openLogIn(folder);
+    const dir = await temporaryDirectory();
+    const { directory, log } = await openLogIn(dir);
     await written(
       log,
       append([{ kind: 'noop', index: 1, term: 3, termId: 0 }, ...commands(2, 50, 3)], { commitHint: 40 }),
@@ -24,7 +24,7 @@ describe('the durable log', () => {
     await written(log, append(commands(51, 60, 5)));
     await directory.close();
 
-    const { log: again } = await openLogIn(folder);
+    const { log: again } = await openLogIn(dir);
     expect(again.recovered.last).toEqual({ index: 60, term: 5 });
     expect(again.recovered.hardState).toEqual({ term: 5, votedFor: nodeId('n2') });
     expect(again.recovered.terms).toEqual([
@@ -39,14 +39,14 @@ describe('the durable log', () => {
   });
 
   it('truncates inside a block and continues from there', async () => {
-    const folder = await temporaryFolder();
-    const { directory, log } = await openLogIn(folder);
+    const dir = await temporaryDirectory();
+    const { directory, log } = await openLogIn(dir);
     await written(log, append(commands(1, 20, 1)));
     await written(log, append(commands(21, 40, 1)));
     await written(log, append(commands(15, 16, 2), { truncateFrom: 15 }));
     expect(await wholeLog(log, 16)).toEqual([...commands(1, 14, 1), ...commands(15, 16, 2)]);
     await directory.close();
-    const { log: again } = await openLogIn(folder);
+    const { log: again } = await openLogIn(dir);
     expect(again.recovered.last).toEqual({ index: 16, term: 2 });
     expect(await readEntries(again, 14, 16)).toEqual([command(14, 1, 'entry 14/1'), ...commands(15, 16, 2)]);
   });
@@ -75,7 +75,7 @@ describe('the durable log', () => {
   });
 
   it('throws on a write that starts before the previous one has completed, or that leaves a gap', async () => {
-    const { log } = await openLogIn(await temporaryFolder());
+    const { log } = await openLogIn(await temporaryDirectory());
     const first = written(log, append(commands(1, 2, 1)));
     expect(() => log.write(append(commands(3, 3, 1)), () => {})).toThrow(
       'writes to the log must not overlap',

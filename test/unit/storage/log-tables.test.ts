@@ -4,7 +4,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
-import { openLogIn, temporaryFolder } from './fixtures.ts';
+import { openLogIn, temporaryDirectory } from './fixtures.ts';
 import { append, written } from './log-calls.ts';
 
 const MIB = 1024 * 1024;
@@ -20,23 +20,23 @@ function entriesFrom(first: number): readonly Entry[] {
   }));
 }
 
-async function merges(folder: string): Promise<readonly string[]> {
-  const told = await readFile(path.join(folder, 'LOG'), 'utf8');
+async function merges(dir: string): Promise<readonly string[]> {
+  const told = await readFile(path.join(dir, 'LOG'), 'utf8');
   return told.split('\n').filter((line) => line.includes('Compacting'));
 }
 
-async function bytesIn(folder: string): Promise<number> {
-  const names = await readdir(folder);
-  const found = await Promise.all(names.map((name) => stat(path.join(folder, name)).catch(() => null)));
+async function bytesIn(dir: string): Promise<number> {
+  const names = await readdir(dir);
+  const found = await Promise.all(names.map((name) => stat(path.join(dir, name)).catch(() => null)));
   // LevelDB can convert a log into a table and remove it at any time. In that case, count the files again.
-  if (found.includes(null)) return await bytesIn(folder);
+  if (found.includes(null)) return await bytesIn(dir);
   return found.reduce((sum, file) => sum + (file?.size ?? 0), 0);
 }
 
 it('LevelDB never merges the tables of a growing log, and log compaction releases their disk space', async () => {
-  const folder = await temporaryFolder();
-  const { directory, log } = await openLogIn(folder);
-  const tables = path.join(folder, 'log');
+  const dir = await temporaryDirectory();
+  const { directory, log } = await openLogIn(dir);
+  const tables = path.join(dir, 'log');
   const last = 30 * ENTRIES;
   for (let first = 1; first <= last; first += ENTRIES) await written(log, append(entriesFrom(first)));
   expect(await bytesIn(tables)).toBeGreaterThan(30 * MIB);

@@ -3,7 +3,7 @@ import { newIdentity, type IdentityRecord } from '../../../src/storage/directory
 import { hasOtherVoters } from '../../../src/storage/directory/data-loss.ts';
 import { memberId } from '../../../src/wire/names/member-id.ts';
 import { survivor } from '../server/restore/inspection/survivor.ts';
-import { openFolder } from './fixtures.ts';
+import { openDirectory } from './fixtures.ts';
 
 const LONE = '1'.repeat(32);
 const OTHER = '2'.repeat(32);
@@ -31,7 +31,7 @@ test('a directory that yields to a successor asks for a place in the successor, 
     clusterName: 'test',
     voters: [{ id: 'n2', incarnation: OTHER }],
   };
-  const directory = await openFolder(await survivor());
+  const directory = await openDirectory(await survivor());
   await directory.yieldToSuccessor(successor, []);
   await directory.close();
   expect(directory.identity.replaces).toMatchObject({ clusterId: successor.clusterId, successor });

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { ScratchFile } from '../../../src/storage/index.ts';
-import { temporaryFolder } from './fixtures.ts';
+import { temporaryDirectory } from './fixtures.ts';
 
 /** Returns content in which all pages are different. */
 function content(seed: number, bytes: number): Uint8Array {
@@ -29,8 +29,8 @@ function expectAllOf(file: ScratchFile, block: number, written: Uint8Array): voi
 }
 
 test('any range of a block in the scratch file reads back as written, even after other blocks were freed', async () => {
-  const folder = await temporaryFolder();
-  const file = new ScratchFile(path.join(folder, 'scratch'));
+  const dir = await temporaryDirectory();
+  const file = new ScratchFile(path.join(dir, 'scratch'));
   const blocks = new Map<number, Uint8Array>();
   for (let round = 0; round < 3; round += 1) {
     for (const [place, size] of SIZES.entries()) {
@@ -45,27 +45,27 @@ test('any range of a block in the scratch file reads back as written, even after
       blocks.delete(block);
     }
   }
-  expect(await readdir(folder)).toEqual([]);
+  expect(await readdir(dir)).toEqual([]);
   file.close();
 });
 
-test('the scratch file is never visible in its folder, and a file left by a crash causes no error', async () => {
-  const folder = await temporaryFolder();
-  const place = path.join(folder, 'scratch');
+test('the scratch file is never visible in its directory, and a file left by a crash causes no error', async () => {
+  const dir = await temporaryDirectory();
+  const place = path.join(dir, 'scratch');
   const file = new ScratchFile(place);
-  expect(await readdir(folder)).toEqual([]);
+  expect(await readdir(dir)).toEqual([]);
   writeFileSync(place, 'of another life');
   const block = file.write(content(1, 10)) ?? -1;
   expect(file.read(block, 0, 10)).toEqual(content(1, 10));
-  expect(await readdir(folder)).toEqual([]);
+  expect(await readdir(dir)).toEqual([]);
   file.close();
 });
 
 test('reading changed or missing bytes of the scratch file fails with IO_FAILED', async () => {
-  const folder = await temporaryFolder();
-  const place = path.join(folder, 'scratch');
+  const dir = await temporaryDirectory();
+  const place = path.join(dir, 'scratch');
   // The file keeps this second name after its original one is removed.
-  const target = path.join(folder, 'target');
+  const target = path.join(dir, 'target');
   symlinkSync(target, place);
   const file = new ScratchFile(place);
   const written = content(1, 20_000);
@@ -85,10 +85,10 @@ test.each<[string, (place: number) => boolean]>([
   ['the last ones', (place) => place >= 130],
   ['every tenth', (place) => place % 10 === 9],
 ])('the scratch file shrinks in steps to the blocks that remain: %s', async (_, remains) => {
-  const folder = await temporaryFolder();
-  const target = path.join(folder, 'target');
-  symlinkSync(target, path.join(folder, 'scratch'));
-  const file = new ScratchFile(path.join(folder, 'scratch'));
+  const dir = await temporaryDirectory();
+  const target = path.join(dir, 'target');
+  symlinkSync(target, path.join(dir, 'scratch'));
+  const file = new ScratchFile(path.join(dir, 'scratch'));
   const source = content(1, 301_000);
   const write = (place: number) => {
     const written = source.subarray(place, place + (SIZES[place % SIZES.length] ?? 0));

@@ -15,9 +15,9 @@ function here(name: string): string {
 }
 
 it('every frame can be encoded and decoded in a process that cannot generate code from strings', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-wire-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-wire-'));
   try {
-    const program = path.join(folder, 'recode-samples.mjs');
+    const program = path.join(dir, 'recode-samples.mjs');
     await build({
       entryPoints: [here('recode-samples.ts')],
       bundle: true,
@@ -30,7 +30,7 @@ it('every frame can be encoded and decoded in a process that cannot generate cod
     const expected = { codeFromStrings: false, frames: FRAMES.length, wrong: [] };
     expect(JSON.parse(stdout)).toEqual(expected);
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 });
 

@@ -81,7 +81,7 @@ export class AuditFile {
       await file.#append();
       file.#hasPartialLine = await endsWithPartialLine(path);
     } catch (cause) {
-      const hint = 'the folder must exist, and this user must be allowed to write there';
+      const hint = 'the directory must exist, and this user must be allowed to write there';
       const message = `the audit trail cannot be written: ${messageOf(cause)}`;
       throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
     }

@@ -17,7 +17,7 @@ export const DAMAGED_RULES: string =
 const INIT_NEEDS_ROOT: RequestRejection = {
   code: 'PERMISSION_DENIED',
   message: "init needs the certificate root or a node's certificate",
-  details: { hint: 'use --tls with the folder root that quorate certs makes' },
+  details: { hint: 'use --tls with the directory root that quorate certs makes' },
 };
 
 type KnownRules =
@@ -29,7 +29,7 @@ const NO_STATE: RequestRejection = {
   message:
     "this node does not have the cluster's access rules, so it does this only for the certificate root",
   details: {
-    hint: 'use --tls with the folder root that quorate certs makes, or wait until the node has caught up',
+    hint: 'use --tls with the directory root that quorate certs makes, or wait until the node has caught up',
   },
 };
 

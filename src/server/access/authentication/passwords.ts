@@ -9,7 +9,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, scrypt } from 'node:crypto';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { CODE_FOLDER } from '../../runtime/host/package-files.ts';
+import { CODE_DIRECTORY } from '../../runtime/host/package-files.ts';
 
 const SCHEME = 'scrypt1';
 /** A hash takes 32 MiB and about 70 ms. Other costs would need another name for the scheme. */
@@ -64,7 +64,7 @@ export function publicKeyOf(hash: string): KeyObject | null {
 }
 
 async function matchesBcrypt(password: string, hash: string): Promise<boolean> {
-  const file = new URL('../dist/server/access/authentication/bcrypt-worker.js', CODE_FOLDER);
+  const file = new URL('../dist/server/access/authentication/bcrypt-worker.js', CODE_DIRECTORY);
   const answer: readonly unknown[] = await once(
     new Worker(file, { workerData: [password, hash], execArgv: [] }),
     'message',

@@ -1,4 +1,4 @@
-/** The bound of the caches in this folder. */
+/** The bound of the caches in this directory. */
 export const MAX_REMEMBERED = 10_000;
 
 /** Adds an entry as the newest, and drops the oldest from a full map. */

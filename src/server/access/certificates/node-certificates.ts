@@ -26,7 +26,7 @@ interface LoadedKeys extends NodeKeys {
 type TlsRequest = Pick<IncomingMessage, 'socket'>;
 
 export class NodeCertificates {
-  readonly #folder: string;
+  readonly #dir: string;
   readonly #log: Logger;
   readonly #expiryWarnings: ExpiryWarnings;
   readonly #dials: TlsDialer;
@@ -34,8 +34,8 @@ export class NodeCertificates {
   readonly #poller: FilePoller;
   #revokedSerials: SerialSet = new Set();
 
-  private constructor(folder: string, log: Logger, keyFiles: PolledFile<TlsFileContents, LoadedKeys>) {
-    this.#folder = folder;
+  private constructor(dir: string, log: Logger, keyFiles: PolledFile<TlsFileContents, LoadedKeys>) {
+    this.#dir = dir;
     this.#log = log;
     this.#expiryWarnings = new ExpiryWarnings(log);
     this.#keyFiles = keyFiles;
@@ -47,7 +47,7 @@ export class NodeCertificates {
     this.#warnIfKeyIsWorldReadable();
   }
 
-  /** Reads the files of node `id` in the folder `tls`. Rejects with RESOURCE_UNAVAILABLE or CONFIG_INVALID. */
+  /** Reads the files of node `id` in the directory `tls`. Rejects with RESOURCE_UNAVAILABLE or CONFIG_INVALID. */
   static async open(
     { id, tls }: { readonly id: string; readonly tls: string },
     log: Logger,
@@ -170,7 +170,7 @@ export class NodeCertificates {
    */
   #warnIfKeyIsWorldReadable(): void {
     if (!this.#keys.isKeyWorldReadable) return;
-    const file = path.join(this.#folder, TLS_FILES.key);
+    const file = path.join(this.#dir, TLS_FILES.key);
     this.#log.warn(
       { file },
       'every user of this machine can read the private key of this node: run chmod 600 on it',

@@ -11,9 +11,9 @@ import { isError } from '../../../wire/thrown.ts';
 import { readProtectedFile } from './protected-file.ts';
 import { buildChain, earliestExpiryOf, isRootCa, TrustStore } from './trust-store.ts';
 
-/** The text of the files in the TLS folder. */
+/** The text of the files in the TLS directory. */
 export interface TlsFileContents extends TlsKeys {
-  /** null if the folder has no CA for clients. */
+  /** null if the directory has no CA for clients. */
   readonly clientCa: string | null;
   readonly isKeyWorldReadable: boolean;
 }
@@ -35,11 +35,11 @@ const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
  */
 export const CERTS_HINT = 'quorate certs makes all certificates of a cluster';
 
-/** Reads the files in the TLS folder. Rejects as `readProtectedFile` does. */
-export async function readTlsFiles(folder: string): Promise<TlsFileContents> {
+/** Reads the files in the TLS directory. Rejects as `readProtectedFile` does. */
+export async function readTlsFiles(dir: string): Promise<TlsFileContents> {
   const read = async (name: string): Promise<{ readonly text: string; readonly isWorldReadable: boolean }> =>
-    await readProtectedFile(path.join(folder, name), 'a file for TLS', CERTS_HINT);
-  // Read one file at a time. If the folder hangs, each read blocks one of the four threads that LevelDB also needs.
+    await readProtectedFile(path.join(dir, name), 'a file for TLS', CERTS_HINT);
+  // Read one file at a time. If the directory hangs, each read blocks one of the four threads that LevelDB also needs.
   const cert = await read(TLS_FILES.cert);
   const key = await read(TLS_FILES.key);
   const ca = await read(TLS_FILES.ca);
@@ -64,12 +64,12 @@ function ignoreMissingFile(error: unknown): null {
  * certificate of another node. Throws RESOURCE_UNAVAILABLE for faults that can pass by themselves: the files are being
  * written or renewed, or the clock is not set yet.
  */
-export function parseNodeKeys(texts: TlsFileContents, folder: string, id: string, now: number): NodeKeys {
+export function parseNodeKeys(texts: TlsFileContents, dir: string, id: string, now: number): NodeKeys {
   const files = {
-    cert: path.join(folder, TLS_FILES.cert),
-    key: path.join(folder, TLS_FILES.key),
-    ca: path.join(folder, TLS_FILES.ca),
-    clientCa: path.join(folder, TLS_FILES.clientCa),
+    cert: path.join(dir, TLS_FILES.cert),
+    key: path.join(dir, TLS_FILES.key),
+    ca: path.join(dir, TLS_FILES.ca),
+    clientCa: path.join(dir, TLS_FILES.clientCa),
   };
   const [own, ...intermediates] = parseCertificates(texts.cert, files.cert);
   const authorities = parseCertificates(texts.ca, files.ca);

@@ -1,10 +1,10 @@
 /** Serves the console (src/console) from files of this package. */
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { CODE_FOLDER } from '../../runtime/host/package-files.ts';
+import { CODE_DIRECTORY } from '../../runtime/host/package-files.ts';
 import { sendBytes, sendText } from './responses.ts';
 
-const FOLDER = new URL('console/', CODE_FOLDER);
+const DIRECTORY = new URL('console/', CODE_DIRECTORY);
 
 const FILES: Readonly<Record<string, { readonly name: string; readonly type: string }>> = {
   '/': { name: 'index.html', type: 'text/html; charset=utf-8' },
@@ -24,7 +24,7 @@ const CONTENTS = new Map(Object.entries(FILES).map(([path, { name }]) => [path, 
 
 function readConsoleFile(name: string): Buffer | null {
   try {
-    return readFileSync(new URL(name, FOLDER));
+    return readFileSync(new URL(name, DIRECTORY));
   } catch {
     return null;
   }

@@ -1,5 +1,5 @@
 /**
- * Finds out what an archive folder contains. A *range* is a snapshot with the log files that continue it. Files are
+ * Finds out what an archive directory contains. A *range* is a snapshot with the log files that continue it. Files are
  * joined by the positions in them, so neither wrong clocks nor files of other clusters can join what does not belong:
  *
  *   snapshots   A           B                 C
@@ -10,7 +10,7 @@ import type { Revision } from '../../../kv/index.ts';
 import type { TermRun } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Lineage } from '../../../wire/names/lineage.ts';
-import { type ArchiveFolder, filesOfKind } from './archive-folder.ts';
+import { type ArchiveDirectory, filesOfKind } from './archive-directory.ts';
 import {
   type ArchiveMark,
   closedName,
@@ -63,25 +63,25 @@ export interface CatalogOptions {
   readonly check: 'summaries' | 'every byte';
   /** The name of the only snapshot to use. By default, all with the name of a scheduled one. */
   readonly snapshot?: string | undefined;
-  /** The only files to read. By default, all in the folder. */
+  /** The only files to read. By default, all in the directory. */
   readonly names?: readonly string[];
   readonly interrupt?: AbortSignal | undefined;
 }
 
-export async function readCatalog(folder: ArchiveFolder, options: CatalogOptions): Promise<Catalog> {
+export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions): Promise<Catalog> {
   const { check, snapshot, interrupt } = options;
-  const names = options.names ?? (await folder.list());
+  const names = options.names ?? (await dir.list());
   const snapshots: SnapshotInfo[] = [];
   const logs: LogFileInfo[] = [];
   const damage: ArchiveDamage[] = [];
   const noteFailure = async (name: string, error: unknown): Promise<void> => {
     if (!QuorateError.is(error)) throw error;
-    // The job may have deleted the file since the folder was listed.
-    if ((await folder.list()).includes(name)) damage.push({ name, error });
+    // The job may have deleted the file since the directory was listed.
+    if ((await dir.list()).includes(name)) damage.push({ name, error });
   };
   for (const name of snapshot === undefined ? filesOfKind(names, 'snapshot') : [snapshot]) {
     try {
-      await using backup = await folder.openSnapshot(name);
+      await using backup = await dir.openSnapshot(name);
       if (check === 'every byte') await backup.check(() => interrupt?.throwIfAborted());
       const { revision, predecessors = [], terms } = backup.manifest;
       snapshots.push({ name, last: endOfSnapshot(backup.manifest), revision, predecessors, terms });
@@ -92,11 +92,11 @@ export async function readCatalog(folder: ArchiveFolder, options: CatalogOptions
   const closed = new Set(filesOfKind(names, 'log'));
   for (const name of filesOfKind(names, 'log', 'log.open')) {
     interrupt?.throwIfAborted();
-    // A copy of the folder may have a file under both of its names.
+    // A copy of the directory may have a file under both of its names.
     if (!closed.has(name) && closed.has(closedName(name))) continue;
     try {
-      const footer = check === 'summaries' ? await readFooter(folder, name) : null;
-      const content = footer === null ? await readLogFile(folder, name) : { summary: footer, damage: null };
+      const footer = check === 'summaries' ? await readFooter(dir, name) : null;
+      const content = footer === null ? await readLogFile(dir, name) : { summary: footer, damage: null };
       if (content === null) continue;
       if (content.summary !== null) logs.push({ name, ...content.summary });
       if (content.damage !== null) damage.push(corruptFile(name, content.damage));
@@ -105,7 +105,7 @@ export async function readCatalog(folder: ArchiveFolder, options: CatalogOptions
     }
   }
   // The job deletes a snapshot before its log files. So those are not missed if it did that during this call.
-  const left = new Set(await folder.list());
+  const left = new Set(await dir.list());
   const found = { snapshots: snapshots.filter(({ name }) => left.has(name)), logs, damage };
   return { ...found, damage: [...damage, ...findMissingFiles(found)] };
 }

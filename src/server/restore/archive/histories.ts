@@ -1,17 +1,17 @@
-/** Makes the operator choose if a folder has several histories: each may have writes that the others lack. */
+/** Makes the operator choose if a directory has several histories: each may have writes that the others lack. */
 import path from 'node:path';
 import { QuorateError } from '../../../wire/errors.ts';
 import { successorAmong } from '../../../wire/names/lineage.ts';
 import { type ArchiveRange, type Catalog, findRanges, lineagesOf } from './catalog.ts';
 
 /** Returns the files of the cluster `chosen`, or all. Throws INVALID_ARGUMENT unless they are of one history. */
-export function chooseHistory(folder: string, whole: Catalog, chosen: string | undefined): Catalog {
+export function chooseHistory(dir: string, whole: Catalog, chosen: string | undefined): Catalog {
   const ids = lineagesOf(whole).map(({ clusterId }) => clusterId);
   if (ids.length === 0) return whole;
   if (chosen === undefined ? ids.length > 1 : !ids.includes(chosen)) {
     const what =
       chosen === undefined ? `the histories of ${ids.length} clusters` : `no snapshot of cluster ${chosen}`;
-    throw choiceError(`${folder} has ${what}`, describeClusters(whole));
+    throw choiceError(`${dir} has ${what}`, describeClusters(whole));
   }
   const catalog = chosen === undefined ? whole : filesOfCluster(whole, chosen);
   const ranges = findRanges(catalog);
@@ -21,10 +21,10 @@ export function chooseHistory(folder: string, whole: Catalog, chosen: string | u
   });
   if (ends.length === 1) return catalog;
   throw choiceError(
-    `${folder} has ${ends.length} histories of one cluster, which was started on an older copy of its data`,
+    `${dir} has ${ends.length} histories of one cluster, which was started on an older copy of its data`,
     ends.map(
       ({ first, snapshots, lastRevision }) =>
-        `${path.join(folder, (snapshots.at(-1) ?? first).name)} --revision ${lastRevision} in place of the folder`,
+        `${path.join(dir, (snapshots.at(-1) ?? first).name)} --revision ${lastRevision} in place of the directory`,
     ),
   );
 }

@@ -1,5 +1,5 @@
 /**
- * Copies the committed log of a cluster to an archive folder. Nodes keep no log for it, so it must keep up:
+ * Copies the committed log of a cluster to an archive directory. Nodes keep no log for it, so it must keep up:
  *
  *   what the nodes answer                                      what the archiver does
  *   one of them: a page that continues the archive             appends it
@@ -12,7 +12,7 @@
 import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
 import type { SnapshotManifest } from '../../../storage/index.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
-import type { ArchiveFolder } from './archive-folder.ts';
+import type { ArchiveDirectory } from './archive-directory.ts';
 import { findRanges, readCatalog } from './catalog.ts';
 import {
   type ArchivePosition,
@@ -54,7 +54,7 @@ export type ArchiverEvent =
 
 /** The methods that return a promise may reject with a `QuorateError`, which the archiver reports. */
 export interface LogArchiverOptions {
-  readonly folder: ArchiveFolder;
+  readonly dir: ArchiveDirectory;
   readonly fileLimits: LogFileLimits;
   /** The upper limit of the timeout for a node. */
   readonly maxTimeoutMs: Millis;
@@ -66,7 +66,7 @@ export interface LogArchiverOptions {
   isReplaced?(clusterId: string): boolean;
   /** Returns the body of `GET /v1/log`. */
   fetchPage(node: string, after: LogIndex, timeoutMs: Millis): Promise<Uint8Array>;
-  /** Saves a snapshot in the folder. */
+  /** Saves a snapshot in the directory. */
   saveSnapshot(): Promise<SnapshotManifest>;
   /** The monotonic time. */
   now(): Millis;
@@ -106,11 +106,11 @@ export class LogArchiver {
 
   /** Repairs what an earlier job has left, and finds the end of the archive. */
   async open(): Promise<LogWriter> {
-    const { folder, fileLimits } = this.#options;
-    const writer = await LogWriter.open(folder, fileLimits, (message) =>
+    const { dir, fileLimits } = this.#options;
+    const writer = await LogWriter.open(dir, fileLimits, (message) =>
       this.#options.report({ type: 'repaired', message }),
     );
-    this.#last = await findEndOfArchive(folder);
+    this.#last = await findEndOfArchive(dir);
     this.#writer = writer;
     return writer;
   }
@@ -240,8 +240,8 @@ export class LogArchiver {
 }
 
 /** Returns the last entry of the newest log file; null if no snapshot could be restored with the log after it. */
-async function findEndOfArchive(folder: ArchiveFolder): Promise<ArchivePosition | null> {
-  const catalog = await readCatalog(folder, { check: 'summaries' });
+async function findEndOfArchive(dir: ArchiveDirectory): Promise<ArchivePosition | null> {
+  const catalog = await readCatalog(dir, { check: 'summaries' });
   const newest = catalog.logs.at(-1);
   if (newest === undefined) return null;
   const { last } = newest;

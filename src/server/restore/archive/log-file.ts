@@ -13,7 +13,7 @@ import { verifyChecksumHeader } from '../../../storage/contract/checksum-header.
 import { encodeChecksummedJson, parseChecksummedJson } from '../../../storage/contract/checksummed-json.ts';
 import { unsupportedFormatError } from '../../../storage/contract/errors.ts';
 import { hexId, integer } from '../../../storage/contract/schemas.ts';
-import { type ArchiveFolder, archiveFileName, timeOfFile } from './archive-folder.ts';
+import { type ArchiveDirectory, archiveFileName, timeOfFile } from './archive-directory.ts';
 import {
   ARCHIVE_VERSION,
   type ArchivePosition,
@@ -105,17 +105,17 @@ export function closedName(name: string): string {
 }
 
 /** Reads and checks a whole log file. Returns null if it does not exist. */
-export async function readLogFile(folder: ArchiveFolder, name: string): Promise<LogFileContent | null> {
-  const bytes = await folder.read(name);
+export async function readLogFile(dir: ArchiveDirectory, name: string): Promise<LogFileContent | null> {
+  const bytes = await dir.read(name);
   const isClosed = name === closedName(name);
   if (bytes !== null) return parseLogFile(bytes, name);
-  // The job may have closed the file since the folder was listed.
-  return isClosed ? null : await readLogFile(folder, closedName(name));
+  // The job may have closed the file since the directory was listed.
+  return isClosed ? null : await readLogFile(dir, closedName(name));
 }
 
 /** Reads only the summary of a closed file. Returns null if that is not enough to know it. */
-export async function readFooter(folder: ArchiveFolder, name: string): Promise<LogSummary | null> {
-  const end = name === closedName(name) ? await folder.read(name, USUAL_FOOTER_BYTES) : null;
+export async function readFooter(dir: ArchiveDirectory, name: string): Promise<LogSummary | null> {
+  const end = name === closedName(name) ? await dir.read(name, USUAL_FOOTER_BYTES) : null;
   return end === null ? null : decodeFooter(end);
 }
 

@@ -1,5 +1,5 @@
 /** Appends pages to the log files of an archive. After any error the writer must be replaced by a new one. */
-import { type ArchiveFolder, archiveFileName, filesOfKind, timeOfFile } from './archive-folder.ts';
+import { type ArchiveDirectory, archiveFileName, filesOfKind, timeOfFile } from './archive-directory.ts';
 import { corruptFile } from './catalog.ts';
 import { closedName, encodeFooter, type LogSummary, readLogFile, summaryWithPage } from './log-file.ts';
 import { encodeLogPage, type LogPage } from './log-page.ts';
@@ -21,31 +21,31 @@ interface OpenFile {
 }
 
 export class LogWriter {
-  readonly #folder: ArchiveFolder;
+  readonly #dir: ArchiveDirectory;
   readonly #limits: LogFileLimits;
   /** The time in the name of the newest file. Names increase even if the clock is set back. */
   #newestNameMs: number;
   #file: OpenFile | null = null;
 
-  private constructor(folder: ArchiveFolder, limits: LogFileLimits, newestNameMs: number) {
-    this.#folder = folder;
+  private constructor(dir: ArchiveDirectory, limits: LogFileLimits, newestNameMs: number) {
+    this.#dir = dir;
     this.#limits = limits;
     this.#newestNameMs = newestNameMs;
   }
 
   /** Closes the files that an earlier writer has left open. `onDamage` is told of pages that are dropped. */
   static async open(
-    folder: ArchiveFolder,
+    dir: ArchiveDirectory,
     limits: LogFileLimits,
     onDamage: (message: string) => void,
   ): Promise<LogWriter> {
-    const names = await folder.list();
+    const names = await dir.list();
     for (const name of filesOfKind(names, 'log.open')) {
-      if (!names.includes(closedName(name))) await closeAbandonedFile(folder, name, onDamage);
-      await folder.remove([name]);
+      if (!names.includes(closedName(name))) await closeAbandonedFile(dir, name, onDamage);
+      await dir.remove([name]);
     }
     const newest = filesOfKind(names, 'log', 'log.open').at(-1);
-    return new LogWriter(folder, limits, newest === undefined ? 0 : timeOfFile(newest));
+    return new LogWriter(dir, limits, newest === undefined ? 0 : timeOfFile(newest));
   }
 
   /** Resolves when the page is durable. It must continue the page before it, unless `closeFile` was called. */
@@ -55,7 +55,7 @@ export class LogWriter {
     const name = archiveFileName('log.open', this.#newestNameMs);
     if (before !== null) await this.#assertUnchanged(before);
     const encoded = encodeLogPage(page);
-    await this.#folder.append(name, encoded);
+    await this.#dir.append(name, encoded);
     const summary = summaryWithPage(before?.summary ?? null, page);
     this.#file = {
       name,
@@ -75,14 +75,14 @@ export class LogWriter {
     if (this.#file === null) return;
     const { name, summary } = this.#file;
     await this.#assertUnchanged(this.#file);
-    await this.#folder.append(name, encodeFooter(summary));
-    await this.#folder.rename(name, closedName(name));
+    await this.#dir.append(name, encodeFooter(summary));
+    await this.#dir.rename(name, closedName(name));
     this.#file = null;
   }
 
   /** An append would create a deleted file again, without its earlier pages. */
   async #assertUnchanged({ name, bytes }: OpenFile): Promise<void> {
-    if ((await this.#folder.stamp(name))?.bytes !== bytes)
+    if ((await this.#dir.stamp(name))?.bytes !== bytes)
       throw corruptFile(name, 'was deleted or changed by another program').error;
   }
 }
@@ -92,22 +92,22 @@ export class LogWriter {
  * kernel may return data that it will never write to the disk.
  */
 async function closeAbandonedFile(
-  folder: ArchiveFolder,
+  dir: ArchiveDirectory,
   name: string,
   onDamage: (message: string) => void,
 ): Promise<void> {
-  const content = await readLogFile(folder, name);
+  const content = await readLogFile(dir, name);
   if (content === null) return;
   if (content.summary !== null) {
     const temporary = `${closedName(name)}.new`;
-    await folder.remove([temporary]);
+    await dir.remove([temporary]);
     try {
-      await folder.append(temporary, Buffer.concat([content.pageBytes, encodeFooter(content.summary)]));
+      await dir.append(temporary, Buffer.concat([content.pageBytes, encodeFooter(content.summary)]));
     } catch (error) {
-      await folder.remove([temporary]);
+      await dir.remove([temporary]);
       throw error;
     }
-    await folder.rename(temporary, closedName(name));
+    await dir.rename(temporary, closedName(name));
   }
   if (content.damage !== null) onDamage(`${name} ${content.damage}`);
 }

@@ -9,7 +9,7 @@ import { FEATURE_LEVELS, type VersionRange } from '../../../wire/versions.ts';
 import { decodeBackup, type LoadedBackup } from '../backups/new-cluster.ts';
 import { applyEntry } from '../../maintenance/snapshots/restore.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
-import type { ArchiveFolder } from './archive-folder.ts';
+import type { ArchiveDirectory } from './archive-directory.ts';
 import { chooseHistory, mayFollow } from './histories.ts';
 import {
   type ArchiveRange,
@@ -34,7 +34,7 @@ export type RestoreTarget =
 
 export interface RestorePointOptions extends Omit<CatalogOptions, 'check'> {
   readonly target: RestoreTarget;
-  /** The id of the cluster to restore, if the folder has several. */
+  /** The id of the cluster to restore, if the directory has several. */
   readonly history?: string | undefined;
   readonly state: StateOptions;
   /** The feature levels whose entries may be replayed. @default those of this version */
@@ -63,53 +63,49 @@ interface RestorePlan {
 
 /** Rejects with INVALID_ARGUMENT if the archive does not have the target, and with CORRUPT if damage is in the way. */
 export async function loadRestorePoint(
-  folder: ArchiveFolder,
+  dir: ArchiveDirectory,
   options: RestorePointOptions,
 ): Promise<RestorePoint> {
   try {
-    return await loadFromCatalog(
-      folder,
-      await readCatalog(folder, { ...options, check: 'summaries' }),
-      options,
-    );
+    return await loadFromCatalog(dir, await readCatalog(dir, { ...options, check: 'summaries' }), options);
   } catch (error) {
     if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
     // Another snapshot may lead around the damage. If not, the error can say what is still restorable.
-    const catalog = await readCatalog(folder, { ...options, check: 'every byte' });
-    const point = await loadFromCatalog(folder, catalog, options);
+    const catalog = await readCatalog(dir, { ...options, check: 'every byte' });
+    const point = await loadFromCatalog(dir, catalog, options);
     options.warn(`${error.message}; the restore did not need it`);
     return point;
   }
 }
 
 async function loadFromCatalog(
-  folder: ArchiveFolder,
+  dir: ArchiveDirectory,
   whole: Catalog,
   options: RestorePointOptions,
 ): Promise<RestorePoint> {
   // A revision is itself a choice, unless several histories have it.
   const isChosen = options.history === undefined && options.target.type === 'revision';
-  const catalog = isChosen ? whole : chooseHistory(folder.path, whole, options.history);
+  const catalog = isChosen ? whole : chooseHistory(dir.path, whole, options.history);
   const ranges = findRanges(catalog);
-  const plan = await planRestore(folder, catalog, ranges, options.target);
-  if (plan === null) throw unreachableTargetError(folder, catalog, ranges, options.target);
+  const plan = await planRestore(dir, catalog, ranges, options.target);
+  if (plan === null) throw unreachableTargetError(dir, catalog, ranges, options.target);
   const { range, lastIndex, lastRevision, receivedAtMs } = plan;
   const base =
     range.snapshots.findLast(({ last, revision }) => last.index <= lastIndex && revision <= lastRevision) ??
     range.first;
-  await using backup = await folder.openSnapshot(base.name);
+  await using backup = await dir.openSnapshot(base.name);
   const { machine, manifest } = await decodeBackup(backup, options.state, options.interrupt);
   let { last, membership } = manifest;
   let lastPage: LogPage | undefined;
   try {
-    await replay(folder, plan, machine, (entry, page) => {
+    await replay(dir, plan, machine, (entry, page) => {
       lastPage = page;
       options.state.progress?.(`replaying the log, revision ${machine.revision} of ${plan.minRevision}`);
       options.interrupt?.throwIfAborted();
       last = { index: entry.index, term: entry.term };
       if (entry.kind !== 'membership') return;
       ({ membership } = entry);
-      assertFeatureLevel(membership, options.levels ?? FEATURE_LEVELS, folder.path);
+      assertFeatureLevel(membership, options.levels ?? FEATURE_LEVELS, dir.path);
     });
   } catch (error) {
     machine.close();
@@ -138,7 +134,7 @@ function timeInPage({ entries, receivedAtMs }: LogPage, clusterTimeMs: number): 
 }
 
 async function replay(
-  folder: ArchiveFolder,
+  dir: ArchiveDirectory,
   { range, lastIndex, lastRevision, minRevision }: RestorePlan,
   machine: StateMachine,
   onEntry: (entry: Entry, page: LogPage) => void,
@@ -148,7 +144,7 @@ async function replay(
   for (const file of range.logs) {
     if (isDone()) break;
     if (file.last.index <= machine.appliedIndex) continue;
-    const { pages, damage } = await readPages(folder, file);
+    const { pages, damage } = await readPages(dir, file);
     for (const [entry, page] of pages.flatMap((each) => each.entries.map((one) => [one, each] as const))) {
       if (isDone() || entry.index !== machine.appliedIndex + 1) continue;
       onEntry(entry, page);
@@ -157,7 +153,7 @@ async function replay(
     if (!isDone() && machine.appliedIndex < file.last.index) throw damage;
   }
   if (machine.revision >= minRevision) return;
-  const message = `the log in ${folder.path} leads to revision ${machine.revision}, but the cluster had ${minRevision}`;
+  const message = `the log in ${dir.path} leads to revision ${machine.revision}, but the cluster had ${minRevision}`;
   throw new QuorateError('CORRUPT', message, {
     details: { hint: 'restore an earlier revision, or a snapshot file' },
   });
@@ -165,17 +161,17 @@ async function replay(
 
 /** Returns the intact pages of a file, and the error for a caller that needs more than those. */
 async function readPages(
-  folder: ArchiveFolder,
+  dir: ArchiveDirectory,
   { name }: LogFileInfo,
 ): Promise<{ readonly pages: readonly LogPage[]; readonly damage: QuorateError }> {
-  const content = await readLogFile(folder, name);
+  const content = await readLogFile(dir, name);
   const damage = corruptFile(name, content?.damage ?? 'has changed during the restore').error;
   return { pages: content?.pages ?? [], damage };
 }
 
 /** Returns null if no range has the target. */
 async function planRestore(
-  folder: ArchiveFolder,
+  dir: ArchiveDirectory,
   catalog: Catalog,
   ranges: readonly ArchiveRange[],
   target: RestoreTarget,
@@ -201,7 +197,7 @@ async function planRestore(
       const range = onlyHistory(
         ranges.filter(({ times }) => times !== null && times.fromMs <= timeMs && timeMs <= times.toMs),
       );
-      const mark = range === undefined ? null : await findMark(folder, range, timeMs);
+      const mark = range === undefined ? null : await findMark(dir, range, timeMs);
       if (range === undefined || mark === null) return null;
       return {
         range,
@@ -229,7 +225,7 @@ async function planRestore(
 /** Returns the newest of the ranges that have a target. Throws if they may have different records there. */
 function onlyHistory(ranges: readonly ArchiveRange[]): ArchiveRange | undefined {
   if (ranges.every((range, place) => mayFollow(range, ranges[place - 1]))) return ranges.at(-1);
-  const hint = `in place of the folder, name the first snapshot of one of them: ${describeRanges(ranges)}`;
+  const hint = `in place of the directory, name the first snapshot of one of them: ${describeRanges(ranges)}`;
   throw new QuorateError('INVALID_ARGUMENT', 'several clusters or histories have this target', {
     details: { hint },
   });
@@ -237,7 +233,7 @@ function onlyHistory(ranges: readonly ArchiveRange[]): ArchiveRange | undefined 
 
 /** Returns the last mark before the first one that is later than `timeMs`. So a clock that was set back adds no write. */
 async function findMark(
-  folder: ArchiveFolder,
+  dir: ArchiveDirectory,
   range: ArchiveRange,
   timeMs: number,
 ): Promise<ArchiveMark | null> {
@@ -248,7 +244,7 @@ async function findMark(
       found = file.marks.at(-1) ?? found;
       continue;
     }
-    const { pages, damage } = await readPages(folder, file);
+    const { pages, damage } = await readPages(dir, file);
     const marks = pages.flatMap((page) => markOfPage(page) ?? []);
     if (!marks.some(isLater)) throw damage;
     found = marks[marks.findIndex(isLater) - 1] ?? found;
@@ -273,16 +269,16 @@ function rangeWithEnd(
 }
 
 function unreachableTargetError(
-  folder: ArchiveFolder,
+  dir: ArchiveDirectory,
   { damage }: Catalog,
   ranges: readonly ArchiveRange[],
   target: RestoreTarget,
 ): QuorateError {
   const hint =
     ranges.length === 0
-      ? 'name the folder of quorate snapshot save --every, or a snapshot file'
+      ? 'name the directory of quorate snapshot save --every, or a snapshot file'
       : `--revision or --time can restore ${describeRanges(ranges)}`;
-  const message = `${folder.path} ${ranges.length === 0 ? 'has no snapshot' : `does not have ${describeTarget(target)}`}`;
+  const message = `${dir.path} ${ranges.length === 0 ? 'has no snapshot' : `does not have ${describeTarget(target)}`}`;
   const damaged = damageError(damage, hint);
   if (damaged === null) return new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
   return new QuorateError(damaged.code, `${message}: ${damaged.message}`, damaged);

@@ -1,5 +1,5 @@
 /** Deletes the old files of an archive. */
-import { type ArchiveFolder, timeOfFile } from './archive-folder.ts';
+import { type ArchiveDirectory, timeOfFile } from './archive-directory.ts';
 import { type Catalog, findRanges, mayInclude, readCatalog, type SnapshotInfo } from './catalog.ts';
 import { closedName } from './log-file.ts';
 
@@ -20,10 +20,10 @@ export interface ArchiveRetention {
  * of the same cluster as `newest` are counted or deleted, and none of a history that it does not continue.
  */
 export async function deleteOldFiles(
-  folder: ArchiveFolder,
+  dir: ArchiveDirectory,
   { newest, keep, unfinishedBeforeMs }: ArchiveRetention,
 ): Promise<void> {
-  const catalog = await readCatalog(folder, { check: 'summaries' });
+  const catalog = await readCatalog(dir, { check: 'summaries' });
   const saved = catalog.snapshots.find(({ name }) => name === newest);
   if (saved === undefined) return;
   const { clusterId } = saved.last;
@@ -36,11 +36,11 @@ export async function deleteOldFiles(
   const unneeded = logs.filter(
     ({ name, last }) => name === closedName(name) && last.clusterId === clusterId && last.index < firstNeeded,
   );
-  const unfinished = (await folder.list()).filter(
+  const unfinished = (await dir.list()).filter(
     (name) => UNFINISHED.test(name) && timeOfFile(name) < unfinishedBeforeMs,
   );
-  await folder.remove([...surplus.map(({ name }) => name), ...unfinished]);
-  await folder.remove(unneeded.map(({ name }) => name));
+  await dir.remove([...surplus.map(({ name }) => name), ...unfinished]);
+  await dir.remove(unneeded.map(({ name }) => name));
 }
 
 /** After a cluster has got an older copy of its data, the archive may have the only copy of the writes since. */

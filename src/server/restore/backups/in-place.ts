@@ -10,9 +10,9 @@
 import { rename, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
-import { PENDING_RESTORE_FOLDER } from '../../../storage/directory/folder-inspection.ts';
+import { PENDING_RESTORE_DIRECTORY } from '../../../storage/directory/directory-inspection.ts';
 import { IDENTITY_FILE } from '../../../storage/directory/identity.ts';
-import { listFolder } from '../../../storage/disk/local-disk.ts';
+import { listDirectory } from '../../../storage/disk/local-disk.ts';
 import { isDataLoss, LOCAL_DISK } from '../../../storage/index.ts';
 import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -30,7 +30,7 @@ import {
   type NewClusterOptions,
   restoreWithStateOptions,
 } from './new-cluster.ts';
-import { STAGING_PREFIX, syncFolder } from './staging-folder.ts';
+import { STAGING_PREFIX, syncDirectory } from './staging-directory.ts';
 
 /**
  * Restores into the data directory `options.output`, for one member. Returns `intact` and changes nothing if a node can
@@ -42,15 +42,15 @@ export async function restoreInPlace(
   sourceOf: (directory: OfflineDirectory) => BackupSource,
 ): Promise<NewCluster | 'intact' | 'resumed'> {
   const { output } = options;
-  const names = (await listFolder(output)) ?? [];
+  const names = (await listDirectory(output)) ?? [];
   let result: NewCluster | 'resumed' = 'resumed';
-  if (!names.includes(PENDING_RESTORE_FOLDER)) {
+  if (!names.includes(PENDING_RESTORE_DIRECTORY)) {
     const isEmpty = names.every((name) => name.startsWith(STAGING_PREFIX));
     await using directory = await (isEmpty ? OfflineDirectory.open(output) : openOfflineDirectory(output));
     if (await isIntact(directory)) return 'intact';
     const restore = { ...options, backup: sourceOf(directory) };
     result = await withScratchFile(output, (state) =>
-      restoreWithStateOptions(restore, state, [PENDING_RESTORE_FOLDER]),
+      restoreWithStateOptions(restore, state, [PENDING_RESTORE_DIRECTORY]),
     );
   }
   await installPendingRestore(output);
@@ -75,19 +75,19 @@ async function isIntact(directory: OfflineDirectory): Promise<boolean> {
   return replayed !== null;
 }
 
-async function installPendingRestore(folder: string): Promise<void> {
-  const pending = path.join(folder, PENDING_RESTORE_FOLDER);
+async function installPendingRestore(dir: string): Promise<void> {
+  const pending = path.join(dir, PENDING_RESTORE_DIRECTORY);
   const install = async (name: string): Promise<void> => {
-    await rename(path.join(pending, name), path.join(folder, name));
-    await syncFolder(folder);
-    await syncFolder(pending);
+    await rename(path.join(pending, name), path.join(dir, name));
+    await syncDirectory(dir);
+    await syncDirectory(pending);
   };
-  const names = (await listFolder(pending)) ?? [];
+  const names = (await listDirectory(pending)) ?? [];
   if (names.includes(IDENTITY_FILE)) {
-    await LOCAL_DISK.at(folder).quarantineData();
+    await LOCAL_DISK.at(dir).quarantineData();
     await install(IDENTITY_FILE);
   }
   for (const name of names) if (name !== IDENTITY_FILE) await install(name);
   await rmdir(pending);
-  await syncFolder(folder);
+  await syncDirectory(dir);
 }

@@ -15,7 +15,7 @@ import { SnapshotDecoder } from '../../maintenance/snapshots/chunks.ts';
 import { type RestoreOptions, type RestoredCluster, restoreIntoDirectories } from './restored-directories.ts';
 import { withScratchFile } from '../inspection/offline-state.ts';
 import type { BackupManifest } from './backup-file.ts';
-import { StagingFolder } from './staging-folder.ts';
+import { StagingDirectory } from './staging-directory.ts';
 import { type BackupFile, openBackup } from './read-backup.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 
@@ -64,7 +64,7 @@ export interface NewCluster extends RestoredCluster {
 export async function restoreNewCluster(options: NewClusterOptions): Promise<NewCluster> {
   const { output, members } = options;
   const ids = members.map(({ id }) => id);
-  await StagingFolder.assertMissingOrEmpty(output, ids);
+  await StagingDirectory.assertMissingOrEmpty(output, ids);
   return await withScratchFile(output, (state) => restoreWithStateOptions(options, state, ids));
 }
 
@@ -76,14 +76,14 @@ export async function restoreWithStateOptions(
 ): Promise<NewCluster> {
   const { backup, output, progress, interrupt } = options;
   const state = { ...stateOptions, progress };
-  await using staging = await StagingFolder.create(output);
+  await using staging = await StagingDirectory.create(output);
   const loaded = await (typeof backup === 'string'
     ? loadBackupState(backup, state, interrupt)
     : backup(state));
   try {
     const { revision, keyCount } = loaded.machine;
     const restore = { ...options, ...loaded, randomBytes, timeOfDayMs: Date.now() };
-    const made = await restoreDataDirectories(staging.folder, names, restore);
+    const made = await restoreDataDirectories(staging.dir, names, restore);
     interrupt?.throwIfAborted();
     await staging.publish(names);
     return {
@@ -131,7 +131,7 @@ export async function decodeBackup(
 }
 
 async function restoreDataDirectories(
-  folder: string,
+  dir: string,
   names: readonly string[],
   restore: RestoreOptions,
 ): Promise<RestoredCluster> {
@@ -139,7 +139,7 @@ async function restoreDataDirectories(
   try {
     for (const [index, { id: nodeId }] of restore.members.entries()) {
       const options = {
-        path: path.join(folder, names[index] ?? nodeId),
+        path: path.join(dir, names[index] ?? nodeId),
         nodeId,
         randomBytes,
         schedule: systemClock.schedule,

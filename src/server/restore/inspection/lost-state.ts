@@ -1,4 +1,4 @@
-/** Rebuilds the state of a lost folder, and finds the revision from which it differs from a running cluster. */
+/** Rebuilds the state of a lost directory, and finds the revision from which it differs from a running cluster. */
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { StateMachine } from '../../../kv/index.ts';
@@ -8,7 +8,7 @@ import type { LogIndex } from '../../../raft/contract/types.ts';
 import { readState } from '../../../storage/log/log-records.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../../../storage/log/watermark-slots.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
-import { lastSharedIndex, takenOverFrom } from '../../../storage/directory/lost-folders.ts';
+import { lastSharedIndex, takenOverFrom } from '../../../storage/directory/lost-directories.ts';
 import { type IdentityRecord, isDataLoss } from '../../../storage/index.ts';
 import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import type { TakenOver } from '../../../wire/messages/peer-protocol.ts';
@@ -21,9 +21,9 @@ const PAGE = { maxPageRecords: 1_000, maxPageBytes: 1024 * 1024 };
 export type LostRecord = KvRecord;
 
 export interface Divergence {
-  /** The last revision that the folder and the cluster have in common; null if it is unknown. */
+  /** The last revision that the directory and the cluster have in common; null if it is unknown. */
   readonly sharedRevision: Revision | null;
-  /** The revision that a recovery has taken over from the folder's cluster; null if none is known. */
+  /** The revision that a recovery has taken over from the directory's cluster; null if none is known. */
   readonly takenRevision: Revision | null;
 }
 
@@ -45,8 +45,8 @@ export interface LostState extends Divergence, Disposable {
 }
 
 /** Applies the whole log, because any entry may have been acknowledged. Rejects as `replay` and `openLatestData` do. */
-export async function readLostState(folder: string, clusterId: string | null): Promise<LostState> {
-  await using directory = await openLatestData(folder);
+export async function readLostState(dir: string, clusterId: string | null): Promise<LostState> {
+  await using directory = await openLatestData(dir);
   const former = await readIdentity(directory).catch(() => null);
   const taken = former === null ? null : await findTakenOver(directory, former, clusterId);
   const shared = former === null ? null : sharedIndexOf(former, taken, clusterId);
@@ -83,7 +83,7 @@ async function isLogTruncated(directory: OfflineDirectory): Promise<boolean> {
   return file !== null && writes < (decodeWatermarkFile(file).newest?.writes ?? 0);
 }
 
-/** Looks for the genesis record of `clusterId` in the folder, and in the data directory around it. */
+/** Looks for the genesis record of `clusterId` in the directory, and in the data directory around it. */
 async function findTakenOver(
   directory: OfflineDirectory,
   { genesis, retired }: IdentityRecord,

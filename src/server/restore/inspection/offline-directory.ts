@@ -9,8 +9,11 @@ import path from 'node:path';
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
 import { assertKnownFormats } from '../../../storage/directory/format-check.ts';
-import { assertNoPendingRestore, findClusterEvidence } from '../../../storage/directory/folder-inspection.ts';
-import { readLostFolders } from '../../../storage/directory/lost-folders.ts';
+import {
+  assertNoPendingRestore,
+  findClusterEvidence,
+} from '../../../storage/directory/directory-inspection.ts';
+import { readLostDirectories } from '../../../storage/directory/lost-directories.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
 import {
   assertFeatureLevel,
@@ -37,11 +40,11 @@ export type StartCheck =
  * Rejects with DATA_LOCKED while a node uses the directory, DATA_DIR_UNUSABLE if it is not a data directory, or
  * FORMAT_UNSUPPORTED.
  */
-export async function openOfflineDirectory(folder: string): Promise<OfflineDirectory> {
-  if ((await stat(folder).catch(() => null))?.isDirectory() === false) throw notADataDirectoryError(folder);
-  const offline = await OfflineDirectory.open(folder);
+export async function openOfflineDirectory(dir: string): Promise<OfflineDirectory> {
+  if ((await stat(dir).catch(() => null))?.isDirectory() === false) throw notADataDirectoryError(dir);
+  const offline = await OfflineDirectory.open(dir);
   try {
-    await assertReadable(offline, folder);
+    await assertReadable(offline, dir);
     return offline;
   } catch (error) {
     await offline[Symbol.asyncDispose]();
@@ -49,16 +52,16 @@ export async function openOfflineDirectory(folder: string): Promise<OfflineDirec
   }
 }
 
-async function assertReadable(offline: OfflineDirectory, folder: string): Promise<void> {
+async function assertReadable(offline: OfflineDirectory, dir: string): Promise<void> {
   const names = (await offline.list()) ?? [];
-  assertNoPendingRestore(folder, names);
+  assertNoPendingRestore(dir, names);
   // A corrupt directory may lack some files, so any one of them is enough to identify it.
   if (
     !names.some((name) => name.startsWith('quorate.') || name === 'log') &&
     findClusterEvidence(names) === undefined
   ) {
-    rejectOtherDataDirectory(folder, existsSync);
-    throw notADataDirectoryError(folder);
+    rejectOtherDataDirectory(dir, existsSync);
+    throw notADataDirectoryError(dir);
   }
   await assertKnownFormats(offline, names);
   // Checks the feature level. The other files can be examined even if the identity is damaged.
@@ -71,11 +74,11 @@ export function nullIfDataLoss(error: unknown): null {
   throw error;
 }
 
-export const NOT_A_DATA_DIRECTORY_HINT = 'Name the folder that a node was started with (--data).';
+export const NOT_A_DATA_DIRECTORY_HINT = 'Name the directory that a node was started with (--data).';
 
-function notADataDirectoryError(folder: string): QuorateError {
+function notADataDirectoryError(dir: string): QuorateError {
   const details = { hint: NOT_A_DATA_DIRECTORY_HINT };
-  return new QuorateError('DATA_DIR_UNUSABLE', `${folder} is not a data directory of Quorate`, { details });
+  return new QuorateError('DATA_DIR_UNUSABLE', `${dir} is not a data directory of Quorate`, { details });
 }
 
 /**
@@ -83,28 +86,27 @@ function notADataDirectoryError(folder: string): QuorateError {
  * the data aside and rejoins its cluster (storage/directory/data-loss.ts). If the node has not rejoined yet, this
  * function opens the moved data instead, because that may be the last copy in the cluster.
  */
-export async function openLatestData(folder: string): Promise<OfflineDirectory> {
-  const offline = await openOfflineDirectory(folder);
+export async function openLatestData(dir: string): Promise<OfflineDirectory> {
+  const offline = await openOfflineDirectory(dir);
   const identity = await readIdentity(offline).catch(() => null);
   if ((identity?.replaces ?? null) === null) return offline;
-  const folders = await readLostFolders(offline, await offline.list().catch(() => null));
+  const dirs = await readLostDirectories(offline, await offline.list().catch(() => null));
   // An unreadable identity must not cause a silent fallback to older data.
-  const newest =
-    folders.findLast(({ former }) => former === null || former.genesis !== null) ?? folders.at(-1);
+  const newest = dirs.findLast(({ former }) => former === null || former.genesis !== null) ?? dirs.at(-1);
   if (newest === undefined) return offline;
   await offline[Symbol.asyncDispose]();
-  return await openOfflineDirectory(path.join(folder, newest.name));
+  return await openOfflineDirectory(path.join(dir, newest.name));
 }
 
 /** Reads the identity file of the directory. Rejects with CORRUPT or FORMAT_UNSUPPORTED. */
-export async function readIdentity({ files, path: folder }: OfflineDirectory): Promise<IdentityRecord> {
+export async function readIdentity({ files, path: dir }: OfflineDirectory): Promise<IdentityRecord> {
   const record = await files.read(IDENTITY_FILE);
   if (record !== null) {
-    const identity = decodeIdentity(record, folder);
-    assertFeatureLevel(identity.membership?.membership ?? {}, FEATURE_LEVELS, folder);
+    const identity = decodeIdentity(record, dir);
+    assertFeatureLevel(identity.membership?.membership ?? {}, FEATURE_LEVELS, dir);
     return identity;
   }
-  throw new QuorateError('CORRUPT', `${folder} has lost its file ${IDENTITY_FILE}`);
+  throw new QuorateError('CORRUPT', `${dir} has lost its file ${IDENTITY_FILE}`);
 }
 
 /**

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { accessSync, constants } from 'node:fs';
 import path from 'node:path';
 import { ALL_IN_MEMORY, type MemoryOptions } from '../../../kv/index.ts';
-import { errorCodeOf } from '../../../storage/directory/folder-inspection.ts';
+import { errorCodeOf } from '../../../storage/directory/directory-inspection.ts';
 import { ScratchFile } from '../../../storage/index.ts';
 import type { StateOptions } from '../../maintenance/snapshots/chunks.ts';
 import { isError } from '../../../wire/thrown.ts';
@@ -14,37 +14,37 @@ import { isError } from '../../../wire/thrown.ts';
 const VALUES_BYTES = 8 * 1024 * 1024;
 
 /**
- * Returns state machine options that put values beyond the memory budget into a temporary file in `folder`. If `folder`
+ * Returns state machine options that put values beyond the memory budget into a temporary file in `dir`. If `dir`
  * is not writable, all values stay in memory.
  */
-export function offlineStateOptions(folder: string): StateOptions {
-  return { stateLimits: undefined, newMemory: () => memoryWithScratchFile(folder) };
+export function offlineStateOptions(dir: string): StateOptions {
+  return { stateLimits: undefined, newMemory: () => memoryWithScratchFile(dir) };
 }
 
-function memoryWithScratchFile(folder: string): MemoryOptions {
+function memoryWithScratchFile(dir: string): MemoryOptions {
   try {
-    accessSync(folder, constants.W_OK);
+    accessSync(dir, constants.W_OK);
   } catch {
     return ALL_IN_MEMORY;
   }
   const name = `quorate.${randomBytes(4).toString('hex')}.scratch`;
-  const cold = new ScratchFile(path.join(folder, name));
+  const cold = new ScratchFile(path.join(dir, name));
   return { ...ALL_IN_MEMORY, spill: { budgetBytes: VALUES_BYTES, cold } };
 }
 
 const IN_MEMORY: StateOptions = { stateLimits: undefined, newMemory: () => ALL_IN_MEMORY };
 
 /**
- * Runs `work` with state machine options that spill values to a temporary file in `folder`. If the disk fills up, runs
+ * Runs `work` with state machine options that spill values to a temporary file in `dir`. If the disk fills up, runs
  * `work` again with all values in memory, because the temporary file may have been the cause. `work` must write its
- * result to `folder` and close its state machine.
+ * result to `dir` and close its state machine.
  */
 export async function withScratchFile<T>(
-  folder: string,
+  dir: string,
   work: (options: StateOptions) => Promise<T>,
 ): Promise<T> {
   try {
-    return await work(offlineStateOptions(folder));
+    return await work(offlineStateOptions(dir));
   } catch (error) {
     if (!isDiskFullError(error)) throw error;
     return await work(IN_MEMORY);

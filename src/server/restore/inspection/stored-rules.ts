@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { needsLogin } from '../../../kv/access/rules.ts';
 import type { StateMachine } from '../../../kv/index.ts';
-import { lostFoldersAmong } from '../../../storage/directory/folder-inspection.ts';
+import { lostDirectoriesAmong } from '../../../storage/directory/directory-inspection.ts';
 import { ACCESS_FILE, readAccessFile } from '../../../storage/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { decodeRules, versionOf } from '../../access/authentication/stored-access.ts';
@@ -18,10 +18,10 @@ export async function keepStoredRules(
 ): Promise<readonly string[]> {
   const own = await readAccessFile(dataDir);
   // When data moves to `lost/`, the access file stays in the parent, where a later cluster may update it.
-  const isQuarantined = own === null && lostFoldersAmong([path.basename(dataDir)]).length > 0;
+  const isQuarantined = own === null && lostDirectoriesAmong([path.basename(dataDir)]).length > 0;
   if (isQuarantined && isComplete) return [];
-  const folder = isQuarantined ? path.dirname(dataDir) : dataDir;
-  const file = isQuarantined ? await readAccessFile(folder) : own;
+  const dir = isQuarantined ? path.dirname(dataDir) : dataDir;
+  const file = isQuarantined ? await readAccessFile(dir) : own;
   const stored = file === null ? null : decodeRules(file);
   if (stored !== null) {
     // The backup of an unrelated cluster can have any version.
@@ -35,6 +35,6 @@ export async function keepStoredRules(
     return [`there is no ${ACCESS_FILE}: if the missing writes changed access rules, repeat those changes`];
   const hint =
     'to continue with older rules or none, block untrusted clients, delete that file and repeat the command. Then check the rules with quorate access';
-  const message = `${path.join(folder, ACCESS_FILE)} is corrupt, so the current access rules are unknown`;
+  const message = `${path.join(dir, ACCESS_FILE)} is corrupt, so the current access rules are unknown`;
   throw new QuorateError('CORRUPT', message, { details: { hint } });
 }

@@ -14,7 +14,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import {
   type IdentityRecord,
   isDataLoss,
-  type KeptFolder,
+  type KeptDirectory,
   type SurvivorRecord,
 } from '../../../storage/index.ts';
 import { shellQuote } from '../../../wire/bytes/printable.ts';
@@ -273,12 +273,12 @@ function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['reti
 /** Returns why a node with this identity is retired and what the operator can do, or null if it is not retired. */
 export function describeRetirement(
   { nodeId, retired, replaces }: IdentityRecord,
-  keptFolders: readonly KeptFolder[],
+  keptDirectories: readonly KeptDirectory[],
 ): string | null {
   if (retired !== null) return `quorate recover has retired ${nodeId}. ${describeWayOn(nodeId, retired)}`;
   const succession = replaces?.successor?.succession;
   if (replaces === null || succession === undefined) return null;
-  const kept = keptFolders.map(
+  const kept = keptDirectories.map(
     ({ path, fromIndex }) =>
       `${nodeId} keeps writes that may be lost${fromIndex === null ? '' : `, from index ${fromIndex} on`}: ` +
       `quorate export lost.jsonl --lost ${shellQuote(path)} saves them`,

@@ -16,7 +16,7 @@ export class BackupJobs {
     this.#archived = { index, atMs };
   }
 
-  /** `code` is null if the job's folder is usable again. */
+  /** `code` is null if the job's directory is usable again. */
   recordFailure(code: string | null, atMs: number): void {
     this.#failure = code === null ? null : { code, atMs };
   }

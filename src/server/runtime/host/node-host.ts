@@ -121,7 +121,7 @@ export type NodeDirectory = Pick<
   | 'foundSuccessor'
   | 'yieldToSuccessor'
   | 'returnToCluster'
-  | 'keptFolders'
+  | 'keptDirectories'
   | 'hasRedundantData'
   | 'deleteLostData'
   | 'snapshots'

@@ -28,7 +28,7 @@ function countOpenFiles(): number | null {
   try {
     return readdirSync('/proc/self/fd').length;
   } catch {
-    // The system is not Linux, or no descriptor is left for reading the folder.
+    // The system is not Linux, or no descriptor is left for reading the directory.
     return null;
   }
 }

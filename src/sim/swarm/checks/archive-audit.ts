@@ -1,5 +1,5 @@
 /**
- * Runs the log archive job, and restores from its folder at the end of the run with the product's code.
+ * Runs the log archive job, and restores from its directory at the end of the run with the product's code.
  *
  * While there is one history, restores are compared with historical reads on the committed log. After a fork or a
  * restore that log is not known, so the archive is only compared with itself: the log must lead from each snapshot to
@@ -15,7 +15,7 @@ import { loadRestorePoint } from '../../../server/restore/archive/restore-point.
 import { applyEntry } from '../../../server/maintenance/snapshots/restore.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { FEATURE_LEVELS } from '../../../wire/versions.ts';
-import { MemoryArchiveFolder } from '../../disk/memory-archive-folder.ts';
+import { MemoryArchiveDirectory } from '../../disk/memory-archive-directory.ts';
 import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode, SimulationContext } from '../../node/simulated-node.ts';
 import { ArchiveJob, type ArchiveJobParts } from '../../workload/archive-job.ts';
@@ -56,8 +56,8 @@ interface ArchiveAuditParts extends Pick<ArchiveJobParts, 'world' | 'draws'> {
 export class ArchiveAudit {
   readonly #job: ArchiveJob;
   readonly #parts: ArchiveAuditParts;
-  /** The folder as it was when a second history became possible; null until then. */
-  #ofSingleHistory: MemoryArchiveFolder | null = null;
+  /** The directory as it was when a second history became possible; null until then. */
+  #ofSingleHistory: MemoryArchiveDirectory | null = null;
   #committedAtStop = 0;
   #restoreCount = 0;
 
@@ -90,7 +90,7 @@ export class ArchiveAudit {
   }
 
   onSingleHistoryOver(): void {
-    this.#ofSingleHistory ??= new MemoryArchiveFolder(this.#job.folder);
+    this.#ofSingleHistory ??= new MemoryArchiveDirectory(this.#job.dir);
   }
 
   /** @throws InvariantViolation */
@@ -98,19 +98,19 @@ export class ArchiveAudit {
     { hasRecovered }: { readonly hasRecovered: boolean },
     count: (event: ArchiveEvent, times: number) => void,
   ): Promise<void> {
-    const folder = new MemoryArchiveFolder(this.#job.folder);
-    const ranges = await this.#rangesOf(folder);
+    const dir = new MemoryArchiveDirectory(this.#job.dir);
+    const ranges = await this.#rangesOf(dir);
     for (const { first, snapshots, logs } of ranges) {
       // Without the later snapshots, the log is known to reach only its last mark.
       const reached = logs.flatMap(({ marks }) => marks).at(-1)?.revision ?? first.revision;
       for (const { name, revision } of snapshots.slice(1, 3).filter((each) => each.revision <= reached))
         this.#compare(
           revision,
-          await this.#restore(folder, revision, first.name),
-          await this.#restore(folder, revision, name),
+          await this.#restore(dir, revision, first.name),
+          await this.#restore(dir, revision, name),
         );
     }
-    await this.#compareWithCommittedLog(this.#ofSingleHistory ?? folder);
+    await this.#compareWithCommittedLog(this.#ofSingleHistory ?? dir);
     count('restores from a log archive', this.#restoreCount);
     count('gaps in a log archive', this.#job.gapCount);
     const lastIndex = Math.max(0, ...ranges.map(({ last }) => last.index));
@@ -132,17 +132,17 @@ export class ArchiveAudit {
       );
   }
 
-  async #rangesOf(folder: MemoryArchiveFolder): Promise<readonly ArchiveRange[]> {
-    const catalog = await readCatalog(folder, { check: 'every byte' });
+  async #rangesOf(dir: MemoryArchiveDirectory): Promise<readonly ArchiveRange[]> {
+    const catalog = await readCatalog(dir, { check: 'every byte' });
     const [damage] = catalog.damage;
     if (damage !== undefined) throw this.#violation(RESTORES, damage.error.message);
     return findRanges(catalog);
   }
 
-  async #compareWithCommittedLog(folder: MemoryArchiveFolder): Promise<void> {
+  async #compareWithCommittedLog(dir: MemoryArchiveDirectory): Promise<void> {
     const { singleHistory, stateLimits } = this.#parts;
     const log = singleHistory.archive.committed.map(({ entry }) => entry);
-    const targets = this.#drawRevisions(log, await this.#rangesOf(folder));
+    const targets = this.#drawRevisions(log, await this.#rangesOf(dir));
     const machine = createStateMachine(stateLimits);
     for (const entry of log) {
       const before = machine.revision;
@@ -151,7 +151,7 @@ export class ArchiveAudit {
         const result = machine.query({ type: 'historical', revision, read: SCAN }, ONE_PAGE);
         // The read fails if the same entry has compacted the revision.
         if (result.type !== 'historical' || result.result.type !== 'scan') continue;
-        this.#compare(revision, await this.#restore(folder, revision), result.result.records);
+        this.#compare(revision, await this.#restore(dir, revision), result.result.records);
       }
     }
   }
@@ -175,7 +175,7 @@ export class ArchiveAudit {
   }
 
   async #restore(
-    folder: MemoryArchiveFolder,
+    dir: MemoryArchiveDirectory,
     revision: Revision,
     snapshot?: string,
   ): Promise<readonly KvRecord[]> {
@@ -187,7 +187,7 @@ export class ArchiveAudit {
       levels: LEVELS,
       warn: () => {},
     } as const;
-    const { machine } = await loadRestorePoint(folder, options).catch((error: unknown) => {
+    const { machine } = await loadRestorePoint(dir, options).catch((error: unknown) => {
       throw QuorateError.is(error)
         ? this.#violation(RESTORES, `revision ${revision}: ${error.message}`)
         : error;

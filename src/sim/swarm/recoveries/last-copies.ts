@@ -92,7 +92,7 @@ export class LastCopies {
   checkDeletions(): void {
     for (const [{ member, disk }, copies] of this.#copies) {
       const [former, deleted = []] =
-        [...copies.lost].find(([each]) => disk.lostFolderOf(each) === null) ?? [];
+        [...copies.lost].find(([each]) => disk.lostDirectoryOf(each) === null) ?? [];
       if (former === undefined) continue;
       copies.lost.delete(former);
       const gone = this.#withoutCopy(deleted);
@@ -134,7 +134,9 @@ export class LastCopies {
 
 function reportsDataOf(former: MemberId, { running, disk }: SimulatedNode): boolean {
   return (
-    running?.status().keptFolders.some(({ path }) => path.endsWith(`/${disk.lostFolderOf(former)}`)) === true
+    running
+      ?.status()
+      .keptDirectories.some(({ path }) => path.endsWith(`/${disk.lostDirectoryOf(former)}`)) === true
   );
 }
 

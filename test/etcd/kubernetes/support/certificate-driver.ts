@@ -39,9 +39,9 @@ export const CERTIFICATE_DRIVER = {
 
 interface Place {
   readonly machine: string;
-  /** The folder that the machine has as `/var/lib`. */
+  /** The directory that the machine has as `/var/lib`. */
   readonly lib: string;
-  /** The folder with `ca.crt` and `ca.key`. */
+  /** The directory with `ca.crt` and `ca.key`. */
   readonly authority: string;
 }
 
@@ -94,7 +94,7 @@ async function answer(place: Place, method: string, request: Uint8Array): Promis
 /** Uses the defaults of cert-manager: RSA with 2,048 bits, 90 days, and files that only the group can read. */
 async function issue(
   authority: string,
-  folder: string,
+  dir: string,
   context: Readonly<Record<string, string>>,
 ): Promise<void> {
   const attribute = (name: string): string[] =>
@@ -121,13 +121,13 @@ async function issue(
     keyout: 'tls.key',
     out: 'tls.crt',
   });
-  await mkdir(folder, { recursive: true });
+  await mkdir(dir, { recursive: true });
   const added = extensions.flatMap((extension) => ['-addext', extension]);
-  await run('openssl', ['req', '-x509', '-nodes', ...settings, ...added], { cwd: folder });
-  await copyFile(path.join(authority, 'ca.crt'), path.join(folder, 'ca.crt'));
+  await run('openssl', ['req', '-x509', '-nodes', ...settings, ...added], { cwd: dir });
+  await copyFile(path.join(authority, 'ca.crt'), path.join(dir, 'ca.crt'));
   for (const file of ['ca.crt', 'tls.crt', 'tls.key']) {
-    await chown(path.join(folder, file), 0, Number(attribute('fs-group').join()));
-    await chmod(path.join(folder, file), 0o440);
+    await chown(path.join(dir, file), 0, Number(attribute('fs-group').join()));
+    await chmod(path.join(dir, file), 0o440);
   }
 }
 

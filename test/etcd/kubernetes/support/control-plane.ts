@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 import type { Command, SupervisedProcess } from '../../../support/harness/supervised-process.mjs';
-import { CACHE } from '../../../support/programs/cache-folder.mjs';
+import { CACHE } from '../../../support/programs/cache-directory.mjs';
 import { KUBERNETES } from '../../../support/programs/conda-programs.mjs';
 import { waitFor } from '../../../support/harness/wait-for.mjs';
 import { Api } from './api.ts';

@@ -14,13 +14,13 @@ export const SANDBOX_IMAGE = 'docker.io/library/sandbox:test';
 
 const ROOT = path.resolve(import.meta.dirname, '../../../..');
 
-/** Writes `quorate.tar` and `sandbox.tar` into the folder. */
-export async function writeImages(folder: string): Promise<void> {
-  const sandbox = path.join(folder, 'sandbox');
+/** Writes `quorate.tar` and `sandbox.tar` into the directory. */
+export async function writeImages(dir: string): Promise<void> {
+  const sandbox = path.join(dir, 'sandbox');
   await copyFiles(await programFiles('sleep', findProgram('sleep') ?? 'sleep'), path.join(sandbox, 'root'));
   await writeArchive(sandbox, SANDBOX_IMAGE, { Entrypoint: ['/usr/local/bin/sleep', 'infinity'] });
 
-  const quorate = path.join(folder, 'quorate');
+  const quorate = path.join(dir, 'quorate');
   const app = path.join(quorate, 'root/app');
   await copyFiles(await programFiles('node', process.execPath), path.join(quorate, 'root'));
   await mkdir(app);
@@ -43,14 +43,14 @@ async function configOfDockerfile(): Promise<object> {
   };
 }
 
-/** Packs `FOLDER/root` as the only layer into `FOLDER.tar`, in the format of `docker save`. */
-async function writeArchive(folder: string, name: string, config: object): Promise<void> {
+/** Packs `DIRECTORY/root` as the only layer into `DIRECTORY.tar`, in the format of `docker save`. */
+async function writeArchive(dir: string, name: string, config: object): Promise<void> {
   const forAll = ['--owner=0', '--group=0', '--mode=a+rX'];
   await run('tar', ['--create', '--file', 'layer.tar', ...forAll, '--directory', 'root', '.'], {
-    cwd: folder,
+    cwd: dir,
   });
   const digest = createHash('sha256')
-    .update(await readFile(path.join(folder, 'layer.tar')))
+    .update(await readFile(path.join(dir, 'layer.tar')))
     .digest('hex');
   const image = {
     architecture: process.arch === 'x64' ? 'amd64' : process.arch,
@@ -59,9 +59,9 @@ async function writeArchive(folder: string, name: string, config: object): Promi
     rootfs: { type: 'layers', diff_ids: [`sha256:${digest}`] },
   };
   const manifest = [{ Config: 'config.json', RepoTags: [name], Layers: ['layer.tar'] }];
-  await writeFile(path.join(folder, 'config.json'), JSON.stringify(image));
-  await writeFile(path.join(folder, 'manifest.json'), JSON.stringify(manifest));
-  await run('tar', ['--create', '--file', `${folder}.tar`, 'config.json', 'manifest.json', 'layer.tar'], {
-    cwd: folder,
+  await writeFile(path.join(dir, 'config.json'), JSON.stringify(image));
+  await writeFile(path.join(dir, 'manifest.json'), JSON.stringify(manifest));
+  await run('tar', ['--create', '--file', `${dir}.tar`, 'config.json', 'manifest.json', 'layer.tar'], {
+    cwd: dir,
   });
 }

@@ -19,7 +19,7 @@ const CGROUP = 'k8s.io';
 
 export interface MachineOptions {
   readonly count: number;
-  /** The folder with the CA that signs the certificates of pods. */
+  /** The directory with the CA that signs the certificates of pods. */
   readonly authority: string;
 }
 
@@ -38,10 +38,10 @@ export async function startMachines(
     for (const other of hosts)
       if (other !== host) await other.ip(`route add ${podsOf(host)} via ${host.address}`);
     await network.hub.ip(`route add ${podsOf(host)} via ${host.address}`);
-    const folder = network.path(host.name);
-    await configure(folder, host, network.hub);
-    await serveCertificates({ machine: host.name, lib: path.join(folder, 'lib'), authority });
-    const args = [host.name, host.address, folder, network.path('images'), plane.kubeconfig];
+    const dir = network.path(host.name);
+    await configure(dir, host, network.hub);
+    await serveCertificates({ machine: host.name, lib: path.join(dir, 'lib'), authority });
+    const args = [host.name, host.address, dir, network.path('images'), plane.kubeconfig];
     network.process(host.name).spawn({
       ...host.command('unshare', [...OWN_NAMESPACES, 'sh', BOOT, ...args]),
       env: { PATH: `${programOf('.')}:${process.env['PATH']}:/usr/sbin:/sbin` },
@@ -66,7 +66,7 @@ export async function reserveProcessors(count: number): Promise<void> {
 
 /** Removes the control groups that killed containers leave behind. The kernel refuses while their processes still end. */
 export async function removeControlGroups(): Promise<void> {
-  // Version 1 has a folder for each controller.
+  // Version 1 has a directory for each controller.
   const parents = ['.', ...(await readdir(CGROUPS))].map((controller) =>
     path.join(CGROUPS, controller, CGROUP),
   );
@@ -84,8 +84,8 @@ function podsOf({ address }: Host): string {
   return `10.79.${address.split('.').at(-1)}.0/24`;
 }
 
-async function configure(folder: string, host: Host, dns: Host): Promise<void> {
-  for (const name of ['lib', 'log', 'cni']) await mkdir(path.join(folder, name), { recursive: true });
+async function configure(dir: string, host: Host, dns: Host): Promise<void> {
+  for (const name of ['lib', 'log', 'cni']) await mkdir(path.join(dir, name), { recursive: true });
   const ipam = { type: 'host-local', subnet: podsOf(host), routes: [{ dst: '0.0.0.0/0' }] };
   const cni = { cniVersion: '0.4.0', name: 'pods', plugins: [{ type: 'ptp', ipam }] };
   const containerd = `
@@ -94,7 +94,7 @@ async function configure(folder: string, host: Host, dns: Host): Promise<void> {
     [plugins."io.containerd.grpc.v1.cri"]
       sandbox_image = "${SANDBOX_IMAGE}"
       restrict_oom_score_adj = true
-      cni = { bin_dir = "${CNI_PLUGINS}", conf_dir = "${folder}/cni" }`;
+      cni = { bin_dir = "${CNI_PLUGINS}", conf_dir = "${dir}/cni" }`;
   const kubelet = {
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
     kind: 'KubeletConfiguration',
@@ -113,9 +113,9 @@ async function configure(folder: string, host: Host, dns: Host): Promise<void> {
     evictionHard: { 'memory.available': '10Mi' },
     volumePluginDir: '/var/lib/kubelet/volume-plugins',
   };
-  await writeFile(path.join(folder, 'cni/pods.conflist'), JSON.stringify(cni));
-  await writeFile(path.join(folder, 'containerd.toml'), containerd);
-  await writeFile(path.join(folder, 'kubelet.json'), JSON.stringify(kubelet));
+  await writeFile(path.join(dir, 'cni/pods.conflist'), JSON.stringify(cni));
+  await writeFile(path.join(dir, 'containerd.toml'), containerd);
+  await writeFile(path.join(dir, 'kubelet.json'), JSON.stringify(kubelet));
 }
 
 async function startDns(network: Network, { kubeconfig }: ControlPlane): Promise<void> {

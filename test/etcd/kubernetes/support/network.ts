@@ -68,9 +68,9 @@ export class Network {
     return new Network(group, hub);
   }
 
-  /** Returns a path in the temporary folder that is removed with the network. */
+  /** Returns a path in the temporary directory that is removed with the network. */
   path(...parts: readonly string[]): string {
-    return path.join(this.#group.folder, ...parts);
+    return path.join(this.#group.dir, ...parts);
   }
 
   async addHost(name: string): Promise<Host> {

@@ -40,7 +40,7 @@ export class Store {
   readonly members: readonly Member[];
   /** The files of the client `root`. All stores of a network have the same CA. */
   readonly keys: {
-    readonly folder: string;
+    readonly dir: string;
     readonly ca: string;
     readonly cert: string;
     readonly key: string;
@@ -115,7 +115,7 @@ export class Store {
   /** Returns the command line of Quorate as a client of this store. */
   quorateCommand(...args: readonly string[]): Command {
     const endpoints = this.members.map(({ host }) => `${host.address}:${CLIENT_PORT}`).join();
-    const connection = flags({ endpoints, tls: this.keys.folder });
+    const connection = flags({ endpoints, tls: this.keys.dir });
     return this.#network.hub.command(process.execPath, [MAIN, ...args, ...connection]);
   }
 
@@ -178,7 +178,7 @@ function peersOf(hosts: readonly Host[], scheme: string): string {
   return hosts.map(({ name, address }) => `${name}=${scheme}${address}:${PEER_PORT}`).join();
 }
 
-function keysIn(folder: string): Store['keys'] {
-  const file = (name: string): string => path.join(folder, name);
-  return { folder, ca: file('ca.crt'), cert: file('tls.crt'), key: file('tls.key') };
+function keysIn(dir: string): Store['keys'] {
+  const file = (name: string): string => path.join(dir, name);
+  return { dir, ca: file('ca.crt'), cert: file('tls.crt'), key: file('tls.key') };
 }

@@ -9,11 +9,11 @@ export const NOT_RUN: Readonly<Record<string, string>> = {
   smartctl: 'needs a physical disk',
 };
 
-/** Turns the paths of a machine into paths in its folder, which is `$root`. */
+/** Turns the paths of a machine into paths in its directory, which is `$root`. */
 const LOCALIZE = String.raw`sed -E "s#(^|[ >=\"])/(etc|var)/#\1$root/\2/#g"`;
 
 /**
- * Shell scripts that imitate a program. A machine is the folder `$SITE/ADDRESS`. test/deploy/systemd.test.ts runs the service
+ * Shell scripts that imitate a program. A machine is the directory `$SITE/ADDRESS`. test/deploy/systemd.test.ts runs the service
  * with the real systemd.
  */
 export const IMITATED: Readonly<Record<string, string>> = {

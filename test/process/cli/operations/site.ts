@@ -11,37 +11,37 @@ import { Leftovers } from '../../../support/harness/leftovers.mjs';
 import { ROOT } from '../../../tidy/repository.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';
 
-const MACHINE_FOLDERS = ['home', 'etc/systemd/system', 'var/lib/quorate', 'var/log/quorate'];
+const MACHINE_DIRECTORIES = ['home', 'etc/systemd/system', 'var/lib/quorate', 'var/log/quorate'];
 /** The loops of the page wait without a limit. Here they ask more often, and fail after two minutes. */
 const SLEEP = 'sleep() { [ $SECONDS -lt 120 ] || exit 1; command sleep 0.3; }';
 /** Replaces the file in one step, because commands that run at the same time may be reading it. */
 const KEEP_VARIABLES = 'export -p >../exported.$$ && mv ../exported.$$ ../exported';
 
 /**
- * The terminal of an operator, and machines that are folders with loopback addresses of their own. Needs Linux. Everything is
+ * The terminal of an operator, and machines that are directories with loopback addresses of their own. Needs Linux. Everything is
  * removed when the test ends.
  */
 export class Site {
   /** The working directory of the operator. */
   readonly home: string;
-  readonly #folder: string;
+  readonly #dir: string;
   /** The first three numbers of each address, with their dots. */
   readonly #network: string;
   readonly #leftovers = new Leftovers();
   #transcript = '';
 
-  private constructor(folder: string, network: string) {
-    this.#folder = folder;
+  private constructor(dir: string, network: string) {
+    this.#dir = dir;
     this.#network = network;
-    this.home = path.join(folder, 'home');
-    // This also ends the nodes, because their command lines contain the folder.
-    this.#leftovers.folder(folder);
+    this.home = path.join(dir, 'home');
+    // This also ends the nodes, because their command lines contain the directory.
+    this.#leftovers.dir(dir);
   }
 
   static async create(): Promise<Site> {
     const [address = ''] = await freeAddresses(1);
-    const folder = await mkdtemp(path.join(tmpdir(), 'quorate-site-'));
-    const site = new Site(folder, address.replace(/\d+:\d+$/u, ''));
+    const dir = await mkdtemp(path.join(tmpdir(), 'quorate-site-'));
+    const site = new Site(dir, address.replace(/\d+:\d+$/u, ''));
     onTestFinished(async () => {
       site.#transcript += site.#logs();
       await site.#leftovers.close();
@@ -58,16 +58,16 @@ export class Site {
     return text.replaceAll('127.0.0.1:', `${this.#network}100:`).replaceAll('10.0.0.', this.#network);
   }
 
-  /** Returns the folder that is `/` for the machine with this address of the documentation. */
+  /** Returns the directory that is `/` for the machine with this address of the documentation. */
   rootOf(address: string): string {
-    return path.join(this.#folder, 'machines', this.localize(address));
+    return path.join(this.#dir, 'machines', this.localize(address));
   }
 
   /** Creates an empty machine. Deletes an earlier one with this address, whose node must have ended. */
   async newMachine(address: string): Promise<void> {
     const root = this.rootOf(address);
     await rm(root, { recursive: true, force: true });
-    for (const each of MACHINE_FOLDERS) await mkdir(path.join(root, each), { recursive: true });
+    for (const each of MACHINE_DIRECTORIES) await mkdir(path.join(root, each), { recursive: true });
     await writeFile(path.join(root, 'journal'), '');
   }
 
@@ -76,9 +76,9 @@ export class Site {
     // `bash -e` ignores a failure in the middle of an `&&` list.
     const script = `${SLEEP}\n. ../exported\n${this.localize(commands)}\n[ $? = 0 ]\n${KEEP_VARIABLES}`;
     const env = {
-      PATH: `${path.join(this.#folder, 'bin')}:${process.env['PATH']}`,
+      PATH: `${path.join(this.#dir, 'bin')}:${process.env['PATH']}`,
       XDG_CONFIG_HOME: path.join(this.home, '.config'),
-      SITE: path.join(this.#folder, 'machines'),
+      SITE: path.join(this.#dir, 'machines'),
       // A busy machine can need longer than the default.
       QUORATE_TIMEOUT: '30s',
     };
@@ -96,22 +96,22 @@ export class Site {
   }
 
   async #installPrograms(): Promise<void> {
-    const modules = path.join(this.#folder, 'modules');
-    for (const each of ['home', 'bin', 'modules', 'machines']) await mkdir(path.join(this.#folder, each));
+    const modules = path.join(this.#dir, 'modules');
+    for (const each of ['home', 'bin', 'modules', 'machines']) await mkdir(path.join(this.#dir, each));
     await symlink(ROOT, path.join(modules, 'quorate'));
-    await writeFile(path.join(this.#folder, 'exported'), '');
+    await writeFile(path.join(this.#dir, 'exported'), '');
     const scripts = {
       ...Object.fromEntries(Object.keys(NOT_RUN).map((name) => [name, ''])),
       ...IMITATED,
       quorate: `exec "${process.execPath}" "${modules}/quorate/dist/bin/quorate.js" "$@"`,
     };
     for (const [name, script] of Object.entries(scripts))
-      await writeFile(path.join(this.#folder, 'bin', name), `#!/bin/sh -e\n${script}\n`, { mode: 0o755 });
+      await writeFile(path.join(this.#dir, 'bin', name), `#!/bin/sh -e\n${script}\n`, { mode: 0o755 });
   }
 
   /** Returns the newest lines of the log of each machine. */
   #logs(): string {
-    const machines = path.join(this.#folder, 'machines');
+    const machines = path.join(this.#dir, 'machines');
     const logs = readdirSync(machines).map((address) => {
       const lines = readFileSync(path.join(machines, address, 'journal'), 'utf8').split('\n');
       return `\n${address}:\n${lines.slice(-40).join('\n')}`;

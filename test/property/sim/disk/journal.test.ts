@@ -20,8 +20,8 @@ const anyChange: fc.Arbitrary<DiskChange> = fc.oneof(
 
 function emptyImage(): DiskImage {
   const image = new DiskImage();
-  image.apply({ kind: 'folder', folder: 'directory', exists: true });
-  image.apply({ kind: 'folder', folder: 'log', exists: true });
+  image.apply({ kind: 'directory', dir: 'directory', exists: true });
+  image.apply({ kind: 'directory', dir: 'log', exists: true });
   return image;
 }
 

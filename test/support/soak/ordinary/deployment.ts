@@ -15,7 +15,7 @@ export interface Deployment {
   readonly cluster: Cluster;
   readonly programs: readonly SupervisedProcess[];
   readonly archive: SupervisedProcess;
-  readonly archiveFolder: string;
+  readonly archiveDirectory: string;
   /** Of the users `web` and `etcd`. */
   readonly password: string;
 }
@@ -72,24 +72,24 @@ export async function deploy(cluster: Cluster, group: ProcessGroup, results: Res
     ),
   ];
 
-  const archiveFolder = path.join(group.folder, 'archive');
-  await mkdir(archiveFolder);
+  const archiveDirectory = path.join(group.dir, 'archive');
+  await mkdir(archiveDirectory);
   const archive = new SupervisedProcess('archive', group);
   const every = `${Math.max(60, Math.round(durationMs / BACKUPS / 1_000))}s`;
   archive.spawn({
     program: process.execPath,
-    args: [MAIN, 'snapshot', 'save', archiveFolder, '--every', every, '--keep', '3', '--log'],
+    args: [MAIN, 'snapshot', 'save', archiveDirectory, '--every', every, '--keep', '3', '--log'],
     env: {
       QUORATE_ENDPOINTS: cluster.endpoints,
       QUORATE_TLS: logins.backup.tls,
       QUORATE_ACCESS_TOKEN: logins.backup.accessToken,
     },
   });
-  return { cluster, programs, archive, archiveFolder, password };
+  return { cluster, programs, archive, archiveDirectory, password };
 }
 
 export function keysOf(cluster: Cluster, user: string): string {
-  return path.join(cluster.backend.folder, 'certs', user);
+  return path.join(cluster.backend.dir, 'certs', user);
 }
 
 export async function quorate(args: readonly string[], input = ''): Promise<string> {
@@ -98,7 +98,7 @@ export async function quorate(args: readonly string[], input = ''): Promise<stri
 
 async function createUsers(cluster: Cluster, password: string) {
   const asRoot = ['--endpoints', cluster.endpoints, '--tls', keysOf(cluster, 'root'), '--timeout', '60s'];
-  const rules = path.join(cluster.backend.folder, 'access-rules');
+  const rules = path.join(cluster.backend.dir, 'access-rules');
   await writeFile(rules, RULES);
   await quorate(['access', 'apply', rules, ...asRoot]);
   const tls = keysOf(cluster, 'only-ca');

@@ -39,15 +39,19 @@ async function stop(running: SupervisedProcess): Promise<void> {
 }
 
 /** Returns the records of the new cluster, in which an old password must work too. */
-async function restore({ cluster: old, archiveFolder, password }: Deployment): Promise<ReadonlySet<string>> {
-  const folder = path.join(old.backend.folder, 'restored');
+async function restore({
+  cluster: old,
+  archiveDirectory,
+  password,
+}: Deployment): Promise<ReadonlySet<string>> {
+  const dir = path.join(old.backend.dir, 'restored');
   await using cluster = await Cluster.plan({
     tls: true,
-    dataDirs: old.nodes.map(({ id }) => path.join(folder, id)),
+    dataDirs: old.nodes.map(({ id }) => path.join(dir, id)),
   });
   const { name, peers } = cluster.backend;
-  await quorate(['snapshot', 'verify', archiveFolder]);
-  await quorate(['snapshot', 'restore', archiveFolder, '--peers', peers, '--cluster', name, '--dir', folder]);
+  await quorate(['snapshot', 'verify', archiveDirectory]);
+  await quorate(['snapshot', 'restore', archiveDirectory, '--peers', peers, '--cluster', name, '--dir', dir]);
   await cluster.startAll();
   const records = await recordsOf(await asRoot(cluster));
   const web = await cluster.connect({ user: 'web', password, timeoutMs: PATIENCE_MS });

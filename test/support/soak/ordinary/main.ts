@@ -13,7 +13,7 @@ import { sample } from './sample.ts';
 const SAMPLE_EVERY_MS = 5_000;
 const SAMPLES_PER_REPORT = 12;
 
-// The run outlasts the reader of its output, because the folder of results has the same lines.
+// The run outlasts the reader of its output, because the directory of results has the same lines.
 process.stdout.on('error', () => {});
 const results = new Results(JSON.parse(process.argv[2] ?? ''));
 results.note(`seed ${results.options.seed}; results in ${results.options.out}`);

@@ -1,4 +1,4 @@
-/** Collects what the long run sees, and writes it to a folder while the run goes on. */
+/** Collects what the long run sees, and writes it to a directory while the run goes on. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 

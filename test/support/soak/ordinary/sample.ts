@@ -1,4 +1,4 @@
-/** Reads what the processes of the long run use, from /proc, from their folders and from the nodes' status. */
+/** Reads what the processes of the long run use, from /proc, from their directories and from the nodes' status. */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -20,13 +20,13 @@ const DOCUMENTED = {
 
 /** Leaves out a process that is down or does not answer. `judge` notices if that lasts. */
 export async function sample(
-  { cluster, programs, archive, archiveFolder }: Deployment,
+  { cluster, programs, archive, archiveDirectory }: Deployment,
   results: Results,
 ): Promise<void> {
   await Promise.allSettled([
     ...cluster.alive.map((node) => sampleNode(node, results)),
     ...[...programs, archive].map((each) => sampleProcess(each, results)),
-    sizeOf(archiveFolder).then(({ totalMib }) => results.sample(archive.id, 'disk', totalMib)),
+    sizeOf(archiveDirectory).then(({ totalMib }) => results.sample(archive.id, 'disk', totalMib)),
   ]);
 }
 
@@ -59,10 +59,10 @@ async function sampleProcess(
 }
 
 /** `snapshotMib` is the size of the largest snapshot. */
-async function sizeOf(folder: string) {
+async function sizeOf(dir: string) {
   const size = { totalMib: 0, snapshotMib: 0 };
-  for (const name of await readdir(folder, { recursive: true })) {
-    const mib = ((await stat(path.join(folder, name)).catch(() => null))?.size ?? 0) / MIB;
+  for (const name of await readdir(dir, { recursive: true })) {
+    const mib = ((await stat(path.join(dir, name)).catch(() => null))?.size ?? 0) / MIB;
     size.totalMib += mib;
     if (name.includes('snapshot')) size.snapshotMib = Math.max(size.snapshotMib, mib);
   }

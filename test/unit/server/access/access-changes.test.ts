@@ -34,12 +34,12 @@ const theirs = new TestAuthority();
 const { ca } = ours.keys('n1');
 const token = newToken();
 const clock = new ManualClock();
-let folder = '';
+let dir = '';
 
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'quorate-access-'));
+  dir = await mkdtemp(path.join(tmpdir(), 'quorate-access-'));
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(dir, { recursive: true }));
 
 /** Returns the reason why an upgrade is refused, which follows the status. */
 async function rejection({ host, port }: Endpoint, subprotocol: string, shown: object): Promise<string> {
@@ -52,9 +52,9 @@ async function rejection({ host, port }: Endpoint, subprotocol: string, shown: o
 
 /** A node with its own TLS files and rules, which the test changes. */
 async function openPorts(name: string, log: Logger = SILENT): Promise<Ports> {
-  const tls = await writeKeys(path.join(folder, name), ours.keys('n1'));
+  const tls = await writeKeys(path.join(dir, name), ours.keys('n1'));
   const { settings } = resolveSettings({
-    flags: { id: 'n1', data: folder, cluster: 'test', peers: 'n1=127.0.0.1:2', client: '127.0.0.1:1', tls },
+    flags: { id: 'n1', data: dir, cluster: 'test', peers: 'n1=127.0.0.1:2', client: '127.0.0.1:1', tls },
   });
   const free = { ...settings.clientListen, port: 0 };
   const certificates = await NodeCertificates.open({ id: 'n1', tls }, log);
@@ -276,7 +276,7 @@ test('300 idle connections to a node with TLS do not block health checks', { tag
 });
 
 test('a world-writable CA file is refused, and a world-readable private key causes a warning', async () => {
-  const tls = await writeKeys(path.join(folder, 'modes'), ours.keys('n1'));
+  const tls = await writeKeys(path.join(dir, 'modes'), ours.keys('n1'));
   const said: string[] = [];
   const log: Logger = { ...SILENT, warn: (_data, message) => said.push(message) };
   const open = (): Promise<NodeCertificates> => NodeCertificates.open({ id: 'n1', tls }, log);
@@ -294,7 +294,7 @@ test('a world-writable CA file is refused, and a world-readable private key caus
 
 test('host names in the certificate of a node are accepted as its own, and other host names are not', async () => {
   const named = new TestAuthority(['127.0.0.1', 'quorate.internal', '*.nodes.internal']);
-  const tls = await writeKeys(path.join(folder, 'named'), named.keys('n1'));
+  const tls = await writeKeys(path.join(dir, 'named'), named.keys('n1'));
   const access = await NodeCertificates.open({ id: 'n1', tls }, SILENT);
   const hosts = ['quorate.internal', 'n1.nodes.internal', 'evil.example.org', 'n1'];
   expect(hosts.map((host) => access.isOwnHost(host))).toEqual([true, true, false, false]);

@@ -40,19 +40,19 @@ const theirs = new TestAuthority();
 const { ca } = ours.keys('n1');
 /** The names in the certificates of connected peers. */
 const peers: (string | undefined)[] = [];
-let folder = '';
+let dir = '';
 const token = newToken();
 const authenticator = authenticatorWith(tokenLines('other', newToken()) + tokenLines('ci', token));
 const clock = new ManualClock();
 let ports: BoundListeners;
 
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'quorate-access-'));
-  const tls = await writeKeys(path.join(folder, 'n1'), ours.keys('n1'));
+  dir = await mkdtemp(path.join(tmpdir(), 'quorate-access-'));
+  const tls = await writeKeys(path.join(dir, 'n1'), ours.keys('n1'));
   const { settings } = resolveSettings({
     flags: {
       id: 'n1',
-      data: folder,
+      data: dir,
       cluster: 'test',
       peers: `n1=${peerPort}`,
       client: clientPort,
@@ -73,7 +73,7 @@ beforeAll(async () => {
 afterAll(async () => {
   agent.destroy();
   await Promise.all([ports.client.close(), ports.peer.close()]);
-  await rm(folder, { recursive: true });
+  await rm(dir, { recursive: true });
 });
 
 type Shown = Partial<TlsKeys> & Pick<RequestOptions, 'maxVersion' | 'headers'>;
@@ -235,7 +235,7 @@ test('the certificate of a node is not valid for a client', async () => {
 });
 
 test('a certificate that expires within 30 days is logged', async () => {
-  const tls = path.join(folder, 'ending');
+  const tls = path.join(dir, 'ending');
   const said: string[] = [];
   const log = { ...SILENT, warn: (_data: object, message: string) => void said.push(message) };
   for (const agoDays of [9, 11]) {
@@ -259,7 +259,7 @@ test('an expiring certificate is logged once a day: as a warning before it expir
 });
 
 test('a renewed certificate is used without a restart, and an invalid one is not', async () => {
-  const renewing = await writeKeys(path.join(folder, 'renewing'), ours.keys('n1'));
+  const renewing = await writeKeys(path.join(dir, 'renewing'), ours.keys('n1'));
   const warned: object[] = [];
   const access = await NodeCertificates.open(
     { id: 'n1', tls: renewing },

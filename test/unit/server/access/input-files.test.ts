@@ -20,21 +20,21 @@ const TEXTS = {
   'ca.crt': `${KEYS.ca}${new TestAuthority().authority.cert}`,
 };
 
-let folder = '';
-const at = (name: string): string => path.join(folder, name);
+let dir = '';
+const at = (name: string): string => path.join(dir, name);
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'quorate-input-'));
+  dir = await mkdtemp(path.join(tmpdir(), 'quorate-input-'));
   await writeAll((text) => text);
 });
-afterEach(async () => await rm(folder, { recursive: true }));
+afterEach(async () => await rm(dir, { recursive: true }));
 
 async function writeAll(encode: (text: string) => string | Buffer): Promise<void> {
   for (const [name, text] of Object.entries(TEXTS)) await writeFile(at(name), encode(text), { mode: 0o600 });
 }
 
 async function readAll(): Promise<object> {
-  const keys = (await NodeCertificates.open({ id: 'n1', tls: folder }, LOG)).keysOf('peer');
+  const keys = (await NodeCertificates.open({ id: 'n1', tls: dir }, LOG)).keysOf('peer');
   return {
     settings: (await readSettingsFile(at('node.json'))).content,
     keys: [keys.cert, keys.key, keys.ca],

@@ -163,13 +163,13 @@ const addresses = await freeAddresses(4);
 const authority = new TestAuthority(addresses.map((each) => each.replace(/:.*/u, '')));
 const { ca } = authority.keys('n1');
 const client = authority.keys('app', 'client');
-let folder = '';
+let dir = '';
 let plain: BoundListeners;
 let secure: BoundListeners;
 
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'quorate-callers-'));
-  const tls = await writeKeys(path.join(folder, 'n1'), authority.keys('n1'));
+  dir = await mkdtemp(path.join(tmpdir(), 'quorate-callers-'));
+  const tls = await writeKeys(path.join(dir, 'n1'), authority.keys('n1'));
   const certificates = await NodeCertificates.open({ id: 'n1', tls }, SILENT);
   const [one = '', two = '', three = '', four = ''] = addresses;
   plain = await listening(one, two, null);
@@ -178,7 +178,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all([plain, secure].flatMap((ports) => [ports.client.close(), ports.peer.close()]));
-  await rm(folder, { recursive: true });
+  await rm(dir, { recursive: true });
 });
 
 async function listening(
@@ -187,7 +187,7 @@ async function listening(
   certificates: NodeCertificates | null,
 ): Promise<BoundListeners> {
   const { settings } = resolveSettings({
-    flags: { id: 'n1', data: folder, cluster: 'test', peers: `n1=${peer}`, client: clientPort },
+    flags: { id: 'n1', data: dir, cluster: 'test', peers: `n1=${peer}`, client: clientPort },
   });
   const handlers = {
     onClient: () => {},

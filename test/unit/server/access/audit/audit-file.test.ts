@@ -8,15 +8,15 @@ import { AuditFile, MAX_WAITING_BYTES } from '../../../../../src/server/access/a
 import { waitFor } from '../../../../support/harness/wait-for.mjs';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 
-let folder = '';
+let dir = '';
 let logs: string[] = [];
 const clock = new ManualClock();
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'quorate-audit-'));
+  dir = await mkdtemp(path.join(tmpdir(), 'quorate-audit-'));
   logs = [];
 });
-afterEach(() => rm(folder, { recursive: true, force: true }));
+afterEach(() => rm(dir, { recursive: true, force: true }));
 
 function note(_data: object, message: string): void {
   logs.push(message);
@@ -43,7 +43,7 @@ async function written(file: string, count: number): Promise<readonly unknown[]>
 }
 
 test('the audit file is continued after a rotation, and only its owner can read it', async () => {
-  const file = path.join(folder, 'audit.log');
+  const file = path.join(dir, 'audit.log');
   const trail = await openAt(file);
   trail.write({ count: 1 });
   expect(await written(file, 1)).toEqual([{ time: '1970-01-01T00:00:00.000Z', node: 'n1', count: 1 }]);
@@ -60,7 +60,7 @@ test('the audit file is continued after a rotation, and only its owner can read 
 });
 
 test('while the file cannot be written, a limited number of records is kept and the others are counted', async () => {
-  const place = path.join(folder, 'logs');
+  const place = path.join(dir, 'logs');
   const file = path.join(place, 'audit.log');
   await mkdir(place);
   const trail = await openAt(file);
@@ -80,7 +80,7 @@ test('while the file cannot be written, a limited number of records is kept and 
 });
 
 test('a principal that floods the trail loses only its own writes, and the trail names it', async () => {
-  const file = path.join(folder, 'audit.log');
+  const file = path.join(dir, 'audit.log');
   const trail = await openAt(file);
   const keys = ['x'.repeat(8_000)];
   for (let count = 0; count < 2_000; count += 1)
@@ -98,7 +98,7 @@ test('a principal that floods the trail loses only its own writes, and the trail
 });
 
 test('a line that was truncated by a crash does not merge with the next one', async () => {
-  const file = path.join(folder, 'audit.log');
+  const file = path.join(dir, 'audit.log');
   await writeFile(file, '{"count":1}\n{"cou');
   const trail = await openAt(file);
   trail.write({ count: 3 });
@@ -109,7 +109,7 @@ test('a line that was truncated by a crash does not merge with the next one', as
 });
 
 test('waiting records are written when the node stops', async () => {
-  const file = path.join(folder, 'audit.log');
+  const file = path.join(dir, 'audit.log');
   const trail = await openAt(file);
   for (let count = 0; count < 100; count += 1) trail.write({ count });
   await trail.stop();
@@ -117,8 +117,8 @@ test('waiting records are written when the node stops', async () => {
 });
 
 test.each([
-  ['in a folder that does not exist', (place: string) => path.join(place, 'none', 'audit.log')],
+  ['in a directory that does not exist', (place: string) => path.join(place, 'none', 'audit.log')],
   ['that is a device', () => '/dev/null'],
 ])('a file %s is refused at the start', async (_case, fileIn) => {
-  await expect(openAt(fileIn(folder))).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
+  await expect(openAt(fileIn(dir))).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });

@@ -7,17 +7,17 @@ import { freeDiskBytes } from '../../../../../src/server/maintenance/space/free-
 /** Tolerates other processes that write and delete at the same time. */
 const MEANWHILE_BYTES = 2 ** 30;
 
-function freeUnder(folder: string): Promise<number | null> {
+function freeUnder(dir: string): Promise<number | null> {
   return new Promise((resolve) => {
-    freeDiskBytes(folder, resolve);
+    freeDiskBytes(dir, resolve);
   });
 }
 
-test('the free space of a folder is what its disk offers this user, even if the folder does not exist yet', async () => {
+test('the free space of a directory is what its disk offers this user, even if the directory does not exist yet', async () => {
   const { bavail, bsize } = await statfs(tmpdir());
-  for (const folder of [tmpdir(), path.join(tmpdir(), 'not', 'made', 'yet')]) {
-    const free = await freeUnder(folder);
-    expect(Math.abs((free ?? Infinity) - bavail * bsize), folder).toBeLessThan(MEANWHILE_BYTES);
+  for (const dir of [tmpdir(), path.join(tmpdir(), 'not', 'made', 'yet')]) {
+    const free = await freeUnder(dir);
+    expect(Math.abs((free ?? Infinity) - bavail * bsize), dir).toBeLessThan(MEANWHILE_BYTES);
   }
 });
 

@@ -1,7 +1,7 @@
-/** A log with its state machine, and the real archiver, which copies that log to a folder in memory. */
+/** A log with its state machine, and the real archiver, which copies that log to a directory in memory. */
 import { ALL_IN_MEMORY, createStateMachine, type Operation } from '../../../../../src/kv/index.ts';
 import type { Entry } from '../../../../../src/raft/contract/entry.ts';
-import { archiveFileName, filesOfKind } from '../../../../../src/server/restore/archive/archive-folder.ts';
+import { archiveFileName, filesOfKind } from '../../../../../src/server/restore/archive/archive-directory.ts';
 import { findRanges, readCatalog } from '../../../../../src/server/restore/archive/catalog.ts';
 import { type ArchiverEvent, LogArchiver } from '../../../../../src/server/restore/archive/log-archiver.ts';
 import { encodeLogPage, endOfPage } from '../../../../../src/server/restore/archive/log-page.ts';
@@ -11,7 +11,7 @@ import {
 } from '../../../../../src/server/restore/archive/restore-point.ts';
 import { applyEntry } from '../../../../../src/server/maintenance/snapshots/restore.ts';
 import { encodeChunks } from '../../../../../src/server/maintenance/snapshots/chunks.ts';
-import { MemoryArchiveFolder } from '../../../../../src/sim/disk/memory-archive-folder.ts';
+import { MemoryArchiveDirectory } from '../../../../../src/sim/disk/memory-archive-directory.ts';
 import type { SnapshotManifest } from '../../../../../src/storage/index.ts';
 import { QuorateError } from '../../../../../src/wire/errors.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
@@ -60,7 +60,7 @@ export class LogOfCluster {
 
 export class ArchivedCluster {
   log = new LogOfCluster();
-  readonly folder = new MemoryArchiveFolder();
+  readonly dir = new MemoryArchiveDirectory();
   readonly events: ArchiverEvent[] = [];
   readonly warnings: string[] = [];
   readonly progress: string[] = [];
@@ -98,7 +98,7 @@ export class ArchivedCluster {
   }
 
   get logFiles(): readonly string[] {
-    return filesOfKind([...this.folder.files.keys()], 'log', 'log.open');
+    return filesOfKind([...this.dir.files.keys()], 'log', 'log.open');
   }
 
   saveSnapshot(): SnapshotManifest {
@@ -113,13 +113,13 @@ export class ArchivedCluster {
     const terms = [{ from: 1, term: 1, id: termId }];
     const manifest = { ...factsAt({ index, term: 1 }), ...facts, terms, id: idAt(index) };
     this.nowMs += 1;
-    this.folder.snapshots.set(archiveFileName('snapshot', this.nowMs), { manifest, chunks });
+    this.dir.snapshots.set(archiveFileName('snapshot', this.nowMs), { manifest, chunks });
     return manifest;
   }
 
   /** Returns the ranges as `from-to` in revisions, and the damage. */
   async verify(): Promise<{ readonly ranges: readonly string[]; readonly damage: readonly string[] }> {
-    const catalog = await readCatalog(this.folder, { check: 'every byte' });
+    const catalog = await readCatalog(this.dir, { check: 'every byte' });
     const ranges = findRanges(catalog).map(({ first, lastRevision }) => `${first.revision}-${lastRevision}`);
     return { ranges, damage: catalog.damage.map(({ error }) => error.message) };
   }
@@ -131,13 +131,13 @@ export class ArchivedCluster {
     const progress = (line: string): void => void this.progress.push(line);
     const state = { stateLimits: undefined, newMemory: () => ALL_IN_MEMORY, progress };
     const warn = (message: string): void => void this.warnings.push(message);
-    const { machine } = await loadRestorePoint(this.folder, { target, state, snapshot, history, warn });
+    const { machine } = await loadRestorePoint(this.dir, { target, state, snapshot, history, warn });
     return new Store(machine).keys(ALL).join(' ');
   }
 
   #createArchiver(): LogArchiver {
     return new LogArchiver({
-      folder: this.folder,
+      dir: this.dir,
       fileLimits: { maxAgeMs: 60_000, maxBytes: 1 << 20 },
       maxTimeoutMs: 1_000,
       maxSnapshotPauseMs: 3_600_000,

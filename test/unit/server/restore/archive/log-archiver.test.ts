@@ -14,10 +14,10 @@ test('a job that was killed at any byte of its open file continues without a gap
     await cluster.archiveInFile('a');
     await cluster.archiveInFile('b', 'c');
     const name = cluster.logFiles.at(-1) ?? '';
-    const whole = cluster.folder.files.get(name) ?? expect.unreachable();
+    const whole = cluster.dir.files.get(name) ?? expect.unreachable();
     isCut = length < whole.length;
-    cluster.folder.files.delete(name);
-    cluster.folder.files.set(`${name}.open`, whole.subarray(0, length));
+    cluster.dir.files.delete(name);
+    cluster.dir.files.set(`${name}.open`, whole.subarray(0, length));
     expect((await cluster.verify()).damage, `${length} bytes`).toEqual([]);
     cluster.killJob();
     await cluster.archiveInFile('d');
@@ -29,7 +29,7 @@ test('damage in the open file is reported, and the next job fetches those entrie
   const cluster = await ArchivedCluster.start();
   cluster.log.put('a');
   await cluster.run();
-  const file = cluster.folder.files.get(cluster.logFiles[0] ?? '') ?? expect.unreachable();
+  const file = cluster.dir.files.get(cluster.logFiles[0] ?? '') ?? expect.unreachable();
   file.fill(0, file.length - 10);
   await expect(cluster.restore({ type: 'end' })).rejects.toMatchObject({ code: 'CORRUPT' });
   cluster.killJob();
@@ -43,25 +43,25 @@ test('damage in the open file is reported, and the next job fetches those entrie
 
 test('a full disk is reported, and the archive continues when there is space again', async () => {
   const cluster = await ArchivedCluster.start();
-  cluster.folder.drawFailure = () => 0.5;
+  cluster.dir.drawFailure = () => 0.5;
   cluster.log.put('a');
   await cluster.run(3);
   expect(cluster.events.at(-1)).toMatchObject({ type: 'failed', error: { code: 'IO_FAILED' } });
-  cluster.folder.drawFailure = () => null;
+  cluster.dir.drawFailure = () => null;
   await cluster.archiveInFile('b');
   expect(await cluster.verify()).toEqual({ ranges: ['1-3'], damage: [] });
-  expect([...cluster.folder.files.keys()].filter((name) => !name.endsWith('.log'))).toEqual([]);
+  expect([...cluster.dir.files.keys()].filter((name) => !name.endsWith('.log'))).toEqual([]);
 });
 
 test('a file is closed after a minute, and never changes afterwards', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.run(61);
   const [name = ''] = cluster.logFiles;
-  const closed = cluster.folder.files.get(name);
+  const closed = cluster.dir.files.get(name);
   expect(name).toMatch(/\.log$/u);
   cluster.killJob();
   await cluster.archiveInFile('a');
-  expect(cluster.folder.files.get(name)).toBe(closed);
+  expect(cluster.dir.files.get(name)).toBe(closed);
 });
 
 test('entries that the nodes have compacted leave a gap, in which no revision can be restored', async () => {
@@ -98,8 +98,8 @@ test('the files of a history that the cluster has lost are not deleted', async (
   cluster.log = new LogOfCluster(undefined, 2);
   for (const key of ['x', 'y']) cluster.log.put(key);
   cluster.saveSnapshot();
-  const newest = [...cluster.folder.snapshots.keys()].at(-1) ?? '';
-  await deleteOldFiles(cluster.folder, { newest, keep: 1, unfinishedBeforeMs: 0 });
+  const newest = [...cluster.dir.snapshots.keys()].at(-1) ?? '';
+  await deleteOldFiles(cluster.dir, { newest, keep: 1, unfinishedBeforeMs: 0 });
   expect((await cluster.verify()).ranges).toEqual(['1-2', '3-3']);
 });
 
@@ -112,10 +112,10 @@ test('beside the kept files of a lost history, only a file that is really missin
     await cluster.archiveInFile(key);
     if (key === 'x') cluster.saveSnapshot();
   }
-  const newest = [...cluster.folder.snapshots.keys()].at(-1) ?? '';
-  await deleteOldFiles(cluster.folder, { newest, keep: 1, unfinishedBeforeMs: 0 });
+  const newest = [...cluster.dir.snapshots.keys()].at(-1) ?? '';
+  await deleteOldFiles(cluster.dir, { newest, keep: 1, unfinishedBeforeMs: 0 });
   expect(await cluster.verify()).toEqual({ ranges: ['1-2', '4-6'], damage: [] });
-  await cluster.folder.remove(cluster.logFiles.slice(-2, -1));
+  await cluster.dir.remove(cluster.logFiles.slice(-2, -1));
   expect((await cluster.verify()).damage).toEqual([
     expect.stringContaining('follows a file that is missing'),
   ]);
@@ -125,7 +125,7 @@ test('a job that cannot keep up saves ever fewer snapshots', async () => {
   const cluster = await ArchivedCluster.start();
   cluster.log.base = Number.POSITIVE_INFINITY;
   await cluster.run(600);
-  expect(cluster.folder.snapshots.size).toBeLessThan(12);
+  expect(cluster.dir.snapshots.size).toBeLessThan(12);
 });
 
 test('log files are deleted only with the snapshot before them, and those of other clusters never', async () => {
@@ -138,16 +138,16 @@ test('log files are deleted only with the snapshot before them, and those of oth
     cluster.saveSnapshot();
   }
   await cluster.archiveInFile('d');
-  const newest = [...cluster.folder.snapshots.keys()].at(-1) ?? '';
-  await deleteOldFiles(cluster.folder, { newest, keep: 2, unfinishedBeforeMs: 0 });
+  const newest = [...cluster.dir.snapshots.keys()].at(-1) ?? '';
+  await deleteOldFiles(cluster.dir, { newest, keep: 2, unfinishedBeforeMs: 0 });
   expect(await cluster.verify()).toEqual({ ranges: ['1-2', '3-5'], damage: [] });
   expect(cluster.logFiles).toHaveLength(4);
 });
 
-test('a folder that is emptied is reported, and gets a new snapshot', async () => {
+test('a directory that is emptied is reported, and gets a new snapshot', async () => {
   const cluster = await ArchivedCluster.start();
-  cluster.folder.files.clear();
-  cluster.folder.snapshots.clear();
+  cluster.dir.files.clear();
+  cluster.dir.snapshots.clear();
   await cluster.archiveInFile('a', 'b', 'c');
   expect(cluster.events).toContainEqual({
     type: 'failed',

@@ -77,12 +77,12 @@ test('every flipped bit and every cut of a closed log file is found, and no rest
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('a', 'b');
   const [name = ''] = cluster.logFiles;
-  const sound = cluster.folder.files.get(name) ?? expect.unreachable();
+  const sound = cluster.dir.files.get(name) ?? expect.unreachable();
   for (const offset of sound.keys()) {
     const flipped = Buffer.from(sound);
     flipped[offset] = (flipped[offset] ?? 0) ^ (1 << (offset % 8));
     for (const damaged of [flipped, sound.subarray(0, offset)]) {
-      cluster.folder.files.set(name, damaged);
+      cluster.dir.files.set(name, damaged);
       expect((await cluster.verify()).damage, `byte ${offset}`).toHaveLength(1);
       if (offset % 5 !== 0) continue;
       for (const target of [3, END])
@@ -98,7 +98,7 @@ test('the revisions before damage can be restored, and so can those from the nex
   await cluster.archiveInFile('c');
   cluster.saveSnapshot();
   await cluster.archiveInFile('d');
-  cluster.folder.files.get(cluster.logFiles[1] ?? '')?.fill(7, 70, 71);
+  cluster.dir.files.get(cluster.logFiles[1] ?? '')?.fill(7, 70, 71);
   expect((await cluster.verify()).ranges).toEqual(['1-2', '4-5']);
   expect([await cluster.restore(2), await cluster.restore(END)]).toEqual(['a', 'a b c d']);
   await expect(cluster.restore(3)).rejects.toMatchObject(CORRUPT);
@@ -107,7 +107,7 @@ test('the revisions before damage can be restored, and so can those from the nex
 test('a missing log file is reported, and the state before it is not taken for the newest', async () => {
   const cluster = await ArchivedCluster.start();
   for (const key of ['a', 'b', 'c']) await cluster.archiveInFile(key);
-  cluster.folder.files.delete(cluster.logFiles[1] ?? '');
+  cluster.dir.files.delete(cluster.logFiles[1] ?? '');
   expect(await cluster.verify()).toEqual({
     ranges: ['1-2'],
     damage: [expect.stringContaining('is missing')],
@@ -120,7 +120,7 @@ test('an older snapshot and more log take the place of a damaged snapshot', asyn
   await cluster.archiveInFile('a');
   cluster.saveSnapshot();
   await cluster.archiveInFile('b');
-  cluster.folder.damagedSnapshots.add([...cluster.folder.snapshots.keys()].at(-1) ?? '');
+  cluster.dir.damagedSnapshots.add([...cluster.dir.snapshots.keys()].at(-1) ?? '');
   expect(await cluster.restore(3)).toBe('a b');
   expect(await cluster.restore(END)).toBe('a b');
   expect(cluster.warnings).toHaveLength(2);
@@ -133,11 +133,11 @@ test('a revision that two clusters have is refused, unless a snapshot says which
   await cluster.run(2);
   await cluster.archiveInFile('new');
   await expect(cluster.restore(2)).rejects.toThrow('several clusters or histories have this target');
-  const snapshots = [...cluster.folder.snapshots.keys()];
+  const snapshots = [...cluster.dir.snapshots.keys()];
   expect(await Promise.all(snapshots.map((name) => cluster.restore(2, name)))).toEqual(['old', 'new']);
 });
 
-test('a folder with two clusters is restored only by a choice', async () => {
+test('a directory with two clusters is restored only by a choice', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('old');
   cluster.log = new LogOfCluster('b'.repeat(32));
@@ -150,7 +150,7 @@ test('a folder with two clusters is restored only by a choice', async () => {
   await expect(restore('c')).rejects.toMatchObject(REFUSED);
 });
 
-test('a folder with two histories of one cluster is restored only by a choice', async () => {
+test('a directory with two histories of one cluster is restored only by a choice', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('old');
   cluster.log = new LogOfCluster(undefined, 2);

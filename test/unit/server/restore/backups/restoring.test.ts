@@ -7,12 +7,12 @@ import { restoreNewCluster } from '../../../../../src/server/restore/backups/new
 import { offlineStateOptions } from '../../../../../src/server/restore/inspection/offline-state.ts';
 import { restoreState } from '../../../../../src/server/maintenance/snapshots/restore.ts';
 import { put, Store } from '../../../kv/store.ts';
-import { openFolder, temporaryFolder } from '../../../storage/fixtures.ts';
+import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
 import { MEMBERS } from '../../../storage/log-calls.ts';
 import { backupOf } from './backup-files.ts';
 
 const members = ['n1', 'n2', 'n3'];
-let folder = '';
+let dir = '';
 let backup = '';
 let sound: Buffer = Buffer.alloc(0);
 
@@ -20,8 +20,8 @@ let sound: Buffer = Buffer.alloc(0);
 beforeEach(async () => {
   const store = new Store(createStateMachine());
   for (const key of ['a', 'b', 'c']) store.run(put(key, key.repeat(200_000)));
-  folder = await temporaryFolder();
-  backup = path.join(folder, 'saved');
+  dir = await temporaryDirectory();
+  backup = path.join(dir, 'saved');
   sound = await backupOf(store.machine);
   await writeFile(backup, sound);
 });
@@ -32,12 +32,12 @@ function restore(output: string, bumpRevision?: number): ReturnType<typeof resto
 }
 
 test('a restore creates a data directory for each member of one new cluster, all with the state of the backup', async () => {
-  const { directories, genesis, start } = await restore(path.join(folder, 'new', 'cluster'));
-  expect(directories).toEqual(members.map((id) => path.join(folder, 'new', 'cluster', id)));
+  const { directories, genesis, start } = await restore(path.join(dir, 'new', 'cluster'));
+  expect(directories).toEqual(members.map((id) => path.join(dir, 'new', 'cluster', id)));
   expect(start.membership.roster?.map(({ address }) => address)).toEqual(['n1:7401', 'n2:7401', 'n3:7401']);
   const incarnations = new Set<string>();
   for (const [place, id] of members.entries()) {
-    const directory = await openFolder(directories[place] ?? '', id);
+    const directory = await openDirectory(directories[place] ?? '', id);
     expect(directory.identity).toEqual({
       nodeId: id,
       incarnation: genesis.voters[place]?.incarnation,
@@ -60,7 +60,7 @@ test('a restore creates a data directory for each member of one new cluster, all
     const { machine } = await restoreState(
       directory.snapshots,
       log.baseIndex,
-      { ...offlineStateOptions(folder), genesis: null },
+      { ...offlineStateOptions(dir), genesis: null },
       expect.unreachable,
     );
     expect(machine.digest()).toBe(start.digest);
@@ -69,7 +69,7 @@ test('a restore creates a data directory for each member of one new cluster, all
   }
   expect(incarnations.size).toBe(3);
   expect(genesis.clusterId).not.toBe('c'.repeat(32));
-  expect(await readdir(path.join(folder, 'new', 'cluster'))).toEqual(members);
+  expect(await readdir(path.join(dir, 'new', 'cluster'))).toEqual(members);
 });
 
 test('a restore reports its progress, and writes a state that needs several writes', async () => {
@@ -79,7 +79,7 @@ test('a restore reports its progress, and writes a state that needs several writ
   const lines: string[] = [];
   const { directories, start } = await restoreNewCluster({
     backup,
-    output: path.join(folder, 'new'),
+    output: path.join(dir, 'new'),
     clusterName: 'orders',
     members: [{ id: 'n1', address: { host: 'n1', port: 7401 } }],
     progress: (line) => lines.push(line),
@@ -88,9 +88,9 @@ test('a restore reports its progress, and writes a state that needs several writ
     'loading the snapshot, 100 %',
     ...[4, 8, 9].map((mib) => `writing the new snapshot, ${mib} MiB`),
   ]);
-  const directory = await openFolder(directories[0] ?? '', 'n1');
+  const directory = await openDirectory(directories[0] ?? '', 'n1');
   const { baseIndex } = await directory.openLog(MEMBERS);
-  const options = { ...offlineStateOptions(folder), genesis: null };
+  const options = { ...offlineStateOptions(dir), genesis: null };
   const { machine } = await restoreState(directory.snapshots, baseIndex, options, expect.unreachable);
   expect(machine.digest()).toBe(start.digest);
   machine.close();
@@ -111,7 +111,7 @@ test.each([
   'at %s, with --bump-revision %s, a restored cluster begins at revision %d',
   async (time, bump, revision) => {
     setClock(time);
-    expect((await restore(path.join(folder, 'new'), bump)).start).toMatchObject({
+    expect((await restore(path.join(dir, 'new'), bump)).start).toMatchObject({
       revision,
       compactRevision: revision,
     });
@@ -125,15 +125,15 @@ test.each([
   ['2026-01-02T00:00:00Z', 9e15, '--bump-revision must be at most'],
 ])('at %s, with --bump-revision %s, a restore is refused and leaves no files', async (time, bump, said) => {
   setClock(time);
-  await expect(restore(path.join(folder, 'new'), bump)).rejects.toMatchObject({
+  await expect(restore(path.join(dir, 'new'), bump)).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
     message: expect.stringContaining(said),
   });
-  expect(await readdir(folder)).toEqual(['saved']);
+  expect(await readdir(dir)).toEqual(['saved']);
 });
 
-test('a restore into a folder that is not empty is refused and adds nothing', async () => {
-  const output = path.join(folder, 'new');
+test('a restore into a directory that is not empty is refused and adds nothing', async () => {
+  const output = path.join(dir, 'new');
   await mkdir(path.join(output, 'n2', 'letters'), { recursive: true });
   await expect(restore(output)).rejects.toMatchObject({
     code: 'DATA_DIR_UNUSABLE',
@@ -142,8 +142,8 @@ test('a restore into a folder that is not empty is refused and adds nothing', as
   expect(await readdir(output)).toEqual(['n2']);
 });
 
-test('a restore can use existing empty folders, such as new volumes', async () => {
-  const output = path.join(folder, 'new');
+test('a restore can use existing empty directories, such as new volumes', async () => {
+  const output = path.join(dir, 'new');
   await mkdir(path.join(output, 'n2'), { recursive: true });
   await restore(output);
   expect(await readdir(path.join(output, 'n2'))).not.toEqual([]);
@@ -158,9 +158,9 @@ test.each([
   ['an empty file', (): Buffer => Buffer.alloc(0), 'is not a snapshot'],
 ])('%s is refused with a specific error, and leaves no files behind', async (_name, spoilt, said) => {
   await writeFile(backup, spoilt());
-  const restoring = restore(path.join(folder, 'new'));
+  const restoring = restore(path.join(dir, 'new'));
   await expect(restoring).rejects.toMatchObject({ code: 'CORRUPT', message: expect.stringContaining(said) });
-  expect(await readdir(folder)).toEqual(['saved']);
+  expect(await readdir(dir)).toEqual(['saved']);
 });
 
 /** Flips a bit of the backup; `at` is counted from the end. */
@@ -177,5 +177,5 @@ test.each([
   const store = new Store();
   store.runAt(1_000, put('a', '1'));
   await writeFile(backup, await backupOf(store.machine, stateAtMs));
-  expect(await restore(path.join(folder, 'new'))).toMatchObject({ ageMs, start: { clusterTimeMs: 1_000 } });
+  expect(await restore(path.join(dir, 'new'))).toMatchObject({ ageMs, start: { clusterTimeMs: 1_000 } });
 });

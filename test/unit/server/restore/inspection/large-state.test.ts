@@ -15,7 +15,7 @@ import {
 } from '../../../../../src/server/restore/inspection/offline-state.ts';
 import { backupOf } from '../backups/backup-files.ts';
 import { put, Store } from '../../../kv/store.ts';
-import { openFolder, temporaryFolder } from '../../../storage/fixtures.ts';
+import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
 import { append, MEMBERS, written } from '../../../storage/log-calls.ts';
 import { genesisWith, putOf } from './survivor.ts';
 
@@ -29,8 +29,8 @@ const BATCH = 8;
 const OPERATIONS = Array.from({ length: VALUES }, (_, place) => put(`key ${place}`, '.'.repeat(MIB)));
 
 async function directoryWithAll(): Promise<string> {
-  const folder = await temporaryFolder();
-  const directory = await openFolder(folder);
+  const dir = await temporaryDirectory();
+  const directory = await openDirectory(dir);
   await directory.saveGenesis(genesisWith(directory.identity.incarnation));
   const log = await directory.openLog(MEMBERS);
   for (let from = 0; from < VALUES; from += BATCH) {
@@ -38,7 +38,7 @@ async function directoryWithAll(): Promise<string> {
     await written(log, append(batch.map((operation, place) => putOf(from + place + 1, operation))));
   }
   await directory.close();
-  return folder;
+  return dir;
 }
 
 function bufferBytes(): number {
@@ -51,8 +51,8 @@ function bufferBytes(): number {
 test('an inspection keeps only the keys of a log and a part of a state in memory', {
   tags: ['long'],
 }, async () => {
-  const folder = await directoryWithAll();
-  await using place = await openOfflineDirectory(folder);
+  const dir = await directoryWithAll();
+  await using place = await openOfflineDirectory(dir);
   const before = bufferBytes();
   const engine = await place.openDamagedLog();
   expect(bufferBytes() - before).toBeLessThan(MAX_BYTES);
@@ -60,7 +60,7 @@ test('an inspection keeps only the keys of a log and a part of a state in memory
   const { machine } = await replay(place, true);
   const copy = await salvageState(
     place,
-    offlineStateOptions(await temporaryFolder()),
+    offlineStateOptions(await temporaryDirectory()),
     new AbortController().signal,
   );
   for (const { values, keyCount } of [machine, copy.machine]) {
@@ -72,7 +72,7 @@ test('an inspection keeps only the keys of a log and a part of a state in memory
 test('checking a backup file does not keep all its values in memory', async () => {
   const store = new Store(createStateMachine());
   store.run(...OPERATIONS);
-  const backup = path.join(await temporaryFolder(), 'saved');
+  const backup = path.join(await temporaryDirectory(), 'saved');
   await writeFile(backup, await backupOf(store.machine));
   const { machine } = await loadBackupState(backup, WITHOUT_VALUES);
   expect(machine.keyCount).toBe(VALUES);

@@ -16,26 +16,26 @@ test('if a data directory is not writable, the error suggests running as the use
   });
 });
 
-test('if the path is not a data directory, the error asks for the folder that was given to --data', async () => {
+test('if the path is not a data directory, the error asks for the directory that was given to --data', async () => {
   for (const place of [import.meta.filename, import.meta.dirname]) {
     await expect(openOfflineDirectory(place)).rejects.toMatchObject({
       code: 'DATA_DIR_UNUSABLE',
       message: `${place} is not a data directory of Quorate`,
-      details: { hint: 'Name the folder that a node was started with (--data).' },
+      details: { hint: 'Name the directory that a node was started with (--data).' },
     });
   }
 });
 
-test('without a usable temporary folder, the error suggests setting TMPDIR', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-rest-'));
-  await mkdir(path.join(folder, 'log'));
-  await writeFile(path.join(folder, 'log', 'LOCK'), '');
+test('without a usable temporary directory, the error suggests setting TMPDIR', async () => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'quorate-rest-'));
+  await mkdir(path.join(dir, 'log'));
+  await writeFile(path.join(dir, 'log', 'LOCK'), '');
   vi.stubEnv('TMPDIR', '/nowhere');
   onTestFinished(() => void vi.unstubAllEnvs());
-  await expect(openOfflineDirectory(folder)).rejects.toMatchObject({
+  await expect(openOfflineDirectory(dir)).rejects.toMatchObject({
     code: 'DATA_DIR_UNUSABLE',
     message: expect.stringContaining('/nowhere cannot store'),
     details: { hint: expect.stringContaining('TMPDIR') },
   });
-  await rm(folder, { recursive: true });
+  await rm(dir, { recursive: true });
 });

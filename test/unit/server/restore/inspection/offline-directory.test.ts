@@ -4,15 +4,15 @@ import {
   openOfflineDirectory,
   checkNodeCanStart,
 } from '../../../../../src/server/restore/inspection/offline-directory.ts';
-import { openFolder } from '../../../storage/fixtures.ts';
+import { openDirectory } from '../../../storage/fixtures.ts';
 import { survivor } from './survivor.ts';
 
 test('an inspection reports a node that waits to recover lost data, with the reason', async () => {
-  const folder = await survivor();
-  const directory = await openFolder(folder);
+  const dir = await survivor();
+  const directory = await openDirectory(dir);
   await directory.replaceWithEmpty('a block is gone');
   await directory.close();
-  await using place = await openOfflineDirectory(folder);
+  await using place = await openOfflineDirectory(dir);
   expect(await checkNodeCanStart(place)).toMatchObject({
     verdict: 'rejected',
     error: { code: 'REPAIRING', message: expect.stringContaining('a block is gone') },

@@ -16,18 +16,18 @@ import { encodeChunks } from '../../../../../src/server/maintenance/snapshots/ch
 import type { DataDirectory } from '../../../../../src/storage/index.ts';
 import { WATERMARK_FILE } from '../../../../../src/storage/log/watermark-slots.ts';
 import { Store } from '../../../kv/store.ts';
-import { openFolder, temporaryFolder } from '../../../storage/fixtures.ts';
+import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
 import { append, MEMBERS, written } from '../../../storage/log-calls.ts';
 import { chunkWritten, factsAt, idAt } from '../../../storage/snapshot-calls.ts';
 import { genesisWith, LAST, survivor } from './survivor.ts';
 
-async function lastCopy(folder: string, interrupt = new AbortController().signal): Promise<SalvagedState> {
-  await using place = await openLatestData(folder);
+async function lastCopy(dir: string, interrupt = new AbortController().signal): Promise<SalvagedState> {
+  await using place = await openLatestData(dir);
   return await salvageState(place, offlineStateOptions(tmpdir()), interrupt);
 }
 
-async function change(folder: string, work: (directory: DataDirectory) => Promise<unknown>): Promise<void> {
-  const directory = await openFolder(folder);
+async function change(dir: string, work: (directory: DataDirectory) => Promise<unknown>): Promise<void> {
+  const directory = await openDirectory(dir);
   await work(directory);
   await directory.close();
 }
@@ -47,116 +47,116 @@ async function snapshotAt(directory: DataDirectory, index: number, term: number)
 }
 
 test('recovery from the last copy uses a snapshot that replaced the log, and ignores stale entries after it', async () => {
-  const folder = await survivor();
-  await change(folder, (directory) => snapshotAt(directory, LAST - 10, 2));
-  const { machine, origin } = await lastCopy(folder);
+  const dir = await survivor();
+  await change(dir, (directory) => snapshotAt(directory, LAST - 10, 2));
+  const { machine, origin } = await lastCopy(dir);
   expect([machine.appliedIndex, machine.keyCount]).toEqual([LAST - 10, 0]);
   expect(origin).toMatchObject({ last: { index: LAST - 10, term: 2 }, term: 2 });
 });
 
 test('an inspection does not replay stale log entries that follow a snapshot of a later term', async () => {
-  const folder = await survivor();
-  await change(folder, (directory) => snapshotAt(directory, LAST - 10, 2));
-  await using place = await openOfflineDirectory(folder);
+  const dir = await survivor();
+  await change(dir, (directory) => snapshotAt(directory, LAST - 10, 2));
+  await using place = await openOfflineDirectory(dir);
   const { machine, lastIndex, damage } = await replay(place, true);
   expect([machine.appliedIndex, machine.keyCount, lastIndex]).toEqual([LAST - 10, 0, LAST - 10]);
   expect(damage).toEqual([]);
 });
 
 test('a node that formed its cluster alone knows the members that joined later', async () => {
-  const folder = await survivor();
+  const dir = await survivor();
   const membership = { voters: MEMBERS.voters.slice(0, 2), outgoing: [], learners: [] };
-  await change(folder, async (directory) => {
+  await change(dir, async (directory) => {
     const log = await directory.openLog(MEMBERS);
     await written(log, append([{ kind: 'membership', index: LAST + 1, term: 1, membership }]));
   });
-  expect((await lastCopy(folder)).origin.membership).toEqual(membership);
+  expect((await lastCopy(dir)).origin.membership).toEqual(membership);
 });
 
 test('a damaged snapshot is skipped and reported if the log is complete without it', async () => {
-  const folder = await survivor();
-  await change(folder, (directory) => snapshotAt(directory, LAST - 10, 1));
-  await truncate(path.join(folder, 'snapshots', idAt(LAST - 10)), 1);
-  const { machine, ignoredDamage } = await lastCopy(folder);
+  const dir = await survivor();
+  await change(dir, (directory) => snapshotAt(directory, LAST - 10, 1));
+  await truncate(path.join(dir, 'snapshots', idAt(LAST - 10)), 1);
+  const { machine, ignoredDamage } = await lastCopy(dir);
   expect([machine.appliedIndex, machine.keyCount]).toEqual([LAST, 7]);
   expect(ignoredDamage).toEqual([expect.stringContaining('chunk 0')]);
 });
 
 test('all entries of a damaged log are still recovered after a node start has set the log aside', async () => {
-  const folder = await survivor();
-  await truncate(path.join(folder, 'log', 'CURRENT'), 3);
-  const before = await lastCopy(folder);
-  await change(folder, ({ identity }) =>
+  const dir = await survivor();
+  await truncate(path.join(dir, 'log', 'CURRENT'), 3);
+  const before = await lastCopy(dir);
+  await change(dir, ({ identity }) =>
     Promise.resolve(expect(identity.replaces?.reason).toContain('CURRENT')),
   );
-  const { machine, ignoredDamage } = await lastCopy(folder);
+  const { machine, ignoredDamage } = await lastCopy(dir);
   expect([machine.appliedIndex, machine.digest()]).toEqual([LAST, before.machine.digest()]);
   expect(ignoredDamage).toEqual([expect.stringContaining('log/CURRENT, at byte 0')]);
 });
 
 test('a log without its watermark is salvaged, and may have lost writes', async () => {
-  const folder = await survivor();
-  const before = await lastCopy(folder);
-  await rm(path.join(folder, WATERMARK_FILE));
-  const { machine, losses } = await lastCopy(folder);
+  const dir = await survivor();
+  const before = await lastCopy(dir);
+  await rm(path.join(dir, WATERMARK_FILE));
+  const { machine, losses } = await lastCopy(dir);
   expect([machine.appliedIndex, machine.digest()]).toEqual([LAST, before.machine.digest()]);
   expect(losses).toContainEqual(expect.stringContaining('watermark'));
-  expect(await readdir(folder)).not.toContain(WATERMARK_FILE);
+  expect(await readdir(dir)).not.toContain(WATERMARK_FILE);
 });
 
 test('a log that has lost entries is salvaged up to the loss, even after a node start has set it aside', async () => {
-  const folder = await survivor();
-  const names = await readdir(path.join(folder, 'log'));
-  for (const name of names) if (name.endsWith('.log')) await truncate(path.join(folder, 'log', name), 0);
-  expect((await lastCopy(folder)).losses).toContainEqual(expect.stringContaining('entries 31 to 60'));
-  await change(folder, (directory) => directory.replaceWithEmpty('its log is empty'));
-  expect((await lastCopy(folder)).losses).toContainEqual(expect.stringContaining('entries 31 to 60'));
+  const dir = await survivor();
+  const names = await readdir(path.join(dir, 'log'));
+  for (const name of names) if (name.endsWith('.log')) await truncate(path.join(dir, 'log', name), 0);
+  expect((await lastCopy(dir)).losses).toContainEqual(expect.stringContaining('entries 31 to 60'));
+  await change(dir, (directory) => directory.replaceWithEmpty('its log is empty'));
+  expect((await lastCopy(dir)).losses).toContainEqual(expect.stringContaining('entries 31 to 60'));
 });
 
 test('missing entries that a snapshot covers are no loss', async () => {
-  const folder = await survivor();
-  const [table = ''] = (await readdir(path.join(folder, 'log'))).filter((name) => name.endsWith('.ldb'));
-  await change(folder, (directory) => snapshotAt(directory, LAST - 15, 1));
-  await rm(path.join(folder, 'log', table));
-  expect(await lastCopy(folder)).toMatchObject({ origin: { last: { index: LAST } }, losses: [] });
+  const dir = await survivor();
+  const [table = ''] = (await readdir(path.join(dir, 'log'))).filter((name) => name.endsWith('.ldb'));
+  await change(dir, (directory) => snapshotAt(directory, LAST - 15, 1));
+  await rm(path.join(dir, 'log', table));
+  expect(await lastCopy(dir)).toMatchObject({ origin: { last: { index: LAST } }, losses: [] });
 });
 
 test('the log of another directory is not applied to a snapshot', async () => {
-  const folder = await survivor();
-  await change(folder, (directory) => snapshotAt(directory, 10, 1));
-  await rm(path.join(folder, 'log'), { recursive: true });
-  await cp(path.join(await survivor(), 'log'), path.join(folder, 'log'), { recursive: true });
-  const { origin, losses } = await lastCopy(folder);
+  const dir = await survivor();
+  await change(dir, (directory) => snapshotAt(directory, 10, 1));
+  await rm(path.join(dir, 'log'), { recursive: true });
+  await cp(path.join(await survivor(), 'log'), path.join(dir, 'log'), { recursive: true });
+  const { origin, losses } = await lastCopy(dir);
   expect([origin.last.index, losses[0]]).toEqual([10, 'the log belongs to another directory']);
 });
 
 test('a read error fails the salvage instead of shortening it', async () => {
-  const folder = await survivor();
-  await mkdir(path.join(folder, 'log', '999999.log'));
-  await expect(lastCopy(folder)).rejects.toThrow('EISDIR');
+  const dir = await survivor();
+  await mkdir(path.join(dir, 'log', '999999.log'));
+  await expect(lastCopy(dir)).rejects.toThrow('EISDIR');
 });
 
 test('an unreadable snapshot fails the salvage unless the log has its writes', async () => {
-  const folder = await survivor();
-  await change(folder, (directory) => snapshotAt(directory, 10, 1));
-  const file = path.join(folder, 'snapshots', idAt(10));
+  const dir = await survivor();
+  await change(dir, (directory) => snapshotAt(directory, 10, 1));
+  const file = path.join(dir, 'snapshots', idAt(10));
   await rm(file);
   await mkdir(file);
-  expect(await lastCopy(folder)).toMatchObject({ origin: { last: { index: LAST } }, losses: [] });
-  await rm(path.join(folder, 'log'), { recursive: true });
-  await expect(lastCopy(folder)).rejects.toMatchObject({ code: 'IO_FAILED' });
+  expect(await lastCopy(dir)).toMatchObject({ origin: { last: { index: LAST } }, losses: [] });
+  await rm(path.join(dir, 'log'), { recursive: true });
+  await expect(lastCopy(dir)).rejects.toMatchObject({ code: 'IO_FAILED' });
 });
 
 test('a truncated MANIFEST is reported, and the tables that it no longer lists are salvaged', async () => {
-  const folder = await survivor();
-  const level = new Level(path.join(folder, 'log'));
+  const dir = await survivor();
+  const level = new Level(path.join(dir, 'log'));
   await level.open();
   const manifest = path.join(level.location, (await readFile(`${level.location}/CURRENT`, 'utf8')).trim());
   const { size } = await stat(manifest);
   await level.compactRange('', '\u{10ffff}');
   await level.close();
   await truncate(manifest, size);
-  const { origin, ignoredDamage } = await lastCopy(folder);
+  const { origin, ignoredDamage } = await lastCopy(dir);
   expect(origin.last.index).toBe(LAST);
   expect(ignoredDamage).toContainEqual(expect.stringContaining('MANIFEST is truncated'));
 });
@@ -171,15 +171,15 @@ test('a node with a wrong state is not accepted as the last copy', async () => {
 });
 
 test('a node that never had data is distinguished from one that has lost it', async () => {
-  const folder = await temporaryFolder();
+  const dir = await temporaryDirectory();
   const rejection = {
     code: 'DATA_DIR_UNUSABLE',
     message: expect.stringContaining('has not joined a cluster yet'),
   };
-  await change(folder, () => Promise.resolve());
-  await expect(lastCopy(folder)).rejects.toMatchObject(rejection);
-  await change(folder, (directory) => directory.saveGenesis(genesisWith(directory.identity.incarnation)));
-  await expect(lastCopy(folder)).rejects.toMatchObject(rejection);
+  await change(dir, () => Promise.resolve());
+  await expect(lastCopy(dir)).rejects.toMatchObject(rejection);
+  await change(dir, (directory) => directory.saveGenesis(genesisWith(directory.identity.incarnation)));
+  await expect(lastCopy(dir)).rejects.toMatchObject(rejection);
 });
 
 test('an interrupted inspection stops reading', async () => {

@@ -4,7 +4,7 @@ import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import type { Genesis } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../../../kv/store.ts';
-import { openFolder, temporaryFolder } from '../../../storage/fixtures.ts';
+import { openDirectory, temporaryDirectory } from '../../../storage/fixtures.ts';
 import { append, MEMBERS, written } from '../../../storage/log-calls.ts';
 import { CLUSTER_ID } from '../../../storage/snapshot-calls.ts';
 
@@ -31,9 +31,9 @@ export function putOf(index: number, operation: Operation): Entry {
  * partly in LevelDB's own log.
  */
 export async function survivor(): Promise<string> {
-  const folder = await temporaryFolder();
+  const dir = await temporaryDirectory();
   for (const first of [1, LAST / 2 + 1]) {
-    const directory = await openFolder(folder);
+    const directory = await openDirectory(dir);
     await directory.saveGenesis(genesisWith(directory.identity.incarnation));
     const log = await directory.openLog(MEMBERS);
     for (let from = first; from < first + LAST / 2; from += BATCH) {
@@ -41,7 +41,7 @@ export async function survivor(): Promise<string> {
     }
     await directory.close();
   }
-  return folder;
+  return dir;
 }
 
 /** Returns the membership record of n1, n2 and n3. */

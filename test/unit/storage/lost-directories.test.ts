@@ -8,23 +8,23 @@ import { systemClock } from '../../../src/transport/index.ts';
 import type { Genesis, TakenOver } from '../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../kv/store.ts';
 import { genesisWith, putOf } from '../server/restore/inspection/survivor.ts';
-import { openFolder, temporaryFolder } from './fixtures.ts';
+import { openDirectory, temporaryDirectory } from './fixtures.ts';
 import { append, MEMBERS, written } from './log-calls.ts';
 
 const OLD = genesisWith('1'.repeat(32));
 const RUN = { from: 1, term: 1, id: 71 };
 
 /** Returns a directory whose log has five entries of one leader. Each index equals the revision after it. */
-async function oldNode(): Promise<{ folder: string; directory: DataDirectory }> {
-  const folder = await temporaryFolder();
-  const directory = await openFolder(folder);
+async function oldNode(): Promise<{ dir: string; directory: DataDirectory }> {
+  const dir = await temporaryDirectory();
+  const directory = await openDirectory(dir);
   await directory.saveGenesis(OLD);
   const puts = [2, 3, 4, 5].map((index) => putOf(index, put(`key ${index}`, 'value')));
   await written(
     await directory.openLog(MEMBERS),
     append([{ kind: 'noop', index: 1, term: 1, termId: RUN.id }, ...puts]),
   );
-  return { folder, directory };
+  return { dir, directory };
 }
 
 function successorOf(old: Genesis, lastIndex: number, terms = [RUN]): Genesis {
@@ -47,8 +47,8 @@ async function join(directory: DataDirectory, genesis: Genesis, index = 100): Pr
   await directory.deleteLostData();
 }
 
-async function lostIn(folder: string): Promise<readonly string[]> {
-  return (await readdir(folder)).filter((name) => name.startsWith('lost')).toSorted();
+async function lostIn(dir: string): Promise<readonly string[]> {
+  return (await readdir(dir)).filter((name) => name.startsWith('lost')).toSorted();
 }
 
 test.for([
@@ -62,51 +62,51 @@ test.for([
 ] as const)(
   'a node keeps only what is lost if the successor took over %s',
   async ([, successor, indexes]) => {
-    const { folder, directory } = await oldNode();
+    const { dir, directory } = await oldNode();
     await directory.yieldToSuccessor(successor, []);
     await directory.completeJoin(successor, { index: 100, membership: MEMBERS });
-    expect(await lostIn(folder)).toEqual(['lost']);
+    expect(await lostIn(dir)).toEqual(['lost']);
     await directory.deleteLostData();
-    expect(await lostIn(folder)).toHaveLength(indexes.length);
-    expect(directory.keptFolders.map(({ fromIndex }) => fromIndex)).toEqual(indexes);
+    expect(await lostIn(dir)).toHaveLength(indexes.length);
+    expect(directory.keptDirectories.map(({ fromIndex }) => fromIndex)).toEqual(indexes);
     for (const index of indexes) {
-      using state = await readLostState(path.join(folder, 'lost'), successor.clusterId);
+      using state = await readLostState(path.join(dir, 'lost'), successor.clusterId);
       expect(state).toMatchObject({ revision: 5, sharedRevision: index === null ? null : index - 1 });
     }
   },
 );
 
 test('a node that had given up its data before it met the successor keeps that data', async () => {
-  const { folder, directory } = await oldNode();
+  const { dir, directory } = await oldNode();
   await directory.replaceWithEmpty('damage');
   await directory.yieldToSuccessor(successorOf(OLD, 9), []);
   await join(directory, successorOf(OLD, 9));
-  expect(await lostIn(folder)).toEqual(['lost']);
+  expect(await lostIn(dir)).toEqual(['lost']);
 });
 
 test('a forked node keeps its data when it joins its cluster again', async () => {
-  const { folder, directory } = await oldNode();
+  const { dir, directory } = await oldNode();
   await directory.saveForkPoint({ peer: 'n2', index: 3 });
   await directory.replaceWithEmpty('removed');
   await join(directory, OLD);
-  expect(await lostIn(folder)).toEqual(['lost']);
+  expect(await lostIn(dir)).toEqual(['lost']);
 });
 
-test('a kept folder outlasts further losses, destroys no newer data, and is reported until it is removed', async () => {
-  const { folder, directory } = await oldNode();
+test('a kept directory outlasts further losses, destroys no newer data, and is reported until it is removed', async () => {
+  const { dir, directory } = await oldNode();
   const successor = successorOf(OLD, 3);
   await directory.yieldToSuccessor(successor, []);
   await join(directory, successor);
   await directory.replaceWithEmpty('damage');
-  expect(await lostIn(folder)).toEqual(['lost', 'lost.2']);
+  expect(await lostIn(dir)).toEqual(['lost', 'lost.2']);
   await join(directory, successor, 200);
-  expect(await lostIn(folder)).toEqual(['lost']);
+  expect(await lostIn(dir)).toEqual(['lost']);
 
   await written(await directory.openLog(MEMBERS), append([putOf(1, put('newer', 'data'))]));
   await directory.close();
-  await rm(path.join(folder, 'quorate.identity'));
+  await rm(path.join(dir, 'quorate.identity'));
   const again = await openDataDirectory({
-    path: folder,
+    path: dir,
     nodeId: 'n1',
     hasPeers: true,
     randomBytes,
@@ -114,40 +114,38 @@ test('a kept folder outlasts further losses, destroys no newer data, and is repo
   });
   onTestFinished(() => again.close());
   await join(again, successor, 300);
-  expect(again.keptFolders).toMatchObject([{ fromIndex: 4 }, { fromIndex: null }]);
-  await rm(path.join(folder, 'lost'), { recursive: true });
-  await expect.poll(() => again.keptFolders, { timeout: 20_000 }).toMatchObject([{ fromIndex: null }]);
+  expect(again.keptDirectories).toMatchObject([{ fromIndex: 4 }, { fromIndex: null }]);
+  await rm(path.join(dir, 'lost'), { recursive: true });
+  await expect.poll(() => again.keptDirectories, { timeout: 20_000 }).toMatchObject([{ fromIndex: null }]);
 });
 
 test('a start finishes an interrupted move and an interrupted deletion', async () => {
-  const { folder, directory } = await oldNode();
+  const { dir, directory } = await oldNode();
   await directory.close();
-  await mkdir(path.join(folder, 'lost.partial'));
-  await rename(path.join(folder, 'quorate.identity'), path.join(folder, 'lost.partial/quorate.identity'));
-  await (await openFolder(folder)).close();
-  expect(await readdir(path.join(folder, 'lost'))).toEqual(
-    expect.arrayContaining(['log', 'quorate.identity']),
-  );
-  await rename(path.join(folder, 'lost'), path.join(folder, 'quorate.deleted'));
-  await openFolder(folder);
-  expect(await readdir(folder)).not.toContain('quorate.deleted');
+  await mkdir(path.join(dir, 'lost.partial'));
+  await rename(path.join(dir, 'quorate.identity'), path.join(dir, 'lost.partial/quorate.identity'));
+  await (await openDirectory(dir)).close();
+  expect(await readdir(path.join(dir, 'lost'))).toEqual(expect.arrayContaining(['log', 'quorate.identity']));
+  await rename(path.join(dir, 'lost'), path.join(dir, 'quorate.deleted'));
+  await openDirectory(dir);
+  expect(await readdir(dir)).not.toContain('quorate.deleted');
 });
 
-test('a node on a copy that was put back beside lost/ keeps that folder', async () => {
-  const { folder, directory } = await oldNode();
+test('a node on a copy that was put back beside lost/ keeps that directory', async () => {
+  const { dir, directory } = await oldNode();
   await directory.replaceWithEmpty('damage');
   await directory.close();
-  await rm(path.join(folder, 'log'), { recursive: true });
-  await cp(path.join(folder, 'lost'), folder, { recursive: true });
-  await (await openFolder(folder)).deleteLostData();
-  expect(await lostIn(folder)).toEqual(['lost']);
+  await rm(path.join(dir, 'log'), { recursive: true });
+  await cp(path.join(dir, 'lost'), dir, { recursive: true });
+  await (await openDirectory(dir)).deleteLostData();
+  expect(await lostIn(dir)).toEqual(['lost']);
 });
 
-test('a folder stays after an operator has started a node in it', async () => {
-  const { folder, directory } = await oldNode();
+test('a directory stays after an operator has started a node in it', async () => {
+  const { dir, directory } = await oldNode();
   await directory.yieldToSuccessor(successorOf(OLD, 3), []);
   await directory.close();
-  await (await openFolder(path.join(folder, 'lost'))).yieldToSuccessor(successorOf(OLD, 3), []);
-  await join(await openFolder(folder), successorOf(OLD, 3));
-  expect(await lostIn(folder)).toEqual(['lost']);
+  await (await openDirectory(path.join(dir, 'lost'))).yieldToSuccessor(successorOf(OLD, 3), []);
+  await join(await openDirectory(dir), successorOf(OLD, 3));
+  expect(await lostIn(dir)).toEqual(['lost']);
 });

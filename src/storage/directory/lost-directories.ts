@@ -1,9 +1,9 @@
 /**
  * Decides whether a node may delete a data directory that it has given up (`lost/`, `lost.2/`, …). It needs proof that
- * its cluster has every acknowledged write of that folder. The proof follows from the folder's identity file and the
+ * its cluster has every acknowledged write of that directory. The proof follows from the directory's identity file and the
  * node's own, so it is found anew after every crash and every further recovery:
  *
- *   the folder belongs to                       it is deleted
+ *   the directory belongs to                       it is deleted
  *   no cluster                                  when the node is a member
  *   the node's cluster, and has not forked      when the node has joined again: a majority has committed that
  *   a predecessor that handed on its whole log  when the node has fetched the data: a successor begins on one disk
@@ -12,17 +12,17 @@
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { Genesis, LogTail, TakenOver } from '../../wire/messages/peer-protocol.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
-import { LOST_FOLDER, lostFoldersAmong } from './folder-inspection.ts';
+import { LOST_DIRECTORY, lostDirectoriesAmong } from './directory-inspection.ts';
 import { decodeIdentity, IDENTITY_FILE, type IdentityRecord } from './identity.ts';
 
-export interface LostFolder {
+export interface LostDirectory {
   readonly name: string;
-  /** The identity file in the folder; null if it is missing or damaged. */
+  /** The identity file in the directory; null if it is missing or damaged. */
   readonly former: IdentityRecord | null;
 }
 
-/** A folder that may have acknowledged writes that the node's cluster lacks. */
-export interface KeptFolder {
+/** A directory that may have acknowledged writes that the node's cluster lacks. */
+export interface KeptDirectory {
   readonly path: string;
   /** The cluster whose data it has; null if that is unknown. */
   readonly clusterId: string | null;
@@ -36,7 +36,7 @@ export type LostVerdict =
 
 const CANNOT_TELL: LostVerdict = { kind: 'kept', fromIndex: null };
 
-export function judgeLostFolder({ former }: LostFolder, own: IdentityRecord): LostVerdict {
+export function judgeLostDirectory({ former }: LostDirectory, own: IdentityRecord): LostVerdict {
   if (former === null) return CANNOT_TELL;
   const { genesis, forked, retired } = former;
   if (genesis === null) return { kind: own.genesis === null ? 'awaits join' : 'superseded' };
@@ -45,7 +45,7 @@ export function judgeLostFolder({ former }: LostFolder, own: IdentityRecord): Lo
     // A retired node has no links, on which it would have noticed older copies or a fork.
     if (retired?.kind === 'survivor' && retired.isLogCovered !== true) return CANNOT_TELL;
     if (own.genesis === null) return { kind: 'awaits join' };
-    // An older copy that was put back beside the folder has not joined after it.
+    // An older copy that was put back beside the directory has not joined after it.
     return own.memberSince > former.memberSince ? { kind: 'superseded' } : CANNOT_TELL;
   }
   const taken = takenOverFrom(genesis.clusterId, own.genesis ?? own.replaces?.successor);
@@ -79,25 +79,25 @@ export function lastSharedIndex(one: LogTail, other: LogTail): LogIndex | null {
   return Math.min(endIn(one), endIn(other));
 }
 
-/** Reads the lost folders among the `names` of a data directory, the oldest first. */
-export async function readLostFolders(
+/** Reads the lost directories among the `names` of a data directory, the oldest first. */
+export async function readLostDirectories(
   handle: DirectoryHandle,
   names: readonly string[] | null,
-): Promise<readonly LostFolder[]> {
-  const folders: LostFolder[] = [];
-  for (const name of lostFoldersAmong(names ?? [])) {
-    // Old data that cannot be read must not stop the node. The folder is then kept and reported.
-    folders.push({ name, former: await readFormerIdentity(handle, name).catch(() => null) });
+): Promise<readonly LostDirectory[]> {
+  const dirs: LostDirectory[] = [];
+  for (const name of lostDirectoriesAmong(names ?? [])) {
+    // Old data that cannot be read must not stop the node. The directory is then kept and reported.
+    dirs.push({ name, former: await readFormerIdentity(handle, name).catch(() => null) });
   }
-  return folders;
+  return dirs;
 }
 
 async function readFormerIdentity(
   { files, path }: DirectoryHandle,
   name: string,
 ): Promise<IdentityRecord | null> {
-  // A node that was started in the folder has moved the data one level down, and left the identity of an empty one.
-  if ((await files.read(`${name}/${LOST_FOLDER}/${IDENTITY_FILE}`)) !== null) return null;
+  // A node that was started in the directory has moved the data one level down, and left the identity of an empty one.
+  if ((await files.read(`${name}/${LOST_DIRECTORY}/${IDENTITY_FILE}`)) !== null) return null;
   const record = await files.read(`${name}/${IDENTITY_FILE}`);
   return record === null ? null : decodeIdentity(record, path);
 }

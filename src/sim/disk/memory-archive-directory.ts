@@ -1,9 +1,9 @@
-/** An archive folder in memory, whose writes can be torn. */
+/** An archive directory in memory, whose writes can be torn. */
 import type {
   ArchivedSnapshot,
-  ArchiveFolder,
+  ArchiveDirectory,
   FileStamp,
-} from '../../server/restore/archive/archive-folder.ts';
+} from '../../server/restore/archive/archive-directory.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 
@@ -13,7 +13,7 @@ export interface MemorySnapshot {
   readonly chunks: readonly Uint8Array[];
 }
 
-export class MemoryArchiveFolder implements ArchiveFolder {
+export class MemoryArchiveDirectory implements ArchiveDirectory {
   readonly path = 'the archive';
   readonly files: Map<string, Uint8Array>;
   readonly snapshots: Map<string, MemorySnapshot>;
@@ -22,7 +22,7 @@ export class MemoryArchiveFolder implements ArchiveFolder {
   /** Is called before each change. It returns null, or how much of the change is done before it fails, from 0 to 1. */
   drawFailure: () => number | null = () => null;
 
-  constructor(original?: MemoryArchiveFolder) {
+  constructor(original?: MemoryArchiveDirectory) {
     this.files = new Map(original?.files);
     this.snapshots = new Map(original?.snapshots);
   }

@@ -1,4 +1,4 @@
-/** Reads the certificates from a folder created by `quorate certs`. Works only in Node.js. */
+/** Reads the certificates from a directory created by `quorate certs`. Works only in Node.js. */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { TLS_FILES } from '../wire/defaults.ts';
@@ -8,24 +8,24 @@ import type { TlsOptions } from './arguments/options.ts';
 import { decodePemFile } from '../wire/bytes/text-file.ts';
 
 /**
- * Reads the CA, the client certificate and its key from a folder; throws INVALID_ARGUMENT if it cannot. The client
+ * Reads the CA, the client certificate and its key from a directory; throws INVALID_ARGUMENT if it cannot. The client
  * certificate and key may both be absent, because a client with an access token needs neither.
  */
-export function readTlsFolder(folder: string): TlsOptions {
-  const ca = readOptionalFile(folder, TLS_FILES.ca);
-  const cert = readOptionalFile(folder, TLS_FILES.cert);
-  const key = readOptionalFile(folder, TLS_FILES.key);
+export function readTlsDirectory(dir: string): TlsOptions {
+  const ca = readOptionalFile(dir, TLS_FILES.ca);
+  const cert = readOptionalFile(dir, TLS_FILES.cert);
+  const key = readOptionalFile(dir, TLS_FILES.key);
   if (ca !== undefined && (cert === undefined) === (key === undefined)) return { ca, cert, key };
-  const message = existsSync(folder)
-    ? `${folder} has no certificates for TLS`
-    : `the folder of certificates does not exist: ${folder}`;
+  const message = existsSync(dir)
+    ? `${dir} has no certificates for TLS`
+    : `the directory of certificates does not exist: ${dir}`;
   const hint = `it needs ${TLS_FILES.ca}, and both or none of ${TLS_FILES.cert}, ${TLS_FILES.key}; see quorate certs`;
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 
-function readOptionalFile(folder: string, name: string): string | undefined {
+function readOptionalFile(dir: string, name: string): string | undefined {
   try {
-    return decodePemFile(readFileSync(path.join(folder, name)));
+    return decodePemFile(readFileSync(path.join(dir, name)));
   } catch (cause) {
     if (isError(cause) && 'code' in cause && cause.code === 'ENOENT') return undefined;
     const why = messageOf(cause);

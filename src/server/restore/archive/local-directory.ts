@@ -1,33 +1,33 @@
-/** An archive folder on this machine's disk. */
+/** An archive directory on this machine's disk. */
 import { open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { errorCodeOf } from '../../../storage/directory/folder-inspection.ts';
-import { syncFolder } from '../../../storage/disk/file-engine.ts';
+import { errorCodeOf } from '../../../storage/directory/directory-inspection.ts';
+import { syncDirectory } from '../../../storage/disk/file-engine.ts';
 import { takeLock } from '../../../storage/disk/lock.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { messageOf } from '../../../wire/thrown.ts';
 import { fileSource } from '../backups/byte-source.ts';
 import { openBackup } from '../backups/read-backup.ts';
-import type { ArchivedSnapshot, ArchiveFolder, FileStamp } from './archive-folder.ts';
+import type { ArchivedSnapshot, ArchiveDirectory, FileStamp } from './archive-directory.ts';
 
 /** Methods reject with IO_FAILED if the disk fails. */
-export class LocalArchiveFolder implements ArchiveFolder {
+export class LocalArchiveDirectory implements ArchiveDirectory {
   readonly path: string;
 
-  constructor(folder: string) {
-    this.path = folder;
+  constructor(dir: string) {
+    this.path = dir;
   }
 
-  /** Makes `lock` effective for all later jobs in this folder. Jobs that only save snapshots need no lock. */
+  /** Makes `lock` effective for all later jobs in this directory. Jobs that only save snapshots need no lock. */
   async createLockFile(): Promise<void> {
     await writeFile(this.#pathOf('LOCK'), '', { flag: 'a', mode: 0o600 }).catch(throwIoError);
   }
 
-  /** Rejects with DATA_LOCKED while another job has the folder. The lock ends with the process at the latest. */
+  /** Rejects with DATA_LOCKED while another job has the directory. The lock ends with the process at the latest. */
   async lock(): Promise<AsyncDisposable> {
     const release = await takeLock(path.resolve(this.path)).catch((cause: unknown) => {
       if (!QuorateError.is(cause) || cause.code !== 'DATA_LOCKED') throw cause;
-      const details = { hint: 'stop the other job, or give this one a folder of its own' };
+      const details = { hint: 'stop the other job, or give this one a directory of its own' };
       throw new QuorateError('DATA_LOCKED', `another job saves backups in ${this.path}`, { details, cause });
     });
     return { [Symbol.asyncDispose]: release };
@@ -64,7 +64,7 @@ export class LocalArchiveFolder implements ArchiveFolder {
       const isNew = (await file.stat()).size === 0;
       await file.writeFile(bytes);
       await file.datasync();
-      if (isNew) await syncFolder(this.path);
+      if (isNew) await syncDirectory(this.path);
     } catch (error) {
       throwIoError(error);
     }
@@ -72,12 +72,12 @@ export class LocalArchiveFolder implements ArchiveFolder {
 
   async rename(name: string, newName: string): Promise<void> {
     await rename(this.#pathOf(name), this.#pathOf(newName)).catch(throwIoError);
-    await syncFolder(this.path).catch(throwIoError);
+    await syncDirectory(this.path).catch(throwIoError);
   }
 
   async remove(names: readonly string[]): Promise<void> {
     for (const name of names) await rm(this.#pathOf(name), { force: true }).catch(throwIoError);
-    if (names.length > 0) await syncFolder(this.path).catch(throwIoError);
+    if (names.length > 0) await syncDirectory(this.path).catch(throwIoError);
   }
 
   openSnapshot(name: string): Promise<ArchivedSnapshot> {

@@ -1,5 +1,5 @@
 /**
- * The folder of `snapshot save --every`. Each file is named after the time at which it was begun:
+ * The directory of `snapshot save --every`. Each file is named after the time at which it was begun:
  *
  *   quorate-2026-12-22T10-36-46-123Z.snapshot
  *   quorate-2026-12-22T10-36-47-456Z.log         a closed log file, which never changes
@@ -19,9 +19,9 @@ export interface FileStamp {
   readonly modifiedAtMs: number;
 }
 
-/** Every method that changes the folder resolves when the change is durable. */
-export interface ArchiveFolder {
-  /** The folder's path, for use in messages. */
+/** Every method that changes the directory resolves when the change is durable. */
+export interface ArchiveDirectory {
+  /** The directory's path, for use in messages. */
   readonly path: string;
   list(): Promise<readonly string[]>;
   /** Returns a file, or only its last `maxBytes` bytes; null if there is no such file. */

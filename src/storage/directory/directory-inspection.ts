@@ -1,5 +1,5 @@
 /**
- * Examines a data directory without changing it. A folder that is neither empty nor a data directory is refused.
+ * Examines a data directory without changing it. A directory that is neither empty nor a data directory is refused.
  *
  *   quorate.identity    the node's name and the directory's random id. Created last, before any vote or acknowledgement
  *   quorate.access      the newest access rules that the node has applied; stays when the data is replaced
@@ -7,7 +7,7 @@
  *   quorate.remembered  how many durable writes each peer has reported; reveals a peer whose disk was rolled back
  *   quorate.runs        when the node was last restarted, and whether it had crashed; only for `quorate doctor`
  *   log/                the LevelDB database; its lock protects the whole directory
- *   lost/, lost.2/, …   data that the node has given up, kept until its cluster is known to have it (lost-folders.ts)
+ *   lost/, lost.2/, …   data that the node has given up, kept until its cluster is known to have it (lost-directories.ts)
  *   snapshots/          snapshots of the state machine; created with the first snapshot
  *   quorate.replay/     temporary files of a start (wal-replay.ts)
  *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
@@ -19,96 +19,95 @@ import { IDENTITY_FILE } from './identity.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { corruptError, ioError, unusableDirectoryError } from '../contract/errors.ts';
 import { PEER_WRITE_COUNTS_FILE } from './peer-write-counts.ts';
-import { SNAPSHOT_FOLDER, snapshotIdOfFile } from '../snapshots/manifest.ts';
+import { SNAPSHOT_DIRECTORY, snapshotIdOfFile } from '../snapshots/manifest.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 
-export const LOG_FOLDER = 'log';
+export const LOG_DIRECTORY = 'log';
 export const RUNS_FILE = 'quorate.runs';
-export const REPLAY_FOLDER = 'quorate.replay';
-export const LOST_FOLDER = 'lost';
-/** Collects the files that are given up. It gets the name of a lost folder when it has all of them. */
-export const UNFINISHED_LOST_FOLDER = 'lost.partial';
-/** The name of a lost folder while it is deleted, so that a crash leaves no part that looks like damaged data. */
-export const DELETED_FOLDER = 'quorate.deleted';
+export const REPLAY_DIRECTORY = 'quorate.replay';
+export const LOST_DIRECTORY = 'lost';
+/** Collects the files that are given up. It gets the name of a lost directory when it has all of them. */
+export const UNFINISHED_LOST_DIRECTORY = 'lost.partial';
+/** The name of a lost directory while it is deleted, so that a crash leaves no part that looks like damaged data. */
+export const DELETED_DIRECTORY = 'quorate.deleted';
 /** Holds the new files of an in-place restore until all are installed (server/restore/backups/in-place.ts). */
-export const PENDING_RESTORE_FOLDER = 'restore.pending';
+export const PENDING_RESTORE_DIRECTORY = 'restore.pending';
 
-/** Returns the lost folders among `names`, the oldest first. */
-export function lostFoldersAmong(names: readonly string[]): readonly string[] {
+/** Returns the lost directories among `names`, the oldest first. */
+export function lostDirectoriesAmong(names: readonly string[]): readonly string[] {
   return names
     .filter((name) => /^lost(?:\.[1-9]\d{0,5})?$/u.test(name))
     .toSorted((a, b) => numberOf(a) - numberOf(b));
 }
 
-/** Returns the name for a further lost folder. Existing folders keep their names, which an operator may have noted. */
-export function nextLostFolder(names: readonly string[]): string {
-  const newest = lostFoldersAmong(names).at(-1);
-  return newest === undefined ? LOST_FOLDER : `${LOST_FOLDER}.${numberOf(newest) + 1}`;
+/** Returns the name for a further lost directory. Existing directories keep their names, which an operator may have noted. */
+export function nextLostDirectory(names: readonly string[]): string {
+  const newest = lostDirectoriesAmong(names).at(-1);
+  return newest === undefined ? LOST_DIRECTORY : `${LOST_DIRECTORY}.${numberOf(newest) + 1}`;
 }
 
-function numberOf(lostFolder: string): number {
-  return Number(lostFolder.split('.')[1] ?? 1);
+function numberOf(lostDirectory: string): number {
+  return Number(lostDirectory.split('.')[1] ?? 1);
 }
 
 /** The files that may be left behind if a crash interrupts the creation of a data directory. */
 const PARTIAL_CREATION_FILES: ReadonlySet<string> = new Set([
   ACCESS_FILE,
   temporaryName(ACCESS_FILE),
-  LOG_FOLDER,
+  LOG_DIRECTORY,
   RUNS_FILE,
   WATERMARK_FILE,
   temporaryName(WATERMARK_FILE),
   temporaryName(IDENTITY_FILE),
 ]);
 
-export type FolderKind =
+export type DirectoryKind =
   | 'absent'
   /** The directory is empty or only partly created. The node has never voted or acknowledged anything with it. */
   | 'fresh'
   /** Only a part of the unusable data has been moved aside. */
   | 'unfinished quarantine'
-  /** Unusable data was moved to the subfolder `lost/`, and the replacement directory is not complete yet. */
+  /** Unusable data was moved to the subdirectory `lost/`, and the replacement directory is not complete yet. */
   | 'unfinished renewal'
   | 'ours';
 
 /**
- * Classifies a folder by its file `names`, as `DirectoryHandle.list` returns them. Throws if the folder cannot be used.
+ * Classifies a directory by its file `names`, as `DirectoryHandle.list` returns them. Throws if the directory cannot be used.
  */
-export function classifyDataFolder(folder: string, names: readonly string[] | null): FolderKind {
+export function classifyDataDirectory(dir: string, names: readonly string[] | null): DirectoryKind {
   if (names === null) return 'absent';
-  assertNoPendingRestore(folder, names);
+  assertNoPendingRestore(dir, names);
   if (names.includes(IDENTITY_FILE)) return 'ours';
-  if (names.includes(UNFINISHED_LOST_FOLDER)) return 'unfinished quarantine';
+  if (names.includes(UNFINISHED_LOST_DIRECTORY)) return 'unfinished quarantine';
   if (hasSnapshots(names))
-    throw corruptError(`${folder} has snapshots but its file ${IDENTITY_FILE} is missing`);
-  if (names.includes(PEER_WRITE_COUNTS_FILE))
-    throw corruptError(`${folder} has lost its file ${IDENTITY_FILE}`);
-  if (lostFoldersAmong(names).length > 0) return 'unfinished renewal';
+    throw corruptError(`${dir} has snapshots but its file ${IDENTITY_FILE} is missing`);
+  if (names.includes(PEER_WRITE_COUNTS_FILE)) throw corruptError(`${dir} has lost its file ${IDENTITY_FILE}`);
+  if (lostDirectoriesAmong(names).length > 0) return 'unfinished renewal';
   const unknownFile = names.find((name) => !PARTIAL_CREATION_FILES.has(name));
-  if (unknownFile !== undefined) throw notDataDirectoryError(folder, unknownFile);
+  if (unknownFile !== undefined) throw notDataDirectoryError(dir, unknownFile);
   return 'fresh';
 }
 
 /** Throws DATA_DIR_UNUSABLE if the directory may hold a mix of old and restored files. */
-export function assertNoPendingRestore(folder: string, names: readonly string[]): void {
-  if (!names.includes(PENDING_RESTORE_FOLDER)) return;
+export function assertNoPendingRestore(dir: string, names: readonly string[]): void {
+  if (!names.includes(PENDING_RESTORE_DIRECTORY)) return;
   const details = {
     hint: 'Repeat quorate snapshot restore --data to complete it.',
     reason: 'pendingRestore',
   };
-  throw new QuorateError('DATA_DIR_UNUSABLE', `${folder} has an unfinished restore`, { details });
+  throw new QuorateError('DATA_DIR_UNUSABLE', `${dir} has an unfinished restore`, { details });
 }
 
 /** Returns one of `names` that an interrupted first start cannot leave behind, and so proves an earlier cluster. */
 export function findClusterEvidence(names: readonly string[]): string | undefined {
   const evidence = [
     ...[ACCESS_FILE, PEER_WRITE_COUNTS_FILE].flatMap((name) => [name, temporaryName(name)]),
-    SNAPSHOT_FOLDER,
-    DELETED_FOLDER,
-    UNFINISHED_LOST_FOLDER,
-    ...lostFoldersAmong(names),
+    SNAPSHOT_DIRECTORY,
+    DELETED_DIRECTORY,
+    UNFINISHED_LOST_DIRECTORY,
+    ...lostDirectoriesAmong(names),
     // A node creates these after its identity file, but possibly before it bootstraps.
-    ...(names.includes(IDENTITY_FILE) ? [] : [RUNS_FILE, REPLAY_FOLDER]),
+    ...(names.includes(IDENTITY_FILE) ? [] : [RUNS_FILE, REPLAY_DIRECTORY]),
   ];
   return evidence.find((name) => names.includes(name));
 }
@@ -123,7 +122,7 @@ export function hasSnapshots(names: readonly string[] | null): boolean {
  */
 export async function assertLogNeverWritten(directory: DirectoryHandle): Promise<void> {
   const log = await directory.inspectLog();
-  if (log.kind === 'unknownFile') throw notDataDirectoryError(directory.path, `${LOG_FOLDER}/${log.name}`);
+  if (log.kind === 'unknownFile') throw notDataDirectoryError(directory.path, `${LOG_DIRECTORY}/${log.name}`);
   const slots = await directory.files.read(WATERMARK_FILE);
   const started = slots !== null && decodeWatermarkFile(slots).newest?.writes !== 0;
   if (started || log.kind === 'records') {
@@ -131,15 +130,15 @@ export async function assertLogNeverWritten(directory: DirectoryHandle): Promise
   }
 }
 
-/** Converts a failure to access `folder` into an error with a hint for the operator. */
-export function toUnusableFolderError(folder: string, error: unknown): Error {
-  const wrapped = wrapIfDiskFailure(folder, error);
+/** Converts a failure to access `dir` into an error with a hint for the operator. */
+export function toUnusableDirectoryError(dir: string, error: unknown): Error {
+  const wrapped = wrapIfDiskFailure(dir, error);
   if (QuorateError.is(wrapped)) return wrapped;
   const code = errorCodeOf(error);
   const hint =
     'This user must be able to create the directory (--data), and to read and write all files in it: check their owner.';
   return unusableDirectoryError(
-    folder,
+    dir,
     `cannot be used as a data directory (${code ?? String(error)})`,
     hint,
     error,
@@ -154,10 +153,10 @@ const IO_ERROR_CODES: ReadonlySet<string | undefined> = new Set([
   'ENFILE',
 ]);
 
-/** Wraps a disk error or a lack of file descriptors as IO_FAILED that names `folder`. Returns other errors unchanged. */
-export function wrapIfDiskFailure(folder: string, error: unknown): unknown {
+/** Wraps a disk error or a lack of file descriptors as IO_FAILED that names `dir`. Returns other errors unchanged. */
+export function wrapIfDiskFailure(dir: string, error: unknown): unknown {
   if (!isError(error) || !IO_ERROR_CODES.has(errorCodeOf(error))) return error;
-  return ioError(`${folder} could not be read or written`, error);
+  return ioError(`${dir} could not be read or written`, error);
 }
 
 /** Returns the operating system's name of an error, such as ENOENT. */
@@ -165,11 +164,11 @@ export function errorCodeOf(error: unknown): string | undefined {
   return isError(error) && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 
-function notDataDirectoryError(folder: string, name: string): QuorateError {
+function notDataDirectoryError(dir: string, name: string): QuorateError {
   const ifEtcd = name === 'member' ? ' Then quorate import etcd copies the data of etcd.' : '';
   const hint = `Name an empty directory, or one that Quorate made (--data).${ifEtcd}`;
   return unusableDirectoryError(
-    folder,
+    dir,
     `is not empty and not a Quorate data directory (it holds ${name})`,
     hint,
   );

@@ -1,0 +1,88 @@
+/**
+ * The data directory of a demo: one that the user chose and that is kept, or a temporary one that is deleted at the end.
+ */
+import { rmSync } from 'node:fs';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import * as v from 'valibot';
+import { QuorateError } from '../../wire/errors.ts';
+
+export interface DemoDirectory {
+  readonly path: string;
+  readonly temporary: boolean;
+  /** False until the demo has founded a cluster in this directory. It never founds a second one. */
+  readonly isFounded: boolean;
+}
+
+/** The file that marks a demo's data directory. It stores the layout of the nodes, and whether they have had `init`. */
+const MARKER_FILE = 'demo.json';
+const markerSchema = v.object({
+  nodes: v.pipe(v.number(), v.integer(), v.minValue(1)),
+  hasSites: v.optional(v.boolean(), false),
+  isFounded: v.optional(v.boolean(), true),
+});
+
+export type MarkerFileContent = v.InferOutput<typeof markerSchema>;
+
+/** Returns what the directory was created for, or null if it is new. */
+export async function readMarkerFile(dir: string): Promise<MarkerFileContent | null> {
+  const names = await readdir(dir).catch((cause: NodeJS.ErrnoException): string[] => {
+    if (cause.code === 'ENOENT') return [];
+    throw unusableDirectoryError(dir, cause.code === 'ENOTDIR' ? 'it is a file' : cause.message, cause);
+  });
+  if (names.length === 0) return null;
+  if (!names.includes(MARKER_FILE)) throw unusableDirectoryError(dir, 'it is not empty and not from a demo');
+  const text = await readFile(path.join(dir, MARKER_FILE), 'utf8');
+  const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), markerSchema), text);
+  if (!parsed.success) throw unusableDirectoryError(dir, `its ${MARKER_FILE} is damaged`);
+  return parsed.output;
+}
+
+export async function prepareDataDirectory(
+  kept: string | undefined,
+  marker: MarkerFileContent,
+): Promise<DemoDirectory> {
+  const dir = kept === undefined ? await createTemporaryDirectory() : path.resolve(kept);
+  try {
+    await mkdir(dir, { recursive: true, mode: 0o700 });
+    await writeMarkerFile(dir, marker);
+  } catch (cause) {
+    // Clean up the temporary directory. On a full disk, the directory may have been created even though the write failed.
+    if (kept === undefined) await rm(dir, { recursive: true, force: true });
+    throw unusableDirectoryError(dir, cause instanceof Error ? cause.message : String(cause), cause);
+  }
+  return { path: dir, temporary: kept === undefined, isFounded: marker.isFounded };
+}
+
+export async function writeMarkerFile(dir: string, marker: MarkerFileContent): Promise<void> {
+  await writeFile(path.join(dir, MARKER_FILE), `${JSON.stringify(marker)}\n`);
+}
+
+async function createTemporaryDirectory(): Promise<string> {
+  const parent = tmpdir();
+  return await mkdtemp(path.join(parent, 'quorate-demo-')).catch((cause: Error) => {
+    throw unusableDirectoryError(parent, cause.message, cause);
+  });
+}
+
+export async function deleteDirectoryIfTemporary(dir: DemoDirectory): Promise<void> {
+  if (dir.temporary) await rm(dir.path, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
+}
+
+/** Deletes a temporary directory while the process exits. Files that nodes still have open may remain. */
+export function deleteDirectoryIfTemporarySync(dir: DemoDirectory): void {
+  if (!dir.temporary) return;
+  try {
+    rmSync(dir.path, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
+  } catch {
+    // Ignore the failure: the operating system eventually cleans up its temporary directory.
+  }
+}
+
+function unusableDirectoryError(dir: string, why: string, cause?: unknown): QuorateError {
+  return new QuorateError('DATA_DIR_UNUSABLE', `${dir} cannot hold a demo: ${why}`, {
+    cause,
+    details: { hint: 'use an empty directory, a new one, or one of an earlier demo' },
+  });
+}
