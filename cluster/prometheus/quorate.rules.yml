@@ -26,15 +26,15 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} refuses writes: the disks or the memory of a majority are full"
-          runbook: docs/operate/troubleshoot.md#writes-are-refused
+          summary: "{{ $labels.job }} rejects writes: the disks or the memory of a majority are full"
+          runbook: docs/operate/troubleshoot.md#writes-are-rejected
 
       - alert: QuorateImportUnfinished
         expr: max by (job) (quorate_importing) == 1
         for: 30m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} refuses clients: an import has not finished"
+          summary: "{{ $labels.job }} rejects clients: an import has not finished"
           runbook: docs/guide/etcd.md#move-in-from-etcd
 
       - alert: QuorateHistoryForked
@@ -159,7 +159,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "keys take {{ $value | humanizePercentage }} of the heap of {{ $labels.instance }}; writes are refused from 75 % on"
+          summary: "keys take {{ $value | humanizePercentage }} of the heap of {{ $labels.instance }}; writes are rejected from 75 % on"
           runbook: docs/operate/troubleshoot.md#memory-is-full
 
       - alert: QuorateClockOff

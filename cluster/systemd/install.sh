@@ -32,7 +32,7 @@ node_in() {
   node -p 'const { id, cluster } = require(process.argv[1]); `node ${id} of ${cluster}`' "$1/node.json"
 }
 
-refuse_other_node() {
+reject_other_node() {
   [ -e "$etc/node.json" ] || return 0
   present=$(node_in "$etc")
   [ "$present" = "$(node_in .)" ] ||
@@ -40,7 +40,7 @@ refuse_other_node() {
 }
 
 # While a CA is replaced, one of the two files has both the old and the new CA.
-refuse_other_ca() {
+reject_other_ca() {
   [ -e "$etc/ca.crt" ] || return 0
   case $(cat ca.crt) in *"$(cat "$etc/ca.crt")"*) return ;; esac
   case $(cat "$etc/ca.crt") in *"$(cat ca.crt)"*) return ;; esac
@@ -104,8 +104,8 @@ install_here() {
   etc=/etc/$service
   install_package
   [ "$service" != quorate ] || quorate config print --config node.json >/dev/null
-  refuse_other_node
-  refuse_other_ca
+  reject_other_node
+  reject_other_ca
   id "$service" >/dev/null 2>&1 || useradd --system --user-group "$service"
   install --directory --mode=750 "$etc" "$etc/.installed"
   chown "root:$service" "$etc"

@@ -61,7 +61,7 @@ async function tell() {
   await db.put('report', 'by Bob', { fence: lock });
   say(`Ann could not renew the lock. Bob takes it with the token ${lock.token}, and writes a report.`);
   const late = await db.put('report', 'by Ann', { fence: { lock: 'report', token } }).catch((error) => error);
-  check(late.code === 'FENCED', `a late write with Ann's token is refused: ${late.code}`);
+  check(late.code === 'FENCED', `a late write with Ann's token is rejected: ${late.code}`);
   await sleep(phaseMs / 2);
   const served = tried().filter(({ outcome }) => outcome === 'acknowledged').length;
   check(served === 0, `the minority acknowledged ${served} of ${tried().length} writes`);
@@ -113,9 +113,9 @@ async function checkHistory(db) {
   const done = history.filter(({ outcome }) => outcome === 'acknowledged');
   const lost = done.filter(({ key, revision }) => stored.get(key) !== revision).length;
   check(lost === 0, `${lost} of ${done.length} acknowledged writes are lost or were applied twice`);
-  const refused = history.filter(({ outcome }) => outcome.endsWith('not-applied'));
-  const applied = refused.filter(({ key }) => stored.has(key)).length;
-  check(applied === 0, `${applied} of ${refused.length} refused writes are in the store`);
+  const rejected = history.filter(({ outcome }) => outcome.endsWith('not-applied'));
+  const applied = rejected.filter(({ key }) => stored.has(key)).length;
+  check(applied === 0, `${applied} of ${rejected.length} rejected writes are in the store`);
   const early = history.filter((b) =>
     done.some((a) => a.endMs < b.sentMs && a.revision >= stored.get(b.key)),
   );
@@ -141,5 +141,5 @@ function printTimeline(cutMs, healMs, totalMs = history.at(-1)?.endMs ?? 0) {
     console.log(`${node.id}  ${row.join('')}`);
   }
   console.log(`    0 ms${`${totalMs} ms`.padStart(columns - 4)}`);
-  console.log('    L says that it leads    = its client is served    . its client waits or is refused\n');
+  console.log('    L says that it leads    = its client is served    . its client waits or is rejected\n');
 }

@@ -97,9 +97,9 @@ test('all copies together let as many requests pass as the limit says', async ()
   const requests = copies.flatMap((url) => Array.from({ length: 10 }, () => fetch(`${url}/limited`)));
   const responses = await Promise.all(requests);
   expect(responses.filter(({ status }) => status === 200)).toHaveLength(5);
-  const refused = responses.filter(({ status }) => status === 429);
-  expect(refused).toHaveLength(15);
-  expect(Number(refused[0]?.headers.get('retry-after'))).toBeGreaterThan(30);
+  const rejected = responses.filter(({ status }) => status === 429);
+  expect(rejected).toHaveLength(15);
+  expect(Number(rejected[0]?.headers.get('retry-after'))).toBeGreaterThan(30);
 });
 
 test('the next window lets requests pass again', async () => {

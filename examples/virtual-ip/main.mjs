@@ -47,11 +47,11 @@ const faults = flags.faults
   .split(',')
   .map(
     (name) =>
-      FAULTS[name] ?? refuse(`There is no fault "${name}". Choose from ${Object.keys(FAULTS).join()}.`),
+      FAULTS[name] ?? reject(`There is no fault "${name}". Choose from ${Object.keys(FAULTS).join()}.`),
   );
-if (process.platform !== 'linux' || process.getuid?.() !== 0) refuse('This example needs root on Linux.');
+if (process.platform !== 'linux' || process.getuid?.() !== 0) reject('This example needs root on Linux.');
 const missing = missingOf(NAMESPACE_TOOLS);
-if (missing.length > 0) refuse(howToInstall(missing));
+if (missing.length > 0) reject(howToInstall(missing));
 
 // The example runs in a network namespace of its own, so it changes nothing in the network of this machine.
 if (process.env['HAS_OWN_NETWORK'] === undefined) {
@@ -165,7 +165,7 @@ function tell(line) {
 }
 
 /** @param {string} message @returns {never} */
-function refuse(message) {
+function reject(message) {
   console.error(message);
   process.exit(2);
 }

@@ -150,7 +150,7 @@ class Load {
   }
 
   /**
-   * Limits unanswered requests to those that begin within one timeout; further ones count as offered and refused. Also
+   * Limits unanswered requests to those that begin within one timeout; further ones count as offered and rejected. Also
    * limits the requests of one turn to those of ten milliseconds: otherwise a generator that is late would never read a
    * response.
    */
@@ -176,7 +176,7 @@ class Load {
 
   /**
    * Updates the counters. Resolves to false if the request failed. It is not an async function: in an overload most
-   * requests are refused, and the nodes need the processors.
+   * requests are rejected, and the nodes need the processors.
    * @param {Driver} driver @returns {Promise<boolean>}
    */
   #request(driver) {

@@ -1,5 +1,5 @@
 /**
- * Adds missing builds for other platforms to package-lock.json. `npm ci` refuses a lock file that lacks an optional
+ * Adds missing builds for other platforms to package-lock.json. `npm ci` rejects a lock file that lacks an optional
  * dependency, even if this platform skips it, and the registry does not always offer all of them. Run this script after
  * each `npm install` that changes the lock file; a tidy test fails otherwise.
  *

@@ -5,8 +5,8 @@
  *   npm run build && node scripts/campaigns/bit-flips.mjs            some minutes
  *   node scripts/campaigns/bit-flips.mjs --every 8 --from 3          every eighth bit, beginning with the fourth
  *
- * Allowed outcomes: the data is unchanged; the directory is refused with an error code; or the log is unchanged, and a
- * snapshot is missing or one of its chunks is refused. Exits with 1 for any other outcome, such as a wrong value or an
+ * Allowed outcomes: the data is unchanged; the directory is rejected with an error code; or the log is unchanged, and a
+ * snapshot is missing or one of its chunks is rejected. Exits with 1 for any other outcome, such as a wrong value or an
  * unreported loss.
  */
 import { isDeepStrictEqual, parseArgs } from 'node:util';
@@ -154,7 +154,7 @@ async function judge(copy) {
     if (!isDeepStrictEqual(log, before.log)) return 'WRONG, another log';
     if (isDeepStrictEqual(snapshots, before.snapshots)) return 'harmless';
     const isLess = snapshots.every((each) => each.endsWith('CORRUPT') || before.snapshots.includes(each));
-    return isLess ? 'a snapshot is refused, the log is intact' : 'WRONG, another snapshot';
+    return isLess ? 'a snapshot is rejected, the log is intact' : 'WRONG, another snapshot';
   } catch (error) {
     if (QuorateError.is(error) && REJECTIONS.includes(error.code)) return error.code;
     return `WRONG, ${String(error)}`;

@@ -3,7 +3,7 @@
  * truncates, deletes and swaps files. `npm run build && node scripts/campaigns/file-damage.mjs --times 400`
  *
  * One node was stopped, and one was killed under load. When the directory is opened again, it must have the same log
- * and snapshots, or be refused with an error code. Exits with 1 for any other outcome.
+ * and snapshots, or be rejected with an error code. Exits with 1 for any other outcome.
  *
  *   --times N   for each of the two nodes; default 200
  *   --seed S    repeats the same damages, on directories with different last writes; random and printed by default

@@ -1,7 +1,7 @@
 /**
  * Records the data of this version for the tests of later ones: `node scripts/release/record-version.mjs`
  *
- * Writes the directory `test/process/upgrade/LEVEL` for the highest feature level of the built package. Refuses a level
+ * Writes the directory `test/process/upgrade/LEVEL` for the highest feature level of the built package. Rejects a level
  * that is recorded or released already.
  */
 import { spawn } from 'node:child_process';

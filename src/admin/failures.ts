@@ -13,7 +13,7 @@ import { fields } from './json.ts';
 export const errorSchema = fields({
   code: v.custom<ErrorCode>((code) => typeof code === 'string' && isErrorCode(code)),
   message: v.string(),
-  /** Missing if the port has refused the request before any handler ran. */
+  /** Missing if the port has rejected the request before any handler ran. */
   outcome: v.optional(v.picklist(['applied', 'not-applied', 'unknown'])),
   retryable: v.optional(v.boolean()),
   details: v.optional(

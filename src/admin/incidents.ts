@@ -22,8 +22,8 @@ export const incidentsSchema = fields({
    *   slow-commit       the leader had waited long for a majority
    *   slow-round-trip   a peer answered the leader late
    *   late-heartbeats   a follower had the longest election timeouts, because heartbeats were often late
-   *   overload          requests were refused with OVERLOADED
-   *   port-full         the client port refused or closed connections
+   *   overload          requests were rejected with OVERLOADED
+   *   port-full         the client port rejected or closed connections
    */
   kind: oneOf(
     'failover',

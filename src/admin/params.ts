@@ -71,7 +71,7 @@ function percentEncode(value: unknown): string {
 }
 
 /**
- * Throws INVALID_ARGUMENT. Unknown names are refused, as in the SDK, because a misspelled condition would otherwise make a
+ * Throws INVALID_ARGUMENT. Unknown names are rejected, as in the SDK, because a misspelled condition would otherwise make a
  * write unconditional.
  */
 export function parseQuery<Schemas extends ParamSchemas>(
@@ -97,7 +97,7 @@ export function parseQuery<Schemas extends ParamSchemas>(
   );
 }
 
-/** Text that does not fit the type stays text, which the schema then refuses. */
+/** Text that does not fit the type stays text, which the schema then rejects. */
 function valueOf(given: string, type: string): unknown {
   if (type === 'number' && /^-?\d+$/u.test(given)) return Number(given);
   if (type === 'boolean' && ['', 'true', 'false'].includes(given)) return given !== 'false';

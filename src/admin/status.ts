@@ -48,7 +48,7 @@ const tablesSchema = fields({
   leases: occupancySchema,
   fences: occupancySchema,
   /**
-   * The last write that was refused because its fencing token was missing or stale. `prefix` is the fenced key prefix,
+   * The last write that was rejected because its fencing token was missing or stale. `prefix` is the fenced key prefix,
    * and `principal` is the client that set the fence.
    */
   lastFencedWrite: v.nullable(
@@ -155,7 +155,7 @@ export const statusSchema = fields({
   revision: v.number(),
   clusterTimeMs: v.number(),
   keyCount: v.number(),
-  /** True from the beginning of an import until it has finished or was given up. Clients are refused meanwhile. */
+  /** True from the beginning of an import until it has finished or was given up. Clients are rejected meanwhile. */
   isImporting: v.boolean(),
   /**
    * A hash of the state, equal on all nodes at the same applied index. It is an empty string while an operation on many
@@ -188,7 +188,7 @@ export const statusSchema = fields({
   heap: v.nullable(fields({ liveBytes: v.number(), limitBytes: v.number() })),
   /** The members that are known to be short of memory for more keys, including this node. */
   shortOfMemory: strings,
-  /** True if writes that increase the amount of data are refused (NO_SPACE), because no majority has space for them. */
+  /** True if writes that increase the amount of data are rejected (NO_SPACE), because no majority has space for them. */
   rejectsGrowth: v.boolean(),
   /**
    * The bytes of stored values (including history) in memory and on disk, and the number of reads from each location.
@@ -255,7 +255,7 @@ export const statusSchema = fields({
   settingMismatches: strings,
   /**
    * The members whose handshake was rejected in the last seconds, for example because they belong to another cluster.
-   * The code is UNAUTHENTICATED if this node refuses the member's certificate.
+   * The code is UNAUTHENTICATED if this node rejects the member's certificate.
    */
   rejectedPeers: list(fields({ peer: v.string(), code: v.string(), message: v.string() })),
   /** The node ids that two processes use at once. This happens when a process runs on a copy of a data directory. */
@@ -281,7 +281,7 @@ export const statusSchema = fields({
   /** How long the certificate of this node and that of its CA are still valid; null without TLS. */
   certificateValidMs: v.nullable(v.number()),
   /**
-   * The number of requests refused for their credentials, by the kind of credential that they presented: `none`,
+   * The number of requests rejected for their credentials, by the kind of credential that they presented: `none`,
    * `certificate`, `token`, `password`.
    */
   unauthenticated: v.record(v.string(), v.number()),

@@ -13,7 +13,7 @@ export * from './exports.ts';
  * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves when all addresses have answered
  * or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER if they lead to two clusters, and
  * with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with UNAUTHENTICATED, WRONG_CLUSTER or
- * PROTOCOL_MISMATCH as soon as all nodes have refused.
+ * PROTOCOL_MISMATCH as soon as all nodes have rejected.
  *
  * The nodes must allow the origin of the page. A page that was loaded over HTTPS needs `quorates://` and a browser that
  * trusts the CA of the nodes.
@@ -39,7 +39,7 @@ declare class WebSocket {
   close(): void;
 }
 
-/** A node closes the WebSocket with this code to refuse credentials. A browser would hide HTTP 401 from the page. */
+/** A node closes the WebSocket with this code to reject credentials. A browser would hide HTTP 401 from the page. */
 const UNAUTHORIZED = 3000;
 
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {

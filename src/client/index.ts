@@ -31,7 +31,7 @@ export function connect(options: ConnectOptions): Promise<Db>;
  * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. A `quorates://` URL enables TLS. Resolves
  * when all addresses have answered or failed, and at most 250 ms after the first response. Rejects with WRONG_CLUSTER
  * if they lead to two clusters, and with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with
- * UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have refused.
+ * UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have rejected.
  *
  * Without a URL, the addresses come from QUORATE_ENDPOINTS, and the credentials from QUORATE_TLS, QUORATE_ACCESS_TOKEN and
  * QUORATE_USER, as for the command line.
@@ -100,7 +100,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   return new NodeSocket(socket);
 };
 
-/** Maps the HTTP statuses with which a node refuses a connection to error codes. */
+/** Maps the HTTP statuses with which a node rejects a connection to error codes. */
 const REJECTIONS: Readonly<Record<number, ErrorCode>> = {
   401: 'UNAUTHENTICATED',
   // The node does not accept the host name in the URL as one of its own names.

@@ -129,7 +129,7 @@ export class Namespace<In = Value, Out = Decoded<In>> extends Keyspace<In, Out> 
 
   /**
    * Takes a lock, leadership or permit away from the holder that has `token`. Returns false, and changes nothing, if that
-   * token does not hold. The holder's `lost` signal aborts and its fenced writes are refused, but it may still be running.
+   * token does not hold. The holder's `lost` signal aborts and its fenced writes are rejected, but it may still be running.
    */
   async forceRelease(
     name: string,

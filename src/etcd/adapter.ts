@@ -25,7 +25,7 @@ import { EtcdError, etcdError, GRPC } from './contract/etcd-errors.ts';
 import { LinkPool } from './link/link-pool.ts';
 import { METHODS_BY_GATEWAY_PATH, METHODS_BY_GRPC_PATH } from './methods/method-table.ts';
 import { ActiveCall } from './active-call.ts';
-import { isWatchWithoutLogin, refuseWatches } from './refused-watch.ts';
+import { isWatchWithoutLogin, rejectWatches } from './rejected-watch.ts';
 import { CallCounter, type CallCounterHost } from './call-counter.ts';
 import type { IdentifySender, EtcdNode, CallSender } from './contract/node.ts';
 
@@ -84,7 +84,7 @@ export class EtcdAdapter {
     this.#counter = new CallCounter(host);
     this.#links = new LinkPool(host.wait);
     this.#server = createServer({
-      // Raise the memory limit of an HTTP/2 connection (in MiB). With the default of 10, Node.js refuses new calls
+      // Raise the memory limit of an HTTP/2 connection (in MiB). With the default of 10, Node.js rejects new calls
       // while it sends a large response. Quorate limits the memory of clients itself.
       maxSessionMemory: 1_024,
       // No limit of streams is announced, because clients would make further calls wait without an error.
@@ -209,7 +209,7 @@ export class EtcdAdapter {
     if ('code' in sender) {
       const hasRoom = !connection.hasTooManyCalls && streams.size <= maxConcurrentStreams;
       if (hasRoom && isWatchWithoutLogin(path, sender))
-        return refuseWatches(stream, sender, meter, connection.host);
+        return rejectWatches(stream, sender, meter, connection.host);
       return rejectCall(stream, sender);
     }
     if (isFromWebPage(headers))

@@ -49,7 +49,7 @@ export class CallCounter {
     });
   }
 
-  /** Counts a call with the status that its client was sent, so calls that were refused count too. */
+  /** Counts a call with the status that its client was sent, so calls that were rejected count too. */
   countGrpcCall(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     const { now, counters } = this.#host;
     const counter = counters.get(headers[':path'] ?? '');

@@ -148,7 +148,7 @@ export function checkCertificates(facts: ClusterFacts): readonly Finding[] {
   const ending = dated.filter(({ validMs }) => validMs > 0 && validMs < threshold('certificateMs'));
   const soonestMs = Math.min(...ending.map(({ validMs }) => validMs));
   return [
-    ...certificateFinding('certificate-ended', ended, 'has expired: clients and nodes refuse it'),
+    ...certificateFinding('certificate-ended', ended, 'has expired: clients and nodes reject it'),
     ...certificateFinding('certificate-ends', ending, `expires in ${formatDuration(soonestMs)}`),
   ];
 }

@@ -32,7 +32,7 @@ import {
   checkRespondingNodes,
   checkStateIntegrity,
 } from './members.ts';
-import { checkCopies, checkRefusedNodes, withoutEffectsOf } from './refusals.ts';
+import { checkCopies, checkRejectedNodes, withoutEffectsOf } from './rejections.ts';
 import { type ClusterReport, statusesOf } from './report.ts';
 import { checkTableQuotas, checkFencedWrites } from './table-quotas.ts';
 import { checkZones, describeZones, type ZoneHealth } from './zones.ts';
@@ -109,12 +109,12 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
     ];
   }
   const waiting = checkInitialized(report);
-  const refused = checkRefusedNodes(facts);
-  if (waiting.length > 0) return [...waiting, ...refused, ...checkCertificates(facts)];
+  const rejected = checkRejectedNodes(facts);
+  if (waiting.length > 0) return [...waiting, ...rejected, ...checkCertificates(facts)];
   const found = CHECKS.flatMap((check) => check(facts));
   return [
-    ...refused,
-    ...withoutEffectsOfPartition(withoutEffectsOf(refused, found)),
+    ...rejected,
+    ...withoutEffectsOfPartition(withoutEffectsOf(rejected, found)),
     ...checkRecentPast(facts, found),
   ];
 }

@@ -65,22 +65,22 @@ const TABLE = {
   'disk-full': {
     level: 'critical',
     check: 'fails',
-    meaning: 'Too many nodes are short of disk space: writes that grow the store are refused.',
+    meaning: 'Too many nodes are short of disk space: writes that grow the store are rejected.',
   },
   'certificate-ended': {
     level: 'critical',
     check: 'fails',
-    meaning: 'The certificate of a node has expired: clients and other nodes refuse it.',
+    meaning: 'The certificate of a node has expired: clients and other nodes reject it.',
   },
   'memory-full': {
     level: 'critical',
     check: 'fails',
-    meaning: 'Too many nodes are short of memory for keys: writes that grow the store are refused.',
+    meaning: 'Too many nodes are short of memory for keys: writes that grow the store are rejected.',
   },
   importing: {
     level: 'critical',
     check: 'fails',
-    meaning: 'An import has begun and not finished, so clients are refused.',
+    meaning: 'An import has begun and not finished, so clients are rejected.',
   },
   'quorum-at-risk': { level: 'warning', meaning: 'If one more node fails, the cluster has no majority.' },
   'lost-writes': {
@@ -102,7 +102,7 @@ const TABLE = {
     check: 'fails',
     meaning: 'The nodes run, but form groups without a connection between them.',
   },
-  'certificate-refused': {
+  'certificate-rejected': {
     level: 'warning',
     check: 'fails',
     meaning: 'The certificate of a node is revoked, or is not signed by the CA of the cluster.',
@@ -204,10 +204,10 @@ const TABLE = {
     meaning: 'Connections between running nodes have broken several times.',
   },
   'link-slow': { level: 'warning', about: 'past', meaning: 'Messages between nodes were often late.' },
-  'clients-refused': {
+  'clients-rejected': {
     level: 'warning',
     about: 'past',
-    meaning: 'A node has refused connections or requests, because it was at a limit.',
+    meaning: 'A node has rejected connections or requests, because it was at a limit.',
   },
   'certificate-ends': {
     level: 'warning',
@@ -229,7 +229,7 @@ const TABLE = {
   },
   'writes-fenced': {
     level: 'warning',
-    meaning: 'Writes without a fencing token are refused, because their prefix is bound to a lock.',
+    meaning: 'Writes without a fencing token are rejected, because their prefix is bound to a lock.',
   },
   'backup-failing': {
     level: 'warning',

@@ -267,7 +267,7 @@ export function checkForkedHistories({ report }: ClusterFacts): readonly Finding
 export function checkStateIntegrity({ responding }: ClusterFacts): readonly Finding[] {
   const [undecided] = responding.flatMap(({ status }) => status.integrity.undecided ?? []);
   if (undecided === undefined) return [];
-  // A running node refuses to back up a state that may be wrong.
+  // A running node rejects to back up a state that may be wrong.
   const what = `${undecided}. Stop each node, run quorate snapshot save with --data set to its directory, and decide which file to restore`;
   return [{ cause: 'state-undecided', nodes: [], what, command: null }];
 }

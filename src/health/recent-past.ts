@@ -39,7 +39,7 @@ export function checkRecentPast(facts: ClusterFacts, present: readonly Finding[]
     ...syncs,
     ...checkReconnects(unexplainedBy(pauses)),
     ...checkLateMessages(unexplainedBy([...slow, ...pauses, ...syncs])),
-    ...checkRefusals(select),
+    ...checkRejections(select),
     ...select('repair').flatMap((each) => (serving.includes(each.by) ? repairFinding(each) : [])),
   ];
 }
@@ -116,13 +116,13 @@ function checkLateMessages(select: Select): readonly Finding[] {
   return [{ cause: 'link-slow', nodes: distinct(pairs.flat()), what, command: null }];
 }
 
-function checkRefusals(select: Select): readonly Finding[] {
+function checkRejections(select: Select): readonly Finding[] {
   return [...select('port-full'), ...select('overload', threshold('slowSeconds'))].map((each) => ({
-    cause: 'clients-refused',
+    cause: 'clients-rejected',
     nodes: [each.by],
     what:
       each.kind === 'overload'
-        ? `${each.by} refused requests with OVERLOADED for ${each.count} s ${period([each])}: the console shows which client sends the most`
+        ? `${each.by} rejected requests with OVERLOADED for ${each.count} s ${period([each])}: the console shows which client sends the most`
         : `the client port of ${each.by} was full ${period([each])}: look for a client that leaks connections, or raise maxConnections and the limit of open files`,
     command: null,
   }));

@@ -17,7 +17,7 @@ export interface NodeReport {
   readonly isRunning?: boolean;
   /** Set if a node of another cluster answers at the address: the id of that cluster. */
   readonly otherClusterId?: string | undefined;
-  /** True if a process at the address has presented a certificate that the observer refuses. */
+  /** True if a process at the address has presented a certificate that the observer rejects. */
   readonly isUntrusted?: boolean;
   /** The client address of a second process that has answered as this node. */
   readonly copyAt?: string;

@@ -65,7 +65,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
       nodes,
       (status) => `${formatFreeSpace(status)} left, needs ${formatNeededSpace(status)}`,
     );
-    const what = `writes that grow the store are refused: disks are full, ${listed}. Free space there, or lower --disk-reserve-bytes if it is too high. Only if the data directory itself fills the disk, delete keys and discard all history with quorate compact`;
+    const what = `writes that grow the store are rejected: disks are full, ${listed}. Free space there, or lower --disk-reserve-bytes if it is too high. Only if the data directory itself fills the disk, delete keys and discard all history with quorate compact`;
     return [
       { cause: 'disk-full', nodes, what, command: withMachineComment(nodes.join(', '), 'df -h') },
       ...checkDamagedFiles(facts),
@@ -101,7 +101,7 @@ function formatNeededSpace({ reserveBytes }: NodeStatus): string {
   return formatSize(SHORTAGE_END_SHARE * reserveBytes);
 }
 
-/** Returns the voters that are short of space or memory, if the leader refuses writes that grow the store. */
+/** Returns the voters that are short of space or memory, if the leader rejects writes that grow the store. */
 function votersBlockingGrowth(
   { present, absent }: ClusterFacts,
   shortOf: 'shortOfSpace' | 'shortOfMemory',
@@ -130,7 +130,7 @@ export function checkMemory(facts: ClusterFacts): readonly Finding[] {
   const nodes = votersBlockingGrowth(facts, 'shortOfMemory');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
-    const what = `writes that grow the store are refused: memory is full of keys, ${listed}. Add memory, or delete keys and discard all history with quorate compact`;
+    const what = `writes that grow the store are rejected: memory is full of keys, ${listed}. Add memory, or delete keys and discard all history with quorate compact`;
     return [{ cause: 'memory-full', nodes, what, command: withMachineComment(nodes.join(', '), 'free -m') }];
   }
   return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {
@@ -143,7 +143,7 @@ export function checkMemory(facts: ClusterFacts): readonly Finding[] {
 function checkMemoryFilling(status: NodeStatus): readonly Finding[] {
   const { id, heap } = status;
   if (heap === null || heap.liveBytes <= threshold('heapShare') * heap.limitBytes) return [];
-  const what = `the memory of ${id} is filling up: ${formatHeapUsage(status)}. Add memory or delete keys, before writes are refused`;
+  const what = `the memory of ${id} is filling up: ${formatHeapUsage(status)}. Add memory or delete keys, before writes are rejected`;
   return [{ cause: 'memory-filling', nodes: [id], what, command: null }];
 }
 

@@ -56,7 +56,7 @@ export function checkFencedWrites(facts: ClusterFacts): readonly Finding[] {
     escapeControlCharacters(lastFencedWrite.prefix),
     escapeControlCharacters(lastFencedWrite.principal),
   ];
-  const what = `writes under ${prefix} are refused without a fencing token: ${principal} has bound that prefix to a lock`;
+  const what = `writes under ${prefix} are rejected without a fencing token: ${principal} has bound that prefix to a lock`;
   const command = `quorate fence list --principal ${shellQuote(principal)}`;
   return [{ cause: 'writes-fenced', nodes: [], what, command }];
 }

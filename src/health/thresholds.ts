@@ -127,7 +127,7 @@ const THRESHOLDS = {
     what: 'memory fills up, above',
     value: 0.6,
     unit: 'of the heap',
-    why: 'Writes are refused from 0.75 on.',
+    why: 'Writes are rejected from 0.75 on.',
   },
   fillingReserves: {
     what: 'a disk fills up, below',
@@ -142,7 +142,7 @@ const THRESHOLDS = {
     why: 'A principal may have at most as many as are free, and a new principal may need hundreds.',
   },
   fencedMs: {
-    what: 'writes were refused by a fence within the last',
+    what: 'writes were rejected by a fence within the last',
     value: 60_000,
     unit: 'ms',
     why: 'A program that lacks its token tries again within it.',

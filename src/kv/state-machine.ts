@@ -10,7 +10,7 @@ import type { RecordOrder } from './state/captured-history.ts';
 import type { StateCapture } from './state/capture.ts';
 import type { ChangeLog, ChangePosition } from './records/change-log.ts';
 import type { HistoryInfo } from './history/compaction.ts';
-import type { RefusedFencedWrite } from './fences/fence-table.ts';
+import type { RejectedFencedWrite } from './fences/fence-table.ts';
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -49,7 +49,7 @@ export interface StateMachine {
   readonly logbook: Logbook;
   /** Returns the expiry that `loginRenew` has given to a login token, or null. */
   loginExpiry(id: bigint): number | null;
-  /** The last import; null if none has begun. While it runs, the server must refuse reads and watches. */
+  /** The last import; null if none has begun. While it runs, the server must reject reads and watches. */
   readonly lastImport: ImportProgress | null;
   readonly keyCount: number;
   /** How many of the keys have a deadline. */
@@ -260,5 +260,5 @@ export interface TableOccupancies {
   readonly sessions: TableOccupancy;
   readonly leases: TableOccupancy;
   readonly fences: TableOccupancy;
-  readonly lastFencedWrite: RefusedFencedWrite | null;
+  readonly lastFencedWrite: RejectedFencedWrite | null;
 }

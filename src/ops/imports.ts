@@ -4,7 +4,7 @@
  *   importBegin ─► importBatch … ─► importFinish     the cluster serves the data, at the revision after the source's
  *                                └► importAbort      the cluster is empty again
  *
- * In between, the cluster refuses reads, watches, and writes of keys and leases. The importer draws a random `id`. It
+ * In between, the cluster rejects reads, watches, and writes of keys and leases. The importer draws a random `id`. It
  * needs no session: it may send each operation again until it has a response, and a late copy changes nothing.
  */
 import { NO_LEASE } from './records.ts';

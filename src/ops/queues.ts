@@ -93,7 +93,7 @@ export const queueTake = defineOp({
     items: 'records',
     states: 'values',
     /** The positions of the `ends` whose jobs the worker does not hold. A copy of a request reports none. */
-    refused: 'counts',
+    rejected: 'counts',
     isIdle: 'bool',
     /** Whether the worker got no job because it has no room for one, or because the next job must run alone. */
     isBlocked: 'bool',

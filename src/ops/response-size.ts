@@ -1,6 +1,6 @@
 /**
  * The one measure for the size of responses. It walks every field, so it also counts those that are added later. The
- * result is about the memory that a copy takes, and not less than the encoded size. Nodes refuse requests by it, so the
+ * result is about the memory that a copy takes, and not less than the encoded size. Nodes reject requests by it, so the
  * constants must be the same on all of them.
  */
 import type { Bytes, KvRecord } from './records.ts';

@@ -23,11 +23,11 @@ export function describeMessageBody(message: Message): string {
     case 'preVote':
       return `pre-vote request, log ends at ${describePosition(message.last)}`;
     case 'preVoteResponse':
-      return message.granted ? 'pre-vote granted' : `pre-vote refused${describeLogEnd(message.ahead)}`;
+      return message.granted ? 'pre-vote granted' : `pre-vote rejected${describeLogEnd(message.ahead)}`;
     case 'vote':
       return `vote request${message.reason === 'transfer' ? ' (leadership transfer)' : ''}, log ends at ${describePosition(message.last)}`;
     case 'voteResponse':
-      return message.granted ? 'vote granted' : 'vote refused';
+      return message.granted ? 'vote granted' : 'vote rejected';
     case 'append':
       return `append after ${describePosition(message.prev)}: ${describeEntryRange(message.entries)}, commit ${message.commit}${describeReadBarrier(message.readSeq)}`;
     case 'appendResponse':
@@ -95,7 +95,7 @@ export function describeResult(result: RaftResult): string {
     case 'proposed':
       return `proposal ${result.ref} appended at ${describePosition({ index: result.first, term: result.term })}`;
     case 'rejected':
-      return `proposal ${result.ref} refused: ${result.reason}${result.leader === null ? '' : `, leader ${result.leader}`}`;
+      return `proposal ${result.ref} rejected: ${result.reason}${result.leader === null ? '' : `, leader ${result.leader}`}`;
     case 'readable':
       return `read ${result.ref} can be answered at index ${result.index}`;
     case 'unreadable':

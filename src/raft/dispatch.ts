@@ -165,7 +165,7 @@ function becomeFollowerInNewTerm(
     { about: 'election', term, peer },
     `term ${core.term} is over${core.role.kind === 'leader' ? ', and this node no longer leads' : ''}: the peer is in term ${term} (${type})`,
   );
-  // A refused pre-vote tells of an old election, not of a split vote. It is no reason to yield once more (election.ts).
+  // A rejected pre-vote tells of an old election, not of a split vote. It is no reason to yield once more (election.ts).
   if (type === 'preVoteResponse' && core.yieldedInTerm === core.term) core.yieldedInTerm = term;
   becomeFollower(core, term, leader, now);
 }
@@ -180,7 +180,7 @@ function shouldIgnoreCandidate(core: RaftState, { type, term, from: peer }: Mess
   return true;
 }
 
-/** Refuses a request from an older term. The rejection carries the current term, which the sender then adopts. */
+/** Rejects a request from an older term. The rejection carries the current term, which the sender then adopts. */
 function rejectStaleTerm(core: RaftState, message: Message): void {
   const head = { from: core.id, to: message.from, term: core.term };
   switch (message.type) {

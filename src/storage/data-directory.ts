@@ -277,7 +277,7 @@ export class DataDirectory {
 
   /**
    * Durably stores the genesis record: the cluster's id and initial voters. Storing the same record again does nothing.
-   * A different record is refused with WRONG_CLUSTER.
+   * A different record is rejected with WRONG_CLUSTER.
    */
   async saveGenesis(genesis: Genesis): Promise<void> {
     const known = this.#identity.genesis;

@@ -170,7 +170,7 @@ export function isErrorCode(code: string): code is ErrorCode {
 export interface ErrorDetails {
   readonly leader?: string;
   /**
-   * For ACCESS_CHANGE_REJECTED: the cause, without the name of the user or role. Also a `MemberRefusal`, the cause of
+   * For ACCESS_CHANGE_REJECTED: the cause, without the name of the user or role. Also a `MemberRejection`, the cause of
    * IMPORT_REJECTED, or why an `AdminClient` has no answer.
    */
   readonly reason?: string;
@@ -248,7 +248,7 @@ export class QuorateError extends Error {
 }
 
 /**
- * Creates an error without a stack trace. An overloaded node creates thousands of errors for refused requests. Their
+ * Creates an error without a stack trace. An overloaded node creates thousands of errors for rejected requests. Their
  * stack traces are of no use, and capturing one takes ten times as long as the rest of creating the error.
  */
 export function withoutStackTrace(make: () => QuorateError): QuorateError {

@@ -16,7 +16,7 @@ export function errorFromFailedMessage(failed: {
   return new QuorateError(code, message, { outcome, details });
 }
 
-/** Returns the error for an operation or read that the state machine has refused. */
+/** Returns the error for an operation or read that the state machine has rejected. */
 export function errorFromFailure(failure: Failure): QuorateError {
   switch (failure.code) {
     case 'CONFLICT':

@@ -45,7 +45,7 @@ export function errorFromTlsFailure(error: Error, isCaGiven = true): QuorateErro
   // Parse the TLS alert from the message, because the error has no field for OpenSSL's reason.
   const alert = /alert ([a-z ]+)/u.exec(error.message)?.[1];
   const message =
-    alert === undefined ? 'the server does not use TLS' : `the server refused the TLS handshake: ${alert}`;
+    alert === undefined ? 'the server does not use TLS' : `the server rejected the TLS handshake: ${alert}`;
   return new QuorateError('PROTOCOL_MISMATCH', message, { cause: error });
 }
 

@@ -106,7 +106,7 @@ test.each([
   { images: 'a' },
   { settings: { maxValueByte: 1 } },
   { settings: { id: 'a' } },
-])('the options %j are refused before Docker is asked', async (options: object) => {
+])('the options %j are rejected before Docker is asked', async (options: object) => {
   await expect(startContainerCluster(options)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
 });
 
@@ -142,7 +142,7 @@ test.for([
 );
 
 test(
-  'in an empty project, the example of the guide cuts a lock holder off, and its late write is refused',
+  'in an empty project, the example of the guide cuts a lock holder off, and its late write is rejected',
   IN_DOCKER,
   async () => {
     const [, example = ''] =

@@ -16,7 +16,7 @@ const DEADLINE_MS = 2_000;
 const SLACK_MS = 300;
 
 testOverTrials(
-  'a leader that is cut off is replaced, refuses reads and writes within 2300 ms, and catches up after the repair',
+  'a leader that is cut off is replaced, rejects reads and writes within 2300 ms, and catches up after the repair',
   {},
   async (bound) => {
     await using cluster = await startCluster({ nodes: 3 });
@@ -86,6 +86,6 @@ async function expectRejection(bound: Bound, call: () => Promise<unknown>): Prom
   const elapsedMs = performance.now() - since;
   if (!QuorateError.is(error)) throw new Error('the old leader served a request', { cause: error });
   expect(['NO_QUORUM', 'TIMEOUT']).toContain(error.code);
-  report(`the old leader refused with ${error.code} (${error.outcome}) after ${milliseconds(elapsedMs)}`);
+  report(`the old leader rejected with ${error.code} (${error.outcome}) after ${milliseconds(elapsedMs)}`);
   bound(() => expect(elapsedMs).toBeLessThan(DEADLINE_MS + SLACK_MS));
 }

@@ -128,7 +128,7 @@ test('actions on the cluster need their right, and are in the trail', async () =
   ]);
 });
 
-test('calls without a token and failed logins are refused, counted and in the trail', async () => {
+test('calls without a token and failed logins are rejected, counted and in the trail', async () => {
   expect(await node.call(null, 'grpc.health.v1.Health/Check')).toBe('OK');
   expect(await node.call(null, 'Auth/Authenticate', { 1: 'app', 2: tokenOf('app') })).toBe('OK');
   expect(await node.call(null, 'Cluster/MemberList')).toBe('etcdserver: user name is empty');

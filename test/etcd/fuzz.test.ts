@@ -28,7 +28,7 @@ test('requests of every method with extreme values get the responses of etcd', {
     const { callCount: calls, listed, differences } = fuzzer;
     const lines = [
       `seed ${SEED}: ${calls} calls in ${Math.round(seconds)} s, ${Math.round(calls / seconds)} a second, ${differences.length} differences`,
-      ...Array.from(listed, ([row, count]) => `  ${count} refused as listed: ${row}`),
+      ...Array.from(listed, ([row, count]) => `  ${count} rejected as listed: ${row}`),
       ...differences
         .slice(0, 5)
         .map((each) => `${each.question}\n  etcd:    ${each.etcd}\n  Quorate: ${each.quorate}`),

@@ -63,7 +63,7 @@ describe('on a node with TLS', () => {
     ['HEAD', '/etcdserverpb.KV/Put', {}],
     ['HEAD', '/etcdserverpb.KV/Put', { token: tokenOf('ops') }],
     ['GET', LOG_IN, {}],
-  ])('a call with the method %s to %s is refused and closed', async (method, path, more) => {
+  ])('a call with the method %s to %s is rejected and closed', async (method, path, more) => {
     const stream = node
       .connect()
       .request({ ':method': method, ':path': path, ...more }, { endStream: false });

@@ -139,7 +139,7 @@ test('an import follows a running etcd through a compaction and the loss of the 
   });
 });
 
-test('an interrupted import refuses clients after a restart, and can be given up or run again with the users', async () => {
+test('an interrupted import rejects clients after a restart, and can be given up or run again with the users', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   const [node = expect.unreachable('one node')] = cluster.nodes;
@@ -171,7 +171,7 @@ test('an interrupted import refuses clients after a restart, and can be given up
   await expect(as('other')(`lease revoke ${LEASE.toString(16)}`)).rejects.toThrow('permission denied');
 });
 
-test('a snapshot keeps the revision of a deletion that was compacted, and a damaged one is refused', async () => {
+test('a snapshot keeps the revision of a deletion that was compacted, and a damaged one is rejected', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   const source = await fill(etcd);
@@ -188,7 +188,7 @@ test('a snapshot keeps the revision of a deletion that was compacted, and a dama
   expect(await contentOf(ctlOf(cluster.nodes[0]?.client))).toBe(await importedContentOf(source));
 });
 
-test('the file of a member is refused if etcd was killed, and imported if it was stopped', async () => {
+test('the file of a member is rejected if etcd was killed, and imported if it was stopped', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const importAfter = async (end: 'kill9' | 'stop'): Promise<Ended> => {
     const data = path.join(cluster.backend.dir, end);
@@ -202,7 +202,7 @@ test('the file of a member is refused if etcd was killed, and imported if it was
   expect(await ctlOf(cluster.nodes[0]?.client)('get last')).toBe('last\n1\n');
 });
 
-test('the other files of a real etcd are refused with the way to import its data', async () => {
+test('the other files of a real etcd are rejected with the way to import its data', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const data = path.join(cluster.backend.dir, 'etcd');
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess(), {

@@ -106,11 +106,11 @@ test('a token that only a stream uses works on every node after all have crashed
   for (const at of [2, 1, 0]) {
     using other = connect(cluster, at);
     expect(await other.call(RANGE, keys('a'), { token })).toMatchObject({ count: 0 });
-    const refusal = await waitFor('a node that has caught up', async () => {
+    const rejection = await waitFor('a node that has caught up', async () => {
       const result = await other.call(RANGE, keys('a'), { token: unused }).then(() => 'accepted', String);
       return result.includes('has not caught up') ? undefined : result;
     });
-    expect(refusal).toContain(INVALID);
+    expect(rejection).toContain(INVALID);
   }
 
   using last = connect(cluster, 2);

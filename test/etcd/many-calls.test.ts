@@ -102,7 +102,7 @@ describe('with at most 20 calls on a connection', () => {
     const { begin, send, getA, received } = connectRaw(cluster);
     begin(1, RANGE);
     send(frame(DATA, 0, 1, Buffer.of(0, 0x7f, 0, 0, 0)));
-    await waitFor('the refusal of a large request', () => received.find(({ type }) => type === RESET));
+    await waitFor('the rejection of a large request', () => received.find(({ type }) => type === RESET));
     received.length = 0;
     send(...Array<Buffer>(2_000).fill(frame(DATA, 0, 1, Buffer.alloc(1_000))));
     expect(await getA(3)).toContain('answered');

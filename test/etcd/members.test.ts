@@ -151,7 +151,7 @@ class Dialogue {
   }
 }
 
-/** etcd refuses changes until its nodes have been connected for 5 s. */
+/** etcd rejects changes until its nodes have been connected for 5 s. */
 async function untilAccepted<T>(ask: () => Promise<T>, textOf: (answer: T) => string): Promise<T> {
   return await waitFor('a healthy cluster', async () => {
     const answer = await ask();

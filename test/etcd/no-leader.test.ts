@@ -159,7 +159,7 @@ test('the first call to a starting node succeeds, and without a majority it read
   expect((await second.call(rpcs.STATUS, {})).leader).toBe(0n);
 });
 
-test('a node without its state refuses a watch with an error after which the Go client tries again', async () => {
+test('a node without its state rejects a watch with an error after which the Go client tries again', async () => {
   await using cluster = await planCluster();
   const node = cluster.node('n1');
   node.launch();

@@ -437,7 +437,7 @@ test('generated questions', async () => {
   await fill();
   await both.ask(GRANT, { TTL: 1_000, ID: 7n });
   for (const question of sample(anyQuestion(revision), { numRuns: 250, seed: 38 })) {
-    // A transaction with several flaws may be refused for another one.
+    // A transaction with several flaws may be rejected for another one.
     await question((rpc, request) => both.ask(rpc, request, { anyError: rpc.path === TXN.path }));
   }
   await both.ask(RANGE, keys('\0', '\0'));

@@ -153,5 +153,5 @@ test('every protocol allows exactly the requests that the rules allow', async ()
       }
   });
   await fc.assert(property, { numRuns: 20, seed: 1, endOnFailure: true });
-  expect(outcomes.size, 'each kind of request was allowed and refused').toBe(12);
+  expect(outcomes.size, 'each kind of request was allowed and rejected').toBe(12);
 });

@@ -56,7 +56,7 @@ test(
     n3.launch();
     await waitFor('n3 runs', async () => (await send(n3, { step: 'survey' }))?.clusterId ?? undefined);
 
-    // The node refuses by itself, even if a command has not seen the majority.
+    // The node rejects by itself, even if a command has not seen the majority.
     const outlook = { isLossless: false, completeUntilMs: null, leaderLostAtMs: null, outageMs: null };
     const found = send(n3, { step: 'found', clusterId, invited: [], bumpRevision: null, ...outlook });
     await expect(found).rejects.toMatchObject({ code: 'RECOVERY_REJECTED' });

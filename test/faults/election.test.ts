@@ -11,7 +11,7 @@ const TTL_MS = 1_000;
 const FAILOVER_MS = 2 * 600;
 
 testOverTrials(
-  'one candidate leads at a time while leaders die or pause, and a leader that was paused too long is refused',
+  'one candidate leads at a time while leaders die or pause, and a leader that was paused too long is rejected',
   {},
   async (bound) => {
     await using cluster = await startCluster({ nodes: 3 });

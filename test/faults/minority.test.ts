@@ -12,7 +12,7 @@ const DEADLINE = { timeoutMs: 2_000 };
 const SLACK_MS = 300;
 
 testOverTrials(
-  'two of five nodes without the leader refuse writes and serve labeled local reads',
+  'two of five nodes without the leader reject writes and serve labeled local reads',
   {},
   async (bound) => {
     await using cluster = await startCluster({ nodes: 5 });

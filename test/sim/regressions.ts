@@ -199,7 +199,7 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 2,
     size: 5,
     load: 'heavy',
-    found: 'the checker applied a write that was refused because its session had no room for the response',
+    found: 'the checker applied a write that was rejected because its session had no room for the response',
   },
   {
     seed: 8_003,

@@ -69,7 +69,7 @@ async function closed(name: string, socket: Socket): Promise<string> {
   return 'socket closed';
 }
 
-/** A handshake that the node must refuse. */
+/** A handshake that the node must reject. */
 async function handshake(
   address: string,
   subprotocols: readonly string[],

@@ -5,7 +5,7 @@ export interface SettledWrite {
   readonly revision: number;
   /** How often the result of an attempt was unknown before a read revealed it. */
   readonly unknown: number;
-  /** How often the write was refused and tried again. */
+  /** How often the write was rejected and tried again. */
   readonly rejected: number;
 }
 
@@ -26,7 +26,7 @@ export async function createOnce(db: Database, key: string, value: string): Prom
       return { revision, unknown, rejected };
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
-      // Either another client has written the key, or a refused write has taken effect.
+      // Either another client has written the key, or a rejected write has taken effect.
       if (error.code === 'CONFLICT' && unknown === 0) throw error;
       if (performance.now() > deadline) throw error;
       if (error.outcome === 'unknown' || error.code === 'CONFLICT') {

@@ -12,7 +12,7 @@ const VITEST = `import { test } from 'vitest';`;
 
 type Example = readonly [dir: string, text: string, rule: string];
 
-const REFUSED: readonly Example[] = [
+const REJECTED: readonly Example[] = [
   ['src/raft', `import type { B } from '../wire/b.ts';`, IMPORTS],
   ['src/raft', `import { b } from 'node:crypto';`, IMPORTS],
   ['src/kv/rows', `export { b } from '../../raft/deep/b.ts';`, IMPORTS],
@@ -49,7 +49,7 @@ const REFUSED: readonly Example[] = [
   ['test', `${VITEST} test.skipIf(a)('a', () => {});`, 'no-restricted-properties'],
 ];
 
-/** Returns the examples that their rule does not refuse. */
+/** Returns the examples that their rule does not reject. */
 function accepted(examples: readonly Example[]): readonly Example[] {
   const files = examples.map(([dir, text], at) => ({ path: `${dir}/a${at}.test.ts`, text }));
   const found = lint(files);
@@ -59,11 +59,11 @@ function accepted(examples: readonly Example[]): readonly Example[] {
   );
 }
 
-test('each rule refuses its example', () => {
-  expect(accepted(REFUSED)).toEqual([]);
+test('each rule rejects its example', () => {
+  expect(accepted(REJECTED)).toEqual([]);
 });
 
-test('a cycle of types and a file name in camel case are refused', () => {
+test('a cycle of types and a file name in camel case are rejected', () => {
   const found = lint([
     { path: 'src/kv/a.ts', text: `import type { B } from './bB.ts'; export type A = B[];` },
     { path: 'src/kv/bB.ts', text: `import type { A } from './a.ts'; export type B = A[];` },

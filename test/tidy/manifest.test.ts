@@ -72,13 +72,13 @@ test.each([
   '>=1.0.0',
   'file:../x',
   'git+https://example.org/x.git',
-])('the version %s is refused', (version) => {
+])('the version %s is rejected', (version) => {
   expect(loosePins({ devDependencies: { a: version } })).toEqual([
     `devDependencies: a is ${version}, not an exact version`,
   ]);
 });
 
-test('a lock entry with an address, without integrity, or to a directory is refused', () => {
+test('a lock entry with an address, without integrity, or to a directory is rejected', () => {
   const packages = {
     '': {},
     good: { integrity: 'sha512-a' },

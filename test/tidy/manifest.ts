@@ -29,7 +29,7 @@ export function boundLockEntries(lock: Readonly<Record<string, unknown>>): reado
   });
 }
 
-/** Finds optional dependencies that are missing in the lock file. `npm ci` would refuse it. */
+/** Finds optional dependencies that are missing in the lock file. `npm ci` would reject it. */
 export function missingBuilds(lock: Readonly<Record<string, unknown>>): readonly string[] {
   const packages = record(lock['packages']);
   return Object.values(packages).flatMap((entry) =>

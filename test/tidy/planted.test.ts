@@ -27,7 +27,7 @@ test('the text that a planted bug or the invented next version replaces occurs e
   ]).toEqual([]);
 });
 
-test('an edit is refused if its text is missing or ambiguous, whatever its white space', () => {
+test('an edit is rejected if its text is missing or ambiguous, whatever its white space', () => {
   const edit = { file: 'package.json', replace: '' };
   expect(() => editedSources([{ ...edit, find: 'no such text' }])).toThrow(/0 times, not once\. Update/u);
   expect(() => editedSources([{ ...edit, find: '"types"' }])).toThrow(/not once\. Add a neighboring line/u);

@@ -14,7 +14,7 @@ test.each([
   ['[a](nowhere.md)', 'nowhere.md'],
   ['[a](raft.md#no-such-heading)', 'raft.md#no-such-heading'],
   ['[a](#no-such-heading)', '#no-such-heading'],
-])('%s is refused', (text, link) => {
+])('%s is rejected', (text, link) => {
   expect(brokenLinks({ path: 'docs/internals/a.md', text })).toEqual([`docs/internals/a.md:1: ${link}`]);
 });
 
@@ -43,7 +43,7 @@ test.each([
   ['/** One answer for all (raft-core.md 1.3). */', 'raft-core.md'],
   ['// Longer where disks are slow (tempo.ts).', 'tempo.ts'],
   ['// Longer where disks are slow (server/pace.ts).', 'server/pace.ts'],
-])('%s is refused', (text, found) => {
+])('%s is rejected', (text, found) => {
   expect(missingReferences([{ path: 'src/a.ts', text }])).toEqual([`src/a.ts:1: ${found}`]);
 });
 

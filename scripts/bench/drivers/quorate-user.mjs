@@ -24,5 +24,5 @@ export async function enableRules(address) {
   ];
   const request = { method: 'POST', headers: { 'quorate-request': '1' }, body: JSON.stringify(changes) };
   const response = await fetch(`http://${address}/v1/access`, request);
-  if (!response.ok) throw new Error(`the rules were refused: ${await response.text()}`);
+  if (!response.ok) throw new Error(`the rules were rejected: ${await response.text()}`);
 }

@@ -33,7 +33,7 @@ export async function fetchAccess(context: AccessContext, options: CallOptions =
   return { state: new AccessState(rules, revision), admin };
 }
 
-/** Applies changes that were made for `access`. If the rules have changed since, they are refused. */
+/** Applies changes that were made for `access`. If the rules have changed since, they are rejected. */
 export async function sendChanges(
   { state, admin }: ClusterAccess,
   changes: readonly AccessChange[],

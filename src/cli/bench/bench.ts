@@ -30,7 +30,7 @@ interface BenchContext {
 const COLUMNS = ['OPERATION', 'REQUESTS', 'PER SECOND', 'P50', 'P99', 'MAX', 'ERRORS'];
 const LEASE_TTL_MS = 30_000;
 const MAX_DATA_BYTES = 256 * 1024 * 1024;
-/** A request that the client refuses at once must not be repeated in a busy loop. */
+/** A request that the client rejects at once must not be repeated in a busy loop. */
 const PAUSE_AFTER_ERROR_MS = 10;
 
 export async function runBench(
@@ -47,7 +47,7 @@ export async function runBench(
     );
   const prefix = `${flags.prefix}${randomBytes(8).toString('hex')}/`;
   const value = randomBytes(valueBytes);
-  // Closing the client revokes its lease, which deletes the keys and refuses a put that is still on its way.
+  // Closing the client revokes its lease, which deletes the keys and rejects a put that is still on its way.
   await using db = await connect(connection.endpoints, {
     ...credentialsOf(connection),
     timeoutMs,

@@ -179,7 +179,7 @@ function createExtension(extnID: string, value: object): x509.Extension {
   return new x509.Extension({ extnID, extnValue: new OctetString(AsnConvert.serialize(value)) });
 }
 
-/** Returns an extension marked as critical: a verifier that does not know it must refuse the certificate. */
+/** Returns an extension marked as critical: a verifier that does not know it must reject the certificate. */
 function createCriticalExtension(extnID: string, value: object): x509.Extension {
   const made = createExtension(extnID, value);
   made.critical = true;

@@ -113,7 +113,7 @@ function chooseInitEndpoint(
     silent.map(({ client, status, error }) => [client, String(error ?? status?.waitingFor)]),
     ' ',
   );
-  // Prefer a node that will refuse: it has heard of a cluster, or it denies this principal. It then gives the reason.
+  // Prefer a node that will reject: it has heard of a cluster, or it denies this principal. It then gives the reason.
   const rejecting =
     open.find(({ status }) => !status.awaitsInit) ??
     silent.find(({ error }) => error === 'PERMISSION_DENIED');

@@ -64,8 +64,8 @@ function directSenderFor(
         else if (!socket.destroyed) onConnected();
       });
       request.on('error', (error) => {
-        const refusal = errorFromTlsFailure(error, tls !== undefined);
-        reject(refusal === null ? unreachableError(node, error, outcome) : withOutcome(refusal, outcome));
+        const rejection = errorFromTlsFailure(error, tls !== undefined);
+        reject(rejection === null ? unreachableError(node, error, outcome) : withOutcome(rejection, outcome));
       });
       request.on('information', () => onProgress?.());
       request.on('response', (response) => resolve({ status: response.statusCode ?? 0, body: response }));

@@ -113,7 +113,7 @@ export function utf8Parser(what: keyof typeof NON_UTF8_HINTS): (typed: string) =
 
 const MAX_TIMEOUT_MS = 600_000;
 
-/** Parses `3s` or `500ms`. A number without a unit is refused, because it could mean seconds or milliseconds. */
+/** Parses `3s` or `500ms`. A number without a unit is rejected, because it could mean seconds or milliseconds. */
 export function parseDuration(text: string): number {
   const match = /^(\d+(?:\.\d+)?)(ms|s)$/.exec(text);
   const ms = match === null ? Number.NaN : Number(match[1]) * (match[2] === 's' ? 1_000 : 1);

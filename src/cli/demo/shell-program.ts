@@ -175,7 +175,7 @@ function addPartitionCommands(program: Command, { cluster, printNotice }: ShellC
     .command('partition')
     .summary('cut nodes off from all others, until heal')
     .description(
-      'Close the connections between these nodes and all others, and refuse new ones. Clients still reach every ' +
+      'Close the connections between these nodes and all others, and reject new ones. Clients still reach every ' +
         'node. It replaces an earlier partition. A real network would drop packets instead, which nodes notice ' +
         'only after an election timeout.',
     )

@@ -18,7 +18,7 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
     .description(
       'Make the leader fail for a few seconds, and measure how long clients get no response to writes and reads (RTO) ' +
         'and whether an acknowledged write is lost (RPO). The nodes must run with --drills, as those of quorate ' +
-        'demo do. A drill is refused unless all nodes are running, caught up and in the same state, the cluster ' +
+        'demo do. A drill is rejected unless all nodes are running, caught up and in the same state, the cluster ' +
         'can tolerate the loss of one node, and the last drill was at least ten seconds ago.',
     )
     .argument('[FAULT]', FAULTS.join(' or '), choiceParser(...FAULTS))

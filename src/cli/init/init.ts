@@ -56,7 +56,7 @@ async function readRules(file: string, io: Io): Promise<string> {
 
 /**
  * Returns the statuses of the endpoints once one of them has a leader, or all if the cluster is new. Returns null if all
- * refuse the login, as the members of a cluster do with a node's certificate.
+ * reject the login, as the members of a cluster do with a node's certificate.
  */
 async function waitForLeader(
   connection: ConnectionSettings,

@@ -43,7 +43,7 @@ export function addLockListCommands(parent: Command, run: RunWithClient): readon
     .summary('take a stuck lock away from its holder')
     .description(
       'Take a lock away from the holder that has TOKEN, so that the next program gets it. The old holder is told, and ' +
-        'its fenced writes are refused, but it may still be running. Exit code 4 if TOKEN does not hold the lock.',
+        'its fenced writes are rejected, but it may still be running. Exit code 4 if TOKEN does not hold the lock.',
     )
     .argument('<NAME>', '', utf8Parser('name'))
     .argument('<TOKEN>', "the holder's token, as quorate locks shows it", integerParser(1))

@@ -135,7 +135,7 @@ class WriteOutageNotice implements Disposable {
     this.#pollUntilOutagePrinted(stderr, what, connection).catch(() => {});
   }
 
-  /** Polls the cluster until it refuses writes, prints the reason once, and returns. */
+  /** Polls the cluster until it rejects writes, prints the reason once, and returns. */
   async #pollUntilOutagePrinted(
     stderr: Writable,
     what: string,

@@ -177,7 +177,7 @@ export async function changeMembers(
   }
 }
 
-/** Asks the leader for the change. Repeats the request during `timeoutMs`, while it is refused for a passing reason. */
+/** Asks the leader for the change. Repeats the request during `timeoutMs`, while it is rejected for a passing reason. */
 export async function commitChange(
   out: Output,
   connection: ConnectionSettings,

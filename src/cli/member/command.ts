@@ -77,7 +77,7 @@ export function addMemberCommands(parent: Command, io: Io): Command {
   addClientFlags(member.command('promote'))
     .summary('give a replica a vote')
     .description(
-      'Give a vote to a node that was added with --replica. Waits up to --timeout for the node to catch up. Refused ' +
+      'Give a vote to a node that was added with --replica. Waits up to --timeout for the node to catch up. Rejected ' +
         'if the cluster has a placement, which decides who votes.',
     )
     .argument('<ID>', 'name of the node (its --id)')
@@ -104,7 +104,7 @@ export function addMemberCommands(parent: Command, io: Io): Command {
   addClientFlags(member.command('remove'))
     .summary('remove a node')
     .description(
-      'Remove a node, running or not. It then answers no requests. Refused if the other nodes would have no majority, ' +
+      'Remove a node, running or not. It then answers no requests. Rejected if the other nodes would have no majority, ' +
         'or if its zone would have too few members for the placement.',
     )
     .argument('<ID>', MEMBER_ID)

@@ -58,7 +58,7 @@ export async function importEtcd(context: MigrationContext, flags: ImportFlags):
   } catch (error) {
     if (channel.isOpen)
       reporter.notice(
-        'The import is unfinished, and the cluster refuses clients. Run the command again, or quorate import abort.',
+        'The import is unfinished, and the cluster rejects clients. Run the command again, or quorate import abort.',
       );
     throw toMigrationError(error, 'etcd', loginHint('from'));
   }

@@ -46,7 +46,7 @@ export function addMigrationCommands(
     .summary('copy a running etcd or a snapshot of it into a cluster without writes')
     .description(
       'Copy the keys of etcd with their revisions and versions, its leases with their ids, and its users and roles. ' +
-        'The cluster must have had no write, and refuses clients until the import has finished. Earlier history ' +
+        'The cluster must have had no write, and rejects clients until the import has finished. Earlier history ' +
         'counts as compacted. If the command is interrupted, run it again, or run quorate import abort.',
     );
   addEtcdFlags(from, 'from')

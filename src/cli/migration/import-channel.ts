@@ -37,7 +37,7 @@ export class ImportChannel {
       if (!QuorateError.is(error)) throw error;
       if (type === 'importBegin' && error.code === 'IMPORT_REJECTED') throw withHint(error, NOT_NEW_HINT);
       const mayBeApplied = error.outcome === 'unknown';
-      // The end of an import switches on the imported rules, which then refuse a repetition.
+      // The end of an import switches on the imported rules, which then reject a repetition.
       const isLockedOut = error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED';
       if (type === 'importFinish' && mayBeApplied && isLockedOut) return { type };
       const mayHaveFinished = type === 'importFinish' && mayBeApplied && error.retryable;

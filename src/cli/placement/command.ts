@@ -37,7 +37,7 @@ export function addPlacementCommands(
     .summary('set the placement')
     .description(
       'Replace the whole placement, and wait until the voters match it, at most 10s longer than --timeout. Clients keep ' +
-        'their sessions, locks and watches. Refused if a zone has too few members, or too few that are connected.',
+        'their sessions, locks and watches. Rejected if a zone has too few members, or too few that are connected.',
     )
     .addOption(
       flagWithoutEnv('--voters <ZONE=N,…>', 'the number of voters in each zone').makeOptionMandatory(),
@@ -69,7 +69,7 @@ export function addPlacementCommands(
   return placement.commands;
 }
 
-/** Refuses a number without a unit, which could mean seconds or milliseconds. The leader checks the rest. */
+/** Rejects a number without a unit, which could mean seconds or milliseconds. The leader checks the rest. */
 function requireUnit(text: string): string {
   if (/[a-z]$/u.test(text)) return text;
   throw new InvalidArgumentError('it must be a time with a unit, like 30s or 5m.');

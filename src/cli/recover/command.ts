@@ -73,10 +73,10 @@ Switch the other nodes off first: if they run as a majority where neither this c
 accept writes that the successor lacks. If half of the voters are missing, confirm with --without that they are off,
 because they could be recovered too. If more are missing, writes may be lost, and --accept-loss confirms both.
 
-All locks, leases, sessions and watches end, and fencing tokens from before are refused. An old node stops when it meets
+All locks, leases, sessions and watches end, and fencing tokens from before are rejected. An old node stops when it meets
 the successor, and moves its data to the directory lost in its data directory; quorate member add brings it back.
 
-Exit codes: 0 recovered now or before, or possible (--dry-run), 4 refused (RECOVERY_REJECTED), 5 no survivor answers,
+Exit codes: 0 recovered now or before, or possible (--dry-run), 4 rejected (RECOVERY_REJECTED), 5 no survivor answers,
 6 not finished in time: repeat it.
 
 Examples:

@@ -44,7 +44,7 @@ function describeEffects({ empty, outageMs }: Assessment): readonly string[] {
   const joining = empty.map(({ id }) => id).join(', ');
   return [
     ...(joining === '' ? [] : [`Leave ${joining} running, to join the successor.`]),
-    'A recovery ends all locks, leases, sessions and watches, and refuses the fencing tokens from before.',
+    'A recovery ends all locks, leases, sessions and watches, and rejects the fencing tokens from before.',
     describeOutage(outageMs),
   ];
 }

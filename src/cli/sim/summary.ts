@@ -53,7 +53,7 @@ export function formatSummary(summary: SimSummary): string {
     ['rejected', `${tally.rejected}, because of overload`],
     ['entries committed', String(tally.committed)],
     ['sent to watchers', `${tally.watched} revisions`],
-    ['locks', `${tally.grants} grants, ${tally.rejections} writes with a stale token refused`],
+    ['locks', `${tally.grants} grants, ${tally.rejections} writes with a stale token rejected`],
     ['events', String(tally.events)],
   ];
   const speed = ['simulated hours per core-minute', hoursPerCoreMinute(summary).toFixed(2)];

@@ -74,8 +74,8 @@ export function archiveSource(
       interrupt,
       warn,
     }).catch(async (error: unknown) => {
-      const isRefused = QuorateError.is(error) && error.code === 'INVALID_ARGUMENT';
-      if (isRefused && filesOfKind(await dir.list(), 'snapshot').length === 0)
+      const isRejected = QuorateError.is(error) && error.code === 'INVALID_ARGUMENT';
+      if (isRejected && filesOfKind(await dir.list(), 'snapshot').length === 0)
         rejectOtherDataDirectory(location.path, existsSync);
       throw error;
     });

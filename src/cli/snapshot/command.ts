@@ -56,7 +56,7 @@ function parseInterval(text: string): number {
   throw new InvalidArgumentError('it must be a time like 30m, 6h or 1d, from 1s to 7d.');
 }
 
-/** Parses a time with its zone. A time without one is refused, because it could mean UTC or the local time. */
+/** Parses a time with its zone. A time without one is rejected, because it could mean UTC or the local time. */
 function parseTime(text: string): number {
   const day =
     /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)$/.exec(text)?.[1] ?? '';
@@ -78,7 +78,7 @@ function addSaveCommand(parent: Command, io: Io, interruptible: RunInterruptible
       'Save a snapshot of all keys to a file. It contains every write that was acknowledged before the command began. ' +
         'The snapshot is downloaded from a follower if possible, verified, and only then renamed to FILE, replacing ' +
         'any existing file. If a step fails, FILE is unchanged. Symbolic links are followed; devices and named pipes ' +
-        'are refused.',
+        'are rejected.',
     )
     .argument('<FILE>', 'the file to write, or - for standard output', parseFilePath)
     .addHelpText('after', SAVE_HELP);
@@ -195,7 +195,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .summary('make the data directories of a new cluster from a snapshot file')
     .description(
       'Create the data directories of a new cluster from a snapshot file, one per member, and print their paths. ' +
-        'Copy each to its machine and run quorate start there. A damaged snapshot is refused, and existing files ' +
+        'Copy each to its machine and run quorate start there. A damaged snapshot is rejected, and existing files ' +
         'are never overwritten.',
     )
     .argument('[FILE]', SOURCE_HELP)
@@ -273,7 +273,7 @@ Backup and restore in three commands:
 
 const SAVE_HELP = `
 To encrypt, compress or upload a snapshot, write it to standard output. If the command fails, its exit code is not 0,
-and verify and restore refuse what it has written. A shell shows that code only with pipefail:
+and verify and restore reject what it has written. A shell shows that code only with pipefail:
   set -o pipefail
   quorate snapshot save - | gpg --encrypt --recipient ops >monday.snapshot.gpg &&
   gpg --decrypt monday.snapshot.gpg | quorate snapshot verify -
@@ -301,13 +301,13 @@ salvages the longest consistent prefix. If acknowledged writes may be lost, it e
 
 const RESTORE_HELP = `
 From a directory, the newest state is restored unless --revision or --time is given. quorate snapshot verify lists what
-the directory has; a target in a gap is refused. With one of these flags, a snapshot file is restored with the log files
+the directory has; a target in a gap is rejected. With one of these flags, a snapshot file is restored with the log files
 beside it. A directory with several clusters, as after a recovery, needs --history, or a revision that only one has.
 
 A restore preserves every key with its value, revisions and version. These change:
   revisions   begin at the number of microseconds since 2026, so above all that the old cluster or an earlier
               restore has issued. The clock of this machine must be right
-  tokens      from before the restore are refused with FENCED
+  tokens      from before the restore are rejected with FENCED
   history     begins at the restore; reads and watches of older revisions fail with COMPACTED
   times       the age of the backup is subtracted from the time that expiring keys and delayed jobs had left,
               unless --keep-times is given. Keys whose time has ended are deleted

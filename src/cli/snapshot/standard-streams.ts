@@ -14,7 +14,7 @@ import type { Io } from '../terminal/io.ts';
 import { verifyWithProgress } from './save-progress.ts';
 
 const INCOMPLETE_HINT =
-  'the output is incomplete, and verify and restore refuse it. Discard it, and run the command again';
+  'the output is incomplete, and verify and restore reject it. Discard it, and run the command again';
 
 export class SnapshotOutput {
   readonly #io: Io;

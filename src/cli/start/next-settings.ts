@@ -27,7 +27,7 @@ export interface PresentStart {
   /** The arguments of this process, beginning with `start`. */
   readonly args: readonly string[];
   readonly unit: Unit | null;
-  /** Parses other arguments. Throws if the program would refuse them. */
+  /** Parses other arguments. Throws if the program would reject them. */
   readonly parse: (args: readonly string[], env: Variables) => StartFlags;
 }
 
@@ -89,7 +89,7 @@ function nodeOptionsOf(env: Variables = {}): readonly string[] {
 /** Of the values, it checks only that of the heap limit, which docs/operate/troubleshoot.md advises to set. */
 function checkNodeOption(unit: Unit, option: string): void {
   if (!process.allowedNodeEnvironmentFlags.has(option))
-    throw unitError(unit, `has ${option} in NODE_OPTIONS, which Node.js refuses`);
+    throw unitError(unit, `has ${option} in NODE_OPTIONS, which Node.js rejects`);
   const [name = '', value = ''] = option.split('=');
   if (name.replaceAll('_', '-') !== '--max-old-space-size' || value === '0') return;
   if (!/^\d+$/u.test(value) || Number(value) <= TINY_HEAP_MIB)

@@ -31,7 +31,7 @@ export function tuneV8(growthBytes: number): void {
   if (process.versions.v8.startsWith('11.')) setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
   setFlagsFromString('--always-sparkplug');
   // By default, V8 aborts the process after four slow garbage collections with the heap more than 80 % full. Disable
-  // that check. The node refuses new writes when the heap is 75 % full (server/maintenance/space/heap-monitor.ts), but writes in
+  // that check. The node rejects new writes when the heap is 75 % full (server/maintenance/space/heap-monitor.ts), but writes in
   // progress may still push it above 80 %.
   setFlagsFromString('--no-detect-ineffective-gcs-near-heap-limit');
   const letHeapGrow = (): void => {

@@ -51,7 +51,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
     'quorate status shows the nodes that are short of space; writes continue once there is space again',
   CONFLICT: 'read the key again and retry if the change still applies',
   LOCK_LOST:
-    'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is refused once the lock is lost',
+    'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is rejected once the lock is lost',
   COMPACTED: 'history keeps at most a million revisions or 1 GiB unless settings say otherwise',
   DATA_LOCKED: 'another process uses this directory; every node needs its own --data',
   MEMBER_RUNNING:

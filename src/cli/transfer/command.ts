@@ -9,7 +9,7 @@ export function addTransferCommand(parent: Command, io: Io): Command {
     .summary('make another node the leader, without a failed request')
     .description(
       'Make another node the leader, for example before maintenance of a machine. Requests are delayed by a few ' +
-        'milliseconds but do not fail. The transfer is refused, and nothing changes, if the target is behind, ' +
+        'milliseconds but do not fail. The transfer is rejected, and nothing changes, if the target is behind, ' +
         'repairing or unreachable, or if there is no other node. A placement with --leader moves the leadership ' +
         'back to its zones.',
     )

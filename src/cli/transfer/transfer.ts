@@ -14,7 +14,7 @@ export async function transferLeadership(
   timeoutMs: number,
 ): Promise<void> {
   const target = report.nodes.find(({ id }) => id === to)?.status ?? null;
-  // Refuse a target node that is not serving clients. Such a node may still vote and acknowledge entries, so the leader
+  // Reject a target node that is not serving clients. Such a node may still vote and acknowledge entries, so the leader
   // itself would accept it as a target.
   if (target !== null && target.phase !== 'serving')
     throw new QuorateError('TRANSFER_REJECTED', `${to} is ${target.phase}: ${target.waitingFor}`);

@@ -1,5 +1,5 @@
 /**
- * Validates the options of SDK calls. Unknown option names are refused, and so are conditions with the value
+ * Validates the options of SDK calls. Unknown option names are rejected, and so are conditions with the value
  * `undefined`. Without these checks, a typo could turn a conditional write into an unconditional write.
  */
 import { encoder } from '../../wire/bytes/text-coders.ts';

@@ -33,7 +33,7 @@ function isCodec(codec: unknown): boolean {
   return 'encode' in codec && 'decode' in codec && !('~standard' in codec);
 }
 
-/** Removes a leading byte order mark, which the text decoders keep but `JSON.parse` refuses. */
+/** Removes a leading byte order mark, which the text decoders keep but `JSON.parse` rejects. */
 export function stripByteOrderMark(text: string): string {
   return text.replace(/^\uFEFF/u, '');
 }

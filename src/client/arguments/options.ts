@@ -36,7 +36,7 @@ export interface ReadOptions extends CallOptions {
    * For `bounded` reads: the greatest allowed age of the state, in milliseconds. The read sees every write that was
    * acknowledged longer ago than this.
    *
-   * @default none: required for `bounded`, and refused for other levels
+   * @default none: required for `bounded`, and rejected for other levels
    */
   readonly maxStalenessMs?: number | undefined;
 
@@ -326,7 +326,7 @@ export interface ConnectOptions {
 
   /**
    * If true, the client retries failed requests where that is safe. It retries reads, writes in a session (the cluster
-   * deduplicates them), and writes that a node has refused without applying them.
+   * deduplicates them), and writes that a node has rejected without applying them.
    *
    * @default true
    */
@@ -342,7 +342,7 @@ export interface ConnectOptions {
   readonly sessions?: boolean | undefined;
 
   /**
-   * The expected cluster id. Nodes of any other cluster are refused with WRONG_CLUSTER.
+   * The expected cluster id. Nodes of any other cluster are rejected with WRONG_CLUSTER.
    *
    * @default the cluster to which the addresses of the URL lead; if they lead to two, the client uses neither
    */

@@ -24,7 +24,7 @@ export type RangeBounds = { readonly prefix: Key } | { readonly start: Key; read
 const RANGE_USAGE = 'a range is { prefix } or { start, end }';
 
 /**
- * Converts a range to its wire form, and prepends the namespace's `prefix` to its bounds. Unknown fields are refused,
+ * Converts a range to its wire form, and prepends the namespace's `prefix` to its bounds. Unknown fields are rejected,
  * so that a misspelled field cannot select all keys.
  */
 export function toKeyRange(range: Range, maxKeyBytes: number | undefined, prefix?: Uint8Array): KeyRange {

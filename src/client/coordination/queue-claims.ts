@@ -90,11 +90,11 @@ export class QueueClaims<Out> {
       mayRunAlone,
     });
     const response = writeResponseOf('queueTake', await this.#owner.send(operation));
-    const { revision, token, items, states, refused, isIdle } = response;
+    const { revision, token, items, states, rejected, isIdle } = response;
     const isBlocked = response.isBlocked && wanted > 0;
     for (const [at, { claim }] of sent.entries()) {
       this.held.delete(claim);
-      claim.settle(refused.includes(at) ? new QuorateError('FENCED', 'its claim was deleted') : null);
+      claim.settle(rejected.includes(at) ? new QuorateError('FENCED', 'its claim was deleted') : null);
     }
     const restUntil = isIdle ? Infinity : isBlocked ? this.#driver.now() + PAUSE_MS : 0;
     this.last = { revision, isIdle, isBlocked, restUntil };

@@ -5,7 +5,7 @@ import { checkFunction, checkInteger, checkOptionNames } from '../arguments/chec
 import type { RetryOptions } from '../arguments/job-options.ts';
 import { isTransient } from '../engine/rules/retry-policy.ts';
 import { CLEANUP_LIMITS, type RequestSender } from '../requests/request-sender.ts';
-import { throwIfRefused } from '../requests/responses.ts';
+import { throwIfRejected } from '../requests/responses.ts';
 import { type LockOptions, TTL_MS } from './lock-handle.ts';
 import { namedError } from './named-errors.ts';
 import type { Claim } from './queue-claim.ts';
@@ -108,7 +108,7 @@ export class QueueWorker<Out> {
       send: (operation) =>
         this.#repeat(signal, async () => {
           const response = await calls.driver.call({ kind: 'repeat', operation }, calls.limits({ signal }));
-          throwIfRefused(response);
+          throwIfRejected(response);
           return response;
         }),
     };

@@ -9,7 +9,7 @@ import type { NodeConnection } from './state/node-connection.ts';
 const WILDCARD_HOSTS = new Set(['0.0.0.0', '::']);
 
 export class ClusterView {
-  /** The cluster id, from the options or else from the first node's handshake. Nodes with another id are refused. */
+  /** The cluster id, from the options or else from the first node's handshake. Nodes with another id are rejected. */
   clusterId: string | null;
   /** The ids of the clusters that recoveries have replaced by this one. The client never returns to them. */
   predecessors: readonly string[] = [];

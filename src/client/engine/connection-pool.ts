@@ -142,7 +142,7 @@ export class ConnectionPool {
     endpoint.helloAt = now;
     const { min, max } = CLIENT_PROTOCOL;
     const { clientName: client } = this.#options;
-    // A node of a predecessor would refuse the successor's id like any other. Its welcome tells the two cases apart.
+    // A node of a predecessor would reject the successor's id like any other. Its welcome tells the two cases apart.
     const clusterId = this.view.predecessors.length === 0 ? this.view.clusterId : null;
     this.#outbox.add(connection, { type: 'hello', minProtocol: min, maxProtocol: max, client, clusterId });
   }
@@ -171,7 +171,7 @@ export class ConnectionPool {
   #onClosed(endpoint: EndpointState, failure: QuorateError, now: Millis): void {
     const { phase } = endpoint;
     const isDrained = phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0;
-    // Only a handshake refuses for good: the next one may present newer credentials than this connection did.
+    // Only a handshake rejects for good: the next one may present newer credentials than this connection did.
     if (isDrained || (phase.kind === 'open' && isPermanentRejection(failure))) endpoint.onClosed(now);
     else endpoint.failed(failure, now, this.#random);
     this.#rebuildOpenConnections();
@@ -348,8 +348,8 @@ export class ConnectionPool {
   }
 
   /**
-   * Returns an error if the cluster refuses this client for a permanent reason; otherwise null. That is so if every address
-   * refuses it, or most of the members that it has reached before. A node that is down, or the address of a former
+   * Returns an error if the cluster rejects this client for a permanent reason; otherwise null. That is so if every address
+   * rejects it, or most of the members that it has reached before. A node that is down, or the address of a former
    * member, must not keep a call without a deadline waiting for ever.
    */
   rejection(): QuorateError | null {

@@ -128,7 +128,7 @@ export class Engine {
   }
 
   /**
-   * Returns false if the client's queue is so full that `submit` would refuse a read or a put. The caller can then skip
+   * Returns false if the client's queue is so full that `submit` would reject a read or a put. The caller can then skip
    * encoding the request.
    */
   admits(timeoutMs: Millis, now: Millis, timeoutKind: TimeoutKind): boolean {
@@ -345,7 +345,7 @@ export class Engine {
 
   /**
    * Handles the end of the credential with which a connection was opened. The client may have a newer one by now, such as
-   * a renewed certificate. So it reconnects and retries, and only a refused handshake fails calls with UNAUTHENTICATED.
+   * a renewed certificate. So it reconnects and retries, and only a rejected handshake fails calls with UNAUTHENTICATED.
    */
   #logInAgain(link: NodeConnection, { type, id }: FailedMessage | WriteResponseMessage, now: Millis): void {
     link.leaving = true;

@@ -205,7 +205,7 @@ export class RequestTracker {
     // deletions that would free space on a full cluster.
     if (!request.outcomeUnknown) releaseSequence(request);
     request.bestError = failures.moreInformativeError(request.bestError, error);
-    // Prefer another node for the retry. The exception is a write that the leader refused with OVERLOADED, because
+    // Prefer another node for the retry. The exception is a write that the leader rejected with OVERLOADED, because
     // another node would only forward the write to the leader.
     request.avoid = isWrite(request) && error.code === 'OVERLOADED' && link.isLeader ? null : link;
     const atLeastMs = error.details.retryAfterMs ?? 0;
@@ -242,7 +242,7 @@ export class RequestTracker {
   }
 
   /**
-   * Records that the state machine has refused a write. The session stores that response for all attempts, so none is
+   * Records that the state machine has rejected a write. The session stores that response for all attempts, so none is
    * applied, and a retry needs a new sequence number.
    */
   markNotApplied(link: NodeConnection, id: number): void {
@@ -250,7 +250,7 @@ export class RequestTracker {
     if (request?.payload.kind === 'write') request.outcomeUnknown = false;
   }
 
-  /** Retries at once the requests that were refused with NO_QUORUM. Called when a new leader is known. */
+  /** Retries at once the requests that were rejected with NO_QUORUM. Called when a new leader is known. */
   leaderFound(now: Millis): void {
     this.waiting.endDelaysOf(now, (request) => {
       const matches = request.bestError?.code === 'NO_QUORUM';
@@ -259,7 +259,7 @@ export class RequestTracker {
     });
   }
 
-  /** Fails every request that is not in flight. Called when the cluster has refused this client permanently. */
+  /** Fails every request that is not in flight. Called when the cluster has rejected this client permanently. */
   failWaiting(error: QuorateError): void {
     this.#failWhere(({ phase }) => phase.at !== 'inFlight', error);
   }

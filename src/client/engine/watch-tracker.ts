@@ -27,7 +27,7 @@ import {
   type Millis,
   STABLE_CONNECTION_MS,
   WATCH_MOVE_MS,
-  WATCH_REFUSED_MS,
+  WATCH_REJECTED_MS,
 } from './rules/timeouts-and-limits.ts';
 
 type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
@@ -170,7 +170,7 @@ export class WatchTracker {
     watch.avoid = attachment?.link ?? null;
     // A node that lacks a leader says so when it has one again. Nothing announces the end of any other cause.
     if (watch.avoid !== null && error.code !== 'NO_QUORUM')
-      watch.avoid.refusesWatchesUntil = now + WATCH_REFUSED_MS;
+      watch.avoid.rejectsWatchesUntil = now + WATCH_REJECTED_MS;
     watch.bestError = moreInformativeError(watch.bestError, error);
     this.#detach(watch);
     this.#waiting.add(watch);
@@ -195,8 +195,8 @@ export class WatchTracker {
 
   /**
    * Begins to move the watches of a node that has been far for `WATCH_MOVE_MS`. Each asks for its progress first: the
-   * last known revision of an idle watch may be compacted by now, and the next node would refuse it. Watches stay if
-   * retries are off, because a refusal by the next node would end them.
+   * last known revision of an idle watch may be compacted by now, and the next node would reject it. Watches stay if
+   * retries are off, because a rejection by the next node would end them.
    */
   #moveWatchesIfFar(link: NodeConnection, routes: UsableConnections, now: Millis): void {
     link.farSince = this.#retry && isFarForWatches(link, routes, now) ? (link.farSince ?? now) : null;

@@ -101,12 +101,12 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
    * `options` does not hold.
    *
    * Writes to the same key take effect in the order of the calls, even if the program does not await each one. To keep
-   * that order, a refused write is not retried once a later write to its key may have been applied. The refused write
+   * that order, a rejected write is not retried once a later write to its key may have been applied. The rejected write
    * then fails with outcome `not-applied`.
    */
   put(key: Key, value: In, options: PutOptions = NO_OPTIONS): Promise<PutResult<Out>> {
     let fence: Fence | undefined;
-    // Build the operation lazily, so that a put is not encoded if the client refuses it because of overload.
+    // Build the operation lazily, so that a put is not encoded if the client rejects it because of overload.
     const operation = (): Operation => {
       const terms = options === NO_OPTIONS ? DEFAULT_PUT_FIELDS : toPutFields(options, this.#view);
       fence = terms.fence;

@@ -195,7 +195,7 @@ export class Transaction<In = Value, Out = Decoded<In>> {
 
   delete(key: Key): void {
     checkNoOptions('tx.delete(key)', arguments[1]);
-    // This refuses the key of a job in a namespace.
+    // This rejects the key of a job in a namespace.
     this.#view.target(key);
     this.#bufferWrite(key, { type: 'delete' });
   }

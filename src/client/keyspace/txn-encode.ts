@@ -1,4 +1,4 @@
-/** Converts a transaction to its wire form. Unknown fields are refused, so that a misspelled condition is not ignored. */
+/** Converts a transaction to its wire form. Unknown fields are rejected, so that a misspelled condition is not ignored. */
 import type {
   Compare,
   Fence,

@@ -157,7 +157,7 @@ export class Leases {
    */
   async revokeAll(): Promise<void> {
     // Run `#revokeAll` in a microtask, so that `#ended` is set first. `#revokeAll` aborts the leases' `lost` signals,
-    // and a listener may react by asking for a new lease, which must be refused.
+    // and a listener may react by asking for a new lease, which must be rejected.
     this.#ended ??= Promise.resolve().then(() => this.#revokeAll());
     await this.#ended;
   }

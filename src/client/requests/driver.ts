@@ -30,7 +30,7 @@ import {
   type TransactScope,
 } from './platform.ts';
 import { type ServiceChange, ServiceListeners } from './service-listeners.ts';
-import { throwIfRefused } from './responses.ts';
+import { throwIfRejected } from './responses.ts';
 
 /** The longest delay that `setTimeout` accepts, in milliseconds. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
@@ -74,7 +74,7 @@ export class EngineDriver {
   /** The current event-loop turn. The next flush ends it. */
   #turn: { endedAt?: number } = {};
   #readsSinceSend = 0;
-  /** One rejected promise, shared by all calls that are refused for overload in the same event-loop turn. */
+  /** One rejected promise, shared by all calls that are rejected for overload in the same event-loop turn. */
   #rejection: Promise<never> | null = null;
   /** Watch notifications that have not been passed to their callbacks yet. */
   #updates: WatchUpdate[] = [];
@@ -174,9 +174,9 @@ export class EngineDriver {
 
   /**
    * Returns a promise rejected with OVERLOADED if the client's queue is too full for another request; otherwise null.
-   * All calls that are refused in one event-loop turn share the promise, because creating an error for each is slow.
+   * All calls that are rejected in one event-loop turn share the promise, because creating an error for each is slow.
    *
-   * While tracing is on, this method always returns null. The engine then refuses each call separately, so that each
+   * While tracing is on, this method always returns null. The engine then rejects each call separately, so that each
    * call appears in the trace.
    */
   rejection(limits: TimeoutAndSignal): Promise<never> | null {
@@ -209,8 +209,8 @@ export class EngineDriver {
     if (trace?.isOn() !== true) return this.#begin(work, limits, null);
     const traced: TracedCall = { operation: operationNameOf(work), node: undefined };
     const call = this.#begin(work, limits, traced);
-    // A refusal by the state machine, such as CONFLICT, arrives as a response. The trace must show it as an error.
-    const reported = trace.run(traced, () => call.response.then(throwIfRefused));
+    // A rejection by the state machine, such as CONFLICT, arrives as a response. The trace must show it as an error.
+    const reported = trace.run(traced, () => call.response.then(throwIfRejected));
     const response = (): Promise<ResponseMessage> => call.response;
     return { ...call, response: reported.then(response, response) };
   }

@@ -109,7 +109,7 @@ export function dial(
   if (credentials?.tls !== null || credentials.token === null)
     return open(platform, credentials, address, events);
   let isWanted = true;
-  // A browser's probe opens, and the node then closes it with the refusal.
+  // A browser's probe opens, and the node then closes it with the rejection.
   let socket = open(platform, null, address + TLS_PROBE_TARGET, {
     opened: ignore,
     onBytes: ignore,

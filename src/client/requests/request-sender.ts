@@ -34,8 +34,8 @@ export class RequestSender {
   }
 
   /**
-   * Sends a write that the client may refuse when it is overloaded, such as a put (wire/operations/write-priority.ts).
-   * `make` builds the operation, and is not called if the write is refused.
+   * Sends a write that the client may reject when it is overloaded, such as a put (wire/operations/write-priority.ts).
+   * `make` builds the operation, and is not called if the write is rejected.
    */
   writeDeferrable(options: CallOptions, make: () => Operation): Promise<ResponseMessage> {
     return this.#runRejectingOnThrow(
@@ -48,7 +48,7 @@ export class RequestSender {
     return this.#runRejectingOnThrow(options, (limits) => this.#write(operation, limits));
   }
 
-  /** Sends a read. `make` builds the query, and is not called if the client is overloaded and refuses the read. */
+  /** Sends a read. `make` builds the query, and is not called if the client is overloaded and rejects the read. */
   read(options: ReadOptions, make: () => AnyQuery): Promise<ResponseMessage> {
     return this.#runRejectingOnThrow(
       options,

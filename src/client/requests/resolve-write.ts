@@ -29,7 +29,7 @@ export type ResolvedWrite =
       readonly revision: number;
       readonly result: ResolvedResult | undefined;
     }
-  /** The write was not applied and never will be. `error` is the reason if the cluster refused the write. */
+  /** The write was not applied and never will be. `error` is the reason if the cluster rejected the write. */
   | { readonly outcome: 'not-applied'; readonly error: QuorateError | undefined };
 
 export type ResolvedResult =

@@ -62,7 +62,7 @@ export interface EntryWithMetadata<Out = Uint8Array> extends ReadMetadata {
 }
 
 /**
- * Extracts the response to a write. Throws if the state machine refused the write, or if the response has another type.
+ * Extracts the response to a write. Throws if the state machine rejected the write, or if the response has another type.
  */
 export function writeResponseOf<T extends OperationResponse['type']>(
   type: T,
@@ -75,8 +75,8 @@ export function writeResponseOf<T extends OperationResponse['type']>(
   throw unexpectedResponse(type);
 }
 
-/** Throws if the response says that the state machine has refused the write or read. */
-export function throwIfRefused(message: ResponseMessage): void {
+/** Throws if the response says that the state machine has rejected the write or read. */
+export function throwIfRejected(message: ResponseMessage): void {
   if (message.type === 'connected') return;
   const answer = message.type === 'writeResponse' ? message.response : message.result;
   if (answer.type === 'failure') throw errorFromFailure(answer.failure);

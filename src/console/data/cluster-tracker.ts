@@ -6,7 +6,7 @@ import { type Lineage, relationTo } from '../../wire/names/lineage.ts';
 
 /**
  * Why the page has no status from a node. `silent`: the connection fails. `late`: the node does not respond in time.
- * `rejecting`: the node responds, but refuses the page's request. `locked`: the node requires a valid access token.
+ * `rejecting`: the node responds, but rejects the page's request. `locked`: the node requires a valid access token.
  */
 export type PollFailure = 'silent' | 'late' | 'rejecting' | 'locked';
 
@@ -92,7 +92,7 @@ export class ClusterTracker {
     return this.#home === null ? this.#failure : (this.#polls.get(this.#home)?.failure ?? null);
   }
 
-  /** Whether the node that served the page refuses its access token, which may have been valid earlier. */
+  /** Whether the node that served the page rejects its access token, which may have been valid earlier. */
   get needsToken(): boolean {
     return this.failure === 'locked';
   }

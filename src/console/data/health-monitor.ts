@@ -64,7 +64,7 @@ export class HealthMonitor {
     const direct = this.#nodes.poll(address, name, params);
     const first = await Promise.race([relayed, direct]);
     if ('json' in first) return first;
-    // If both fail, the direct request tells more: a stopped node refuses it, and a paused one lets it wait.
+    // If both fail, the direct request tells more: a stopped node rejects it, and a paused one lets it wait.
     const late = await relayed;
     return 'json' in late ? late : await direct;
   }

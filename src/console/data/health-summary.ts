@@ -59,8 +59,8 @@ function headlineOf(health: ClusterHealth, voters: string): string {
     return `Does not serve: only ${available} of ${size} ${voters} ${available === 1 ? 'is' : 'are'} up, and ${needed} are needed`;
   if (failureTolerance === null) return 'Does not serve: the nodes are electing a leader';
   if (found('writes-stalled')) return 'Writes wait: the leader cannot commit';
-  if (found('memory-full')) return 'Serves reads, but refuses writes: memory is full of keys';
-  if (found('disk-full')) return 'Serves reads, but refuses writes: the disks are full';
+  if (found('memory-full')) return 'Serves reads, but rejects writes: memory is full of keys';
+  if (found('disk-full')) return 'Serves reads, but rejects writes: the disks are full';
   if (size === 1) return 'Serves on a single node, and tolerates no failure';
   if (failureTolerance === 0) return 'Serves, but tolerates no further failure';
   if (toneOf(health) === 'good')

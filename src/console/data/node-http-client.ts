@@ -26,15 +26,15 @@ export type Login = { readonly accessToken: string } | { readonly user: string; 
 
 export class NodeHttpClient {
   readonly admin: AdminClient;
-  readonly #onRefused: () => void;
+  readonly #onRejected: () => void;
 
   /**
-   * The login is kept only in memory, and lost when the page is closed. `onRefused` is called when the node that served
+   * The login is kept only in memory, and lost when the page is closed. `onRejected` is called when the node that served
    * the page does not accept it.
    */
-  constructor(login: Login | null, onRefused: () => void = () => {}) {
+  constructor(login: Login | null, onRejected: () => void = () => {}) {
     this.admin = new AdminClient({ send: senderFor(login) });
-    this.#onRefused = onRefused;
+    this.#onRejected = onRejected;
   }
 
   /** Reads from a node, and never rejects. `node` is its HOST:PORT, or `HOME_NODE`. */
@@ -52,7 +52,7 @@ export class NodeHttpClient {
       if (whyNoAnswer(error) === 'late') return { failure: 'late' };
       if (whyNoAnswer(error) === 'unreachable')
         return { failure: (await isReachable(node)) ? 'rejecting' : 'silent' };
-      if (error.code === 'UNAUTHENTICATED' && node === HOME_NODE) this.#onRefused();
+      if (error.code === 'UNAUTHENTICATED' && node === HOME_NODE) this.#onRejected();
       return { failure: AUTH_ERROR_CODES.has(error.code) ? 'locked' : 'rejecting' };
     }
   }

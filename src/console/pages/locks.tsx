@@ -74,7 +74,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
             .
           </p>
           <p>
-            The cluster then refuses writes that are fenced with token {token}. If the holder still runs, its
+            The cluster then rejects writes that are fenced with token {token}. If the holder still runs, its
             other work may go on.
           </p>
         </>

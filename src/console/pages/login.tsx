@@ -8,11 +8,11 @@ export function LoginForm({ logIn }: { readonly logIn: (login: Login) => Promise
   const [user, setUser] = useState('');
   const [password, setPassword] = useState('');
   const [token, setToken] = useState('');
-  const [isRefused, setRefused] = useState(false);
+  const [isRejected, setRejected] = useState(false);
   const accessToken = token.trim();
   const { submit, isRunning, error } = useAction(async () => {
-    setRefused(false);
-    setRefused(!(await logIn(accessToken === '' ? { user, password } : { accessToken })));
+    setRejected(false);
+    setRejected(!(await logIn(accessToken === '' ? { user, password } : { accessToken })));
   });
   return (
     <main class="login">
@@ -54,7 +54,7 @@ export function LoginForm({ logIn }: { readonly logIn: (login: Login) => Promise
           ) : (
             <p class="quiet">This cluster has no TLS, so the password is sent unencrypted.</p>
           )}
-          {isRefused && (
+          {isRejected && (
             <p class="notice bad" role="alert">
               The cluster does not accept this login.
             </p>

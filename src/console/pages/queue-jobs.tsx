@@ -225,7 +225,7 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
         </>
       ),
       verb: `${verb} job`,
-      refusal: 'Leave it',
+      rejection: 'Leave it',
       isDestructive: method !== 'retry',
       act: async () => {
         if (!(await db.queue(queue)[method](id))) throw new Error(`the job is no longer ${needs}`);

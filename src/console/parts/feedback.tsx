@@ -101,7 +101,7 @@ export interface Question {
   readonly body: ComponentChildren;
   readonly verb: string;
   /** The text of the button that does nothing, where `Cancel` could be misunderstood. */
-  readonly refusal?: string;
+  readonly rejection?: string;
   readonly isDestructive?: boolean;
   /** Resolves with the sentence that reports the success. */
   readonly act: () => Promise<string>;
@@ -169,7 +169,7 @@ function Confirmation({
         <Problem error={error} />
         <div class="row end">
           <button type="button" autofocus onClick={() => dialog.current?.close()}>
-            {isRunning ? 'Close' : (question.refusal ?? 'Cancel')}
+            {isRunning ? 'Close' : (question.rejection ?? 'Cancel')}
           </button>
           <button
             type="submit"

@@ -14,15 +14,15 @@ export interface Session {
   readonly health: HealthMonitor;
 }
 
-/** Returns null if the node refuses the login. Calls `onEnded` if it does so later, for example after a revocation. */
+/** Returns null if the node rejects the login. Calls `onEnded` if it does so later, for example after a revocation. */
 export async function openSession(login: Login | null, onEnded: () => void): Promise<Session | null> {
-  const first = { isRefused: false };
-  const answer = await new NodeHttpClient(login, () => (first.isRefused = true)).poll(
+  const first = { isRejected: false };
+  const answer = await new NodeHttpClient(login, () => (first.isRejected = true)).poll(
     HOME_NODE,
     'rights',
     {},
   );
-  if (first.isRefused) return null;
+  if (first.isRejected) return null;
   const [scheme, port] = location.protocol === 'https:' ? ['quorates', '443'] : ['quorate', '80'];
   const url = `${scheme}://${location.hostname}:${location.port || port}`;
   const db = await connect(url, { ...login, lazy: true, clientName: CONSOLE_CLIENT_NAME });

@@ -208,7 +208,7 @@ function toPermission({ right, keys: { start, end } }: KeyGrant): schema.Permiss
   };
 }
 
-/** Returns the name as the rules hold it. Refuses one that would be truncated, and so be confused with another. */
+/** Returns the name as the rules hold it. Rejects one that would be truncated, and so be confused with another. */
 function newName(name: string, ifEmpty: 'userEmpty' | 'roleEmpty'): string {
   if (name === '') throw etcdError(ifEmpty);
   const encoded = percentEncode(name);

@@ -1,6 +1,10 @@
 /** Implements etcd's `Cluster` service, which lists and changes members. */
 import { QuorateError } from '../../wire/errors.ts';
-import { MEMBER_REFUSALS, type MemberChange, type MemberRefusal } from '../../wire/messages/member-change.ts';
+import {
+  MEMBER_REJECTIONS,
+  type MemberChange,
+  type MemberRejection,
+} from '../../wire/messages/member-change.ts';
 import { type CallContext, responseHeader } from '../contract/call-context.ts';
 import type { EtcdMember } from '../contract/node.ts';
 import { type ETCD_ERRORS, etcdError } from '../contract/etcd-errors.ts';
@@ -13,7 +17,7 @@ type MembersResponseDraft = PartialMessage<MessageOf<typeof schema.MembersRespon
 /** How long a list that need not be linearizable waits for the leader, at most. An election takes less. */
 const LEADER_WAIT_MS = 2_000;
 
-const ERROR_BY_REFUSAL: Readonly<Record<MemberRefusal, keyof typeof ETCD_ERRORS>> = {
+const ERROR_BY_REJECTION: Readonly<Record<MemberRejection, keyof typeof ETCD_ERRORS>> = {
   invalidAddress: 'invalidUrls',
   addressInUse: 'peerUrlsExist',
   notFound: 'memberNotFound',
@@ -123,7 +127,9 @@ async function changeMembers(call: CallContext, change: MemberChange): Promise<b
   try {
     return await call.writes.track(call.actions().changeMembers(change, call.timeoutMs));
   } catch (error) {
-    const refusal = MEMBER_REFUSALS.find((each) => QuorateError.is(error) && each === error.details.reason);
-    throw refusal === undefined ? error : etcdError(ERROR_BY_REFUSAL[refusal]);
+    const rejection = MEMBER_REJECTIONS.find(
+      (each) => QuorateError.is(error) && each === error.details.reason,
+    );
+    throw rejection === undefined ? error : etcdError(ERROR_BY_REJECTION[rejection]);
   }
 }

@@ -36,7 +36,7 @@ export type KeyValueDraft = PartialMessage<MessageOf<typeof KeyValue>>;
 
 /**
  * Joins the wait queue of a lock or election by creating a key for the lease. If that key already exists, returns its
- * existing position and value. A key from a backup is refused, like a new key for a lease from a backup.
+ * existing position and value. A key from a backup is rejected, like a new key for a lease from a backup.
  */
 export async function joinQueue(
   { name, lease: given, value }: { readonly name: Bytes; readonly lease: bigint; readonly value: Bytes },

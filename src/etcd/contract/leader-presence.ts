@@ -7,7 +7,7 @@
  *   lost        has had none for longer than elections take   `no leader`    `no leader`
  *   no state    has no data to serve, or has stopped          `no leader`    `server stopped`
  *
- * etcd refuses a new call during an election too. Here it waits, so that a transfer of leadership fails no call.
+ * etcd rejects a new call during an election too. Here it waits, so that a transfer of leadership fails no call.
  */
 import type { Clock } from '../../transport/index.ts';
 import { type EtcdError, etcdError } from './etcd-errors.ts';

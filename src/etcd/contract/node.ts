@@ -55,7 +55,7 @@ export interface EtcdCluster {
   readonly isMember: boolean;
   /** Why the node does not serve; null if it does, also while committed entries wait to be applied. */
   readonly notReady: string | null;
-  /** The ids of the members that are out of space. Empty unless writes are being refused for lack of space. */
+  /** The ids of the members that are out of space. Empty unless writes are being rejected for lack of space. */
   readonly membersOutOfSpace: readonly bigint[];
 }
 
@@ -132,5 +132,5 @@ export interface CallSender {
   readonly watchCredentials?: ((end: () => void) => () => void) | undefined;
 }
 
-/** Authenticates a call from its headers. Returns the sender, or the error with which to refuse the call. */
+/** Authenticates a call from its headers. Returns the sender, or the error with which to reject the call. */
 export type IdentifySender = (headers: IncomingHttpHeaders) => CallSender | EtcdError;

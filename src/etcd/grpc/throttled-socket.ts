@@ -8,7 +8,7 @@
  * - RST_STREAM frames are removed and reported to the owner, which closes the stream itself. Node.js closes a connection
  *   after 1,000 of them, and Node.js 20 has no option for that limit. The limit defends against clients that start and
  *   cancel calls without end. Here such a client gets only its share of time, and its calls count until they have ended.
- * - DATA frames of closed streams are removed. They were on their way when a call was refused. nghttp2 1.67 and 1.68,
+ * - DATA frames of closed streams are removed. They were on their way when a call was rejected. nghttp2 1.67 and 1.68,
  *   which some builds of Node.js 24 have, give up a connection after 1,000 of them.
  *
  * When nghttp2 gives up a connection, it sends GOAWAY with an error and ignores all further data, but Node.js may keep

@@ -1,6 +1,6 @@
 /**
  * Names the certificate, token or password with which a request was made. The name is no secret. It travels with each
- * write into the log, so that the state machine can refuse a write whose credential was revoked before it.
+ * write into the log, so that the state machine can reject a write whose credential was revoked before it.
  *
  *   certificate:1F,0A    the serial numbers of a certificate and of its intermediate CAs
  *   root:1F              the same for a certificate named root from the CA for peers, which has all rights

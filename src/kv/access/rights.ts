@@ -14,7 +14,7 @@ export type KeyRight = 'read' | 'write';
 export interface Rights {
   /** The rights as the rules grant them. Their ranges may overlap. */
   readonly granted: readonly AccessRight[];
-  /** Returns why a request that needs the rights in `required` is refused, or null if it is allowed. */
+  /** Returns why a request that needs the rights in `required` is rejected, or null if it is allowed. */
   check(required: readonly AccessRight[]): Denial | null;
   /** Returns the end of a granted range that contains `key`: null if it has no end, and `key` if there is no such range. */
   endOfGrantAt(right: KeyRight, key: string): string | null;

@@ -1,4 +1,4 @@
-/** The limits of a state machine. They must be the same on every node, because they decide which requests are refused. */
+/** The limits of a state machine. They must be the same on every node, because they decide which requests are rejected. */
 export interface StateLimits {
   /** The size of one response (ops/response-size.ts). A response's only record does not count. */
   readonly maxResponseBytes: number;

@@ -19,17 +19,17 @@ interface FenceRow {
   readonly hash: Hash128;
 }
 
-/** Describes a write that was refused because it lacked the fencing token for its prefix. */
-export interface RefusedFencedWrite {
+/** Describes a write that was rejected because it lacked the fencing token for its prefix. */
+export interface RejectedFencedWrite {
   readonly prefix: Bytes;
   /** The identity of the client that fenced the prefix. */
   readonly principal: string;
-  /** When the write was refused, in cluster time (the timestamp of its log entry). */
+  /** When the write was rejected, in cluster time (the timestamp of its log entry). */
   readonly atMs: number;
 }
 
 /**
- * A node's status shows the last write that was refused for lack of a fencing token. This is the minimum interval
+ * A node's status shows the last write that was rejected for lack of a fencing token. This is the minimum interval
  * between updates of that status, because each update searches the table of fences.
  */
 const FENCED_WRITE_INTERVAL_MS = 1_000;
@@ -47,7 +47,7 @@ export class FenceTable {
   #lengths: readonly number[] = [];
   readonly #hasher = new FenceHasher();
   /** The last recorded write that lacked a fencing token; shown in the node's status. It is not replicated. */
-  #lastFencedWrite: RefusedFencedWrite | null = null;
+  #lastFencedWrite: RejectedFencedWrite | null = null;
   readonly #meter: Meter;
 
   constructor(meter: Meter) {
@@ -108,8 +108,8 @@ export class FenceTable {
     this.#lengths = [...new Set(lengths)].toSorted((left, right) => right - left);
   }
 
-  /** The last write that was refused for lack of a fencing token; null if none. Updated at most once a second. */
-  get lastFencedWrite(): RefusedFencedWrite | null {
+  /** The last write that was rejected for lack of a fencing token; null if none. Updated at most once a second. */
+  get lastFencedWrite(): RejectedFencedWrite | null {
     return this.#lastFencedWrite;
   }
 

@@ -114,12 +114,12 @@ function* finishImport(state: ImportState, finish: OperationOf<'importFinish'>):
     return rejection(state, `a record has the revision ${running.revision}, which is above ${revision}`);
   if (leaseCount !== leases.size || keyToLatin1(finish.digest) !== records.digest.toHex())
     return rejection(state, 'the keys or leases of the cluster differ from those of the source');
-  const refused = access.change({ type: 'accessChange', ifRevision, changes });
-  if (refused !== null)
+  const rejected = access.change({ type: 'accessChange', ifRevision, changes });
+  if (rejected !== null)
     return {
       type: 'failure',
       revision: state.revision,
-      failure: { code: 'ACCESS_CHANGE_REJECTED', ...refused },
+      failure: { code: 'ACCESS_CHANGE_REJECTED', ...rejected },
     };
   for (const lease of leases.eachId()) {
     leases.renew(lease, state.clusterTimeMs + (leases.find(lease)?.ttlMs ?? 0));

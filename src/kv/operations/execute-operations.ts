@@ -286,7 +286,7 @@ function removeKey(
 
 function removeRange(state: KvState, target: KeyRange, operation: DeleteOperation): HandlerResult<'delete'> {
   // Fail a range delete with conditions, because a condition applies to one record. This is only a safeguard: the
-  // server refuses such requests before they enter the log.
+  // server rejects such requests before they enter the log.
   if (operation.conditions.length > 0) return failureResponse(state, { code: 'CONFLICT', current: null });
   const range = toLatin1Range(target);
   if (state.tables.records.count(range) === 0) return deleteResponse(state, 0, []);

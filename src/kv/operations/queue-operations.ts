@@ -123,12 +123,12 @@ function* endAndClaim(
   const self = workerIdOf(lease);
   const worker = { ...parseWorkerState(queue.decode(request.worker)), clusterMs: state.clusterTimeMs };
   const ends = new Map<string, JobEnd>();
-  const refused: number[] = [];
+  const rejected: number[] = [];
   for (const [at, end] of request.ends.entries()) {
     const id = keyToLatin1(end.job);
     const claim = queue.find('running', id);
     if (claim !== undefined && state.tables.records.lease(claim) === lease) ends.set(id, end);
-    else refused.push(at);
+    else rejected.push(at);
   }
   // The claims come first. A job that ends and waits again must not be claimed in the same revision.
   const batch = new JobBatch(state, queue);
@@ -149,7 +149,7 @@ function* endAndClaim(
   queue.remove('woken', self);
   yield* queue.wakeWorkers();
   const { revision } = state;
-  return { type: 'queueTake', revision, token: revision, items, states, refused, isIdle, isBlocked };
+  return { type: 'queueTake', revision, token: revision, items, states, rejected, isIdle, isBlocked };
 }
 
 /** Adds the first waiting jobs to `batch`. Returns true if the first one must run alone, and the worker is not ready. */
@@ -209,7 +209,7 @@ function* repeatTake(
   const { items, states } = batch;
   const { revision } = state;
   const isIdle = queue.find('idle', workerIdOf(lease.id)) !== undefined;
-  return { type: 'queueTake', revision, token, items, states, refused: [], isIdle, isBlocked: false };
+  return { type: 'queueTake', revision, token, items, states, rejected: [], isIdle, isBlocked: false };
 }
 
 /** The jobs of one response. */

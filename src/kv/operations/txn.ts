@@ -216,7 +216,7 @@ function asStepFailure(failure: Failure): StepFailure {
 
 /**
  * Ensures that a transaction changes each key at most once, so that a revision has at most one change per key. A put is
- * refused if the transaction has already put or deleted the key. A delete is refused if the transaction has already put
+ * rejected if the transaction has already put or deleted the key. A delete is rejected if the transaction has already put
  * the key. Deleting a key twice is allowed.
  */
 class DuplicateKeyDetector {

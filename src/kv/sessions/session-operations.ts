@@ -21,7 +21,7 @@ type SessionTableState = StateWithTables<{ readonly sessions: SessionTable }>;
 
 /**
  * Deduplicates a request that belongs to a session. Returns the stored response if the request was executed before, or
- * a failure if the session refuses the request. If the request is new, returns the room for its response in bytes: it
+ * a failure if the session rejects the request. If the request is new, returns the room for its response in bytes: it
  * must then be executed, and its response stored.
  */
 export function admitToSession(
@@ -104,7 +104,7 @@ function openSession(
     candidate === secret;
   const number = state.generateLeaseOrSessionId(isTaken);
   const id = number ^ secret;
-  // Cap the time to live. This is only a safeguard: the leader refuses a longer one before it enters the log.
+  // Cap the time to live. This is only a safeguard: the leader rejects a longer one before it enters the log.
   const ttlMs = Math.min(requestedMs, MAX_SESSION_TTL_MS);
   sessions.open({ id, number, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, principal: state.principal });
   return { type: 'sessionOpen', revision: state.revision, session: id };
@@ -163,7 +163,7 @@ function lookUpOrCancelRequest(
   }
   const stored = session.responses.get(sequence);
   if (stored === undefined) {
-    // The request was not applied, so cancel it by storing a null response. The session then refuses the request if it
+    // The request was not applied, so cancel it by storing a null response. The session then rejects the request if it
     // arrives later. The limit for one session is ignored here, because a null response is small and the client will
     // soon acknowledge it.
     if (sessions.roomFor(session, sequence, state.weight) === 0) {

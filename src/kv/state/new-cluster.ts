@@ -4,7 +4,7 @@
  *
  *   revisions   begin at the number of microseconds since 2026. No cluster makes a million revisions per second, so
  *               with correct clocks this is above every revision issued before. Records keep their revisions.
- *   tokens      are refused up to that revision (fence.ts): the old cluster may have replaced any of them.
+ *   tokens      are rejected up to that revision (fence.ts): the old cluster may have replaced any of them.
  *   ids         of leases and sessions get an offset that is derived from the new cluster id.
  *   leases      get their full time to live once more, and cannot be renewed. So an old lock key keeps the next holder
  *               waiting until its owner must have noticed the loss, and then disappears.

@@ -172,7 +172,7 @@ export type RaftResult =
       readonly term: Term;
       readonly first: LogIndex;
     }
-  /** The proposal was refused: none of its entries was appended to any log. */
+  /** The proposal was rejected: none of its entries was appended to any log. */
   | {
       readonly type: 'rejected';
       readonly ref: RequestRef;
@@ -268,7 +268,7 @@ export interface RaftOptions {
    */
   readonly maxAppendBytes: number;
   /**
-   * Limit for the size of the leader's uncommitted entries, in bytes. Proposals that would exceed it are refused. When
+   * Limit for the size of the leader's uncommitted entries, in bytes. Proposals that would exceed it are rejected. When
    * nothing is uncommitted, a proposal of any size is accepted.
    */
   readonly maxUncommittedBytes: number;

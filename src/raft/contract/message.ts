@@ -37,7 +37,7 @@ export interface PreVoteResponse extends MessageHeader {
   readonly type: 'preVoteResponse';
   readonly granted: boolean;
   /**
-   * The voter's last log position, if the voter refused only because its log is newer than the pre-candidate's log.
+   * The voter's last log position, if the voter rejected only because its log is newer than the pre-candidate's log.
    * Otherwise null.
    */
   readonly ahead: LogPosition | null;
@@ -128,7 +128,7 @@ export interface TimeoutNow extends MessageHeader {
 }
 
 /**
- * Asks a voter for its log entries after `after`. A pre-candidate sends this to a voter that refused the pre-vote only
+ * Asks a voter for its log entries after `after`. A pre-candidate sends this to a voter that rejected the pre-vote only
  * because the pre-candidate's log is too old (catch-up.ts).
  */
 export interface PullRequest extends MessageHeader {

@@ -12,10 +12,10 @@ import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
 /**
  * Lets a node fetch missing entries from a voter, so that the node can win an election (constrained election;
  * Omni-Paxos, NSDI 2023). This is needed when a partial partition leaves node A as the only node that reaches a quorum,
- * and A's log is outdated. Plain Raft then elects no leader: the voters refuse A, and the other nodes reach only A. In
+ * and A's log is outdated. Plain Raft then elects no leader: the voters reject A, and the other nodes reach only A. In
  * the example, entries are written as index@term:
  *
- *   A  1@1 2@1 3@2              B refuses A's pre-vote; A asks B for the entries after 3@2
+ *   A  1@1 2@1 3@2              B rejects A's pre-vote; A asks B for the entries after 3@2
  *   B  1@1 2@1 3@1 4@1 5@3      the logs match only up to 2@1, so A asks again and B sends 3@1 4@1 5@3
  *   A  1@1 2@1 3@1 4@1 5@3      A replaces its conflicting entry in one step, and starts a new term
  *
@@ -26,7 +26,7 @@ import type { MemberId, Millis, LogPosition } from '../contract/types.ts';
  *
  * 1. Log Matching holds. The entries keep their index and term, and follow an entry that both logs contain. So A's log
  *    equals B's log up to the last fetched entry. No fetched entry has a term above A's current term. If A fetched an
- *    entry of the current term, A refuses all candidates in that term: a candidate has no entry of its own term yet,
+ *    entry of the current term, A rejects all candidates in that term: a candidate has no entry of its own term yet,
  *    so its log is older than A's.
  * 2. No committed entry is removed. Suppose that the leader of term t commits an entry e of term t, and thereby all
  *    earlier entries, with A's acknowledgement. Then A has e, and A's last term is at least t. The last fetched entry p

@@ -101,8 +101,8 @@ function extendTimeoutIfVotersSilent(core: RaftState, role: Candidate, now: Mill
 }
 
 /**
- * Returns why this node must refuse to help `candidate` replace the current leader, or null if it may help. A leader
- * always refuses. A follower refuses if it has heard from its leader within the minimum election timeout (thesis
+ * Returns why this node must reject to help `candidate` replace the current leader, or null if it may help. A leader
+ * always rejects. A follower rejects if it has heard from its leader within the minimum election timeout (thesis
  * §4.2.3), except in three cases:
  *
  * - `candidate` is the leader itself, which therefore no longer leads.
@@ -135,7 +135,7 @@ export function onPreVote(core: RaftState, message: PreVote, now: Millis): void 
   const granted = rejection === null;
   core.options.explain?.(
     { about: 'election', term, peer },
-    granted ? 'pre-vote granted' : `pre-vote refused: ${rejection}`,
+    granted ? 'pre-vote granted' : `pre-vote rejected: ${rejection}`,
   );
   if (granted) postponeEarlyCampaign(core, now);
   core.outbox.push({
@@ -180,7 +180,7 @@ export function onPreVoteResponse(core: RaftState, message: PreVoteResponse, now
   advanceOnPreVoteTally(core, now);
 }
 
-/** Returns a reason to refuse a candidate whose log is older than this node's, otherwise null (Raft §5.4.1). */
+/** Returns a reason to reject a candidate whose log is older than this node's, otherwise null (Raft §5.4.1). */
 function reasonCandidateLogIsStale({ log }: RaftState, theirs: LogPosition): string | null {
   if (log.isCandidateUpToDate(theirs)) return null;
   const { index, term } = log.last;
@@ -201,7 +201,7 @@ export function onVote(core: RaftState, message: Vote, now: Millis): void {
   const rejection = reasonVoteIsUnavailable(core, peer) ?? reasonCandidateLogIsStale(core, message.last);
   core.options.explain?.(
     { about: 'election', term, peer },
-    rejection === null ? 'vote granted' : `vote refused: ${rejection}`,
+    rejection === null ? 'vote granted' : `vote rejected: ${rejection}`,
   );
   if (rejection !== null) return rejectVote(core, peer);
   const follower = role.kind === 'follower' ? role : becomeFollower(core, core.term, null, now);
@@ -244,7 +244,7 @@ function logVoteResponse(
 ): void {
   options.explain?.(
     { about: 'election', term, peer: response.from },
-    `${kind} ${response.granted ? 'granted' : 'refused'} by the peer`,
+    `${kind} ${response.granted ? 'granted' : 'rejected'} by the peer`,
   );
 }
 
@@ -294,7 +294,7 @@ function advanceOnPreVoteTally(core: RaftState, now: Millis): void {
   if (result === 'won') becomeCandidate(core, 'election', grantingPeers(core, votes), now);
   else if (tryPullMissingEntries(core, core.role)) return;
   else if (result === 'lost') {
-    core.options.explain?.({ about: 'election', term: core.term }, 'pre-vote lost: too many voters refused');
+    core.options.explain?.({ about: 'election', term: core.term }, 'pre-vote lost: too many voters rejected');
     becomeFollower(core, core.term, null, now);
   }
 }
@@ -308,7 +308,7 @@ function advanceOnVoteTally(core: RaftState, role: Candidate, now: Millis): void
   if (result === 'pending') return;
   core.options.explain?.(
     { about: 'election', term: core.term },
-    result === 'won' ? 'election won' : 'election lost: too many voters refused',
+    result === 'won' ? 'election won' : 'election lost: too many voters rejected',
   );
   if (result === 'won') becomeLeader(core, now);
   else becomeFollower(core, core.term, null, now);

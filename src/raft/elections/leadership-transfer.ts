@@ -6,7 +6,7 @@ import { becomeFollower } from './role-transitions.ts';
 import type { MemberId, Millis, RequestRef } from '../contract/types.ts';
 
 /**
- * Starts a leadership transfer (thesis §3.10). It lasts at most an election timeout, and proposals are refused
+ * Starts a leadership transfer (thesis §3.10). It lasts at most an election timeout, and proposals are rejected
  * meanwhile.
  */
 export function transferLeadership(core: RaftState, ref: RequestRef, to: MemberId | null, now: Millis): void {

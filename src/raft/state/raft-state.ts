@@ -143,7 +143,7 @@ export interface PreCandidate {
   readonly votes: Map<MemberId, boolean>;
   hasSentRequests: boolean;
   /**
-   * The last log position of each voter that refused the pre-vote only because this node's log is older. The value is
+   * The last log position of each voter that rejected the pre-vote only because this node's log is older. The value is
    * null if that voter has compacted the entries that this node lacks.
    */
   readonly ahead: Map<MemberId, LogPosition | null>;
@@ -153,7 +153,7 @@ export interface PreCandidate {
 /** State of a pre-candidate that fetches missing entries from a voter with a newer log (catch-up.ts). */
 export interface CatchUpState {
   readonly from: MemberId;
-  /** The voter's last log position when it refused the pre-vote. Fetching stops once this node's log reaches it. */
+  /** The voter's last log position when it rejected the pre-vote. Fetching stops once this node's log reaches it. */
   readonly goal: LogPosition;
   /** The position after which this node last requested entries. Responses to any other request are ignored. */
   after: LogPosition;

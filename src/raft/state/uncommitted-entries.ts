@@ -25,7 +25,7 @@ export class UncommittedEntries {
 
   /**
    * Whether a proposal of `bytes` bytes fits within `maxBytes`. An empty backlog admits any size, so that a single
-   * large proposal is never refused forever.
+   * large proposal is never rejected forever.
    */
   canAccept(bytes: number, maxBytes: number): boolean {
     return this.#bytes === 0 || this.#bytes + bytes <= maxBytes;

@@ -47,7 +47,7 @@ export interface StartedDrill extends DrillDetails {
 export class Drills {
   readonly #node: DrillTarget;
   /**
-   * When the injected fault ends, on this node's monotonic clock. Further drills (failover tests) are refused until
+   * When the injected fault ends, on this node's monotonic clock. Further drills (failover tests) are rejected until
    * then. Without this, a node that a drill has isolated could accept another drill, because it may still act as
    * leader.
    */
@@ -144,7 +144,7 @@ function drillRejectedError(why: string, details: ErrorDetails = {}): QuorateErr
 // The conditions for making a leader fail on purpose.
 
 /**
- * A drill (a failover test) is refused if a follower lags by more log entries than this. A healthy follower lags less,
+ * A drill (a failover test) is rejected if a follower lags by more log entries than this. A healthy follower lags less,
  * even in a busy cluster.
  */
 const MAX_ENTRIES_BEHIND = 1_000;

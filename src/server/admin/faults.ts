@@ -48,7 +48,7 @@ function blockEventLoop(forMs: Millis): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
 }
 
-/** All connections to other nodes pass through here, so that a drill can close them and refuse new ones. */
+/** All connections to other nodes pass through here, so that a drill can close them and reject new ones. */
 class PeerGate {
   readonly #clock: Clock;
   /** The open connections, each with the peer that this node dialed; null if the peer has dialed. */
@@ -71,12 +71,12 @@ class PeerGate {
 
   cutOff(peers: readonly string[]): void {
     this.#cutOff = peers;
-    for (const [socket, peer] of this.#open) if (this.#refuses(peer)) socket.terminate();
+    for (const [socket, peer] of this.#open) if (this.#rejects(peer)) socket.terminate();
   }
 
   /** Registers a peer connection. If a fault forbids the connection, closes it and returns false. */
   admit(socket: FrameSocket, peer: string | null): boolean {
-    if (this.#refuses(peer)) {
+    if (this.#rejects(peer)) {
       socket.terminate();
       return false;
     }
@@ -94,7 +94,7 @@ class PeerGate {
     return socket;
   }
 
-  #refuses(peer: string | null): boolean {
+  #rejects(peer: string | null): boolean {
     return this.#isClosed || (peer !== null && this.#cutOff.includes(peer));
   }
 }

@@ -40,7 +40,7 @@ import type { DescriptorStats } from '../maintenance/space/descriptor-monitor.ts
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import { notReadyReason, withoutBacklog } from '../status/readiness.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
-import { refusalOf } from '../status/phases.ts';
+import { rejectionOf } from '../status/phases.ts';
 import type { StartChecker } from '../status/start-checker.ts';
 import { queueMetrics } from '../status/queue-metrics.ts';
 
@@ -117,7 +117,7 @@ export class NodeAdmin {
   readonly backupJobs = new BackupJobs();
   readonly node: NodeAdminDeps;
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
-  /** Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be refused. */
+  /** Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be rejected. */
   #stoppedBy: QuorateError | null = null;
   /** Resolves with whether the read has succeeded. Probes need no login, so all of them share one read. */
   #probeRead: Promise<boolean> | null = null;
@@ -282,8 +282,8 @@ export class NodeAdmin {
 
   #requireServingCore(): Pick<RunningCore, 'post'> {
     if (this.#stoppedBy !== null) throw this.#stoppedBy;
-    const refusal = refusalOf(this.node.condition());
-    if (refusal !== null) throw new QuorateError(refusal.code, refusal.message);
+    const rejection = rejectionOf(this.node.condition());
+    if (rejection !== null) throw new QuorateError(rejection.code, rejection.message);
     return this.#requireCore();
   }
 

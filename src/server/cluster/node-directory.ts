@@ -18,7 +18,7 @@ export async function openNodeDirectory(host: NodeHost, settings: NodeSettings):
   throw rejection;
 }
 
-/** Returns the error with which a node with these settings refuses the directory, or null. */
+/** Returns the error with which a node with these settings rejects the directory, or null. */
 export function checkSettingsFitDirectory(
   settings: NodeSettings,
   identity: IdentityRecord,
@@ -33,7 +33,7 @@ export function checkSettingsFitDirectory(
 }
 
 /**
- * Returns an error if the cluster name in the settings differs from the stored one. All other nodes would refuse such a
+ * Returns an error if the cluster name in the settings differs from the stored one. All other nodes would reject such a
  * node, and it would wait forever.
  */
 function checkClusterName({ clusterName, dataDir }: NodeSettings, genesis: Genesis): QuorateError | null {

@@ -246,7 +246,7 @@ export class Peers {
   }
 
   get rejectedPeers(): readonly RejectedPeer[] {
-    return [...this.#joinScheduler.refusedCertificates, ...this.#links.rejectedPeers];
+    return [...this.#joinScheduler.rejectedCertificates, ...this.#links.rejectedPeers];
   }
 
   get copies(): readonly NodeCopy[] {

@@ -17,7 +17,7 @@ export const AUDIT_FILE: Setting<string> = {
   kind: kinds.file,
   group: 'security',
   about:
-    'File for the audit trail: administrative actions, logins and refused requests, each with the client’s identity. ' +
+    'File for the audit trail: administrative actions, logins and rejected requests, each with the client’s identity. ' +
     'The node appends to the file, and creates a new one if the file is moved away.',
   fallback: { type: 'derived', from: 'none: the audit trail is in the log, at level info' },
 };

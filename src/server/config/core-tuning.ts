@@ -56,7 +56,7 @@ export const CORE_LIMITS: AllTuning = {
   maxEntryBytes: 64 * 1024,
   /**
    * The size limit for uncommitted entries in the log. It must be the same on all nodes, whatever their memory. A
-   * follower with a lower limit than the leader's could refuse the entries that it needs to catch up.
+   * follower with a lower limit than the leader's could reject the entries that it needs to catch up.
    */
   maxUncommittedBytes: 64 * 1024 * 1024,
   /**

@@ -22,7 +22,7 @@ export function machineMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity);
 }
 
-/** Refuses to start with too little memory, because the kernel would kill the process under load. */
+/** Rejects to start with too little memory, because the kernel would kill the process under load. */
 function assertEnoughMemory({ memoryBytes, limits: { maxValueBytes } }: NodeSettings): void {
   const neededBytes = minMemoryFor(maxValueBytes);
   if (memoryBytes >= neededBytes) return;

@@ -58,7 +58,7 @@ export const CLIENT_MEMORY_BYTES: Setting<number> = {
   group: 'limits',
   about:
     'Memory limit for watches, partly received requests, open etcd calls, and answers that clients have not read yet. ' +
-    'Above the limit, the clients that hold most are disconnected and new watches are refused.',
+    'Above the limit, the clients that hold most are disconnected and new watches are rejected.',
   fallback: {
     type: 'derived',
     from: '204 MiB on a machine or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more; at most the heap limit of Node.js',

@@ -243,7 +243,7 @@ function checkConsistency(settings: NodeSettings): void {
       `maxRequestBytes is ${limits.maxRequestBytes}; allowed: maxValueBytes (${limits.maxValueBytes}) or more`,
     );
   }
-  // The largest request must fit into the memory for requests. Otherwise the node would always refuse it, or disconnect
+  // The largest request must fit into the memory for requests. Otherwise the node would always reject it, or disconnect
   // the client before the request has arrived completely.
   const most = Math.min(divideMemory(settings.memoryBytes).requests, memory.maxUnsentBytes(limits));
   if (limits.maxRequestBytes > most) {

@@ -47,7 +47,7 @@ export const CLUSTER: Setting<string> = {
   key: 'cluster',
   kind: kinds.name,
   group: 'node',
-  about: 'Name of the cluster. Nodes with different cluster names refuse each other.',
+  about: 'Name of the cluster. Nodes with different cluster names reject each other.',
   fallback: { type: 'required' },
 };
 
@@ -277,7 +277,7 @@ export const DISK_RESERVE_BYTES: Setting<number> = {
   group: 'limits',
   about:
     'Disk space to keep free for deletes, leases and LevelDB. Unless a majority of the nodes has this much free, ' +
-    'writes that grow the store are refused. 0 disables the check.',
+    'writes that grow the store are rejected. 0 disables the check.',
   fallback: { type: 'value', value: 256 * MIB },
 };
 

@@ -37,7 +37,7 @@ export interface NodeSettingOptions {
   readonly trustedProxies?: readonly string[] | undefined;
   /** Directory with this node's certificate, its key and the CA certificate. */
   readonly tls?: string | undefined;
-  /** Refuses every client without a valid certificate. @default false */
+  /** Rejects every client without a valid certificate. @default false */
   readonly requireClientCertificate?: boolean | undefined;
   /** File for the audit trail. @default the log */
   readonly auditFile?: string | undefined;

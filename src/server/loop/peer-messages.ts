@@ -91,7 +91,7 @@ export function receivePeerMessages(
 }
 
 /**
- * Refuses forwarded writes that arrive while this node's Raft core is not running. The sender limits how many bytes of
+ * Rejects forwarded writes that arrive while this node's Raft core is not running. The sender limits how many bytes of
  * forwarded writes may be unanswered, so writes that never get a response would eventually block it.
  */
 export function rejectForwardedWrites(

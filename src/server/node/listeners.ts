@@ -28,7 +28,7 @@ import type {
 const EXPIRY_CHECK_MS = 1_000;
 /**
  * How long the connections of a revoked credential stay open, so that the request that has revoked it gets its response.
- * The event loop refuses all their further requests meanwhile.
+ * The event loop rejects all their further requests meanwhile.
  */
 const CLOSE_DELAY_MS = 200;
 
@@ -74,7 +74,7 @@ export async function bindPorts(
         const rejection = calls.checkRequest(request);
         if (rejection !== null) return rejection;
         const caller = gate.callerOf(request);
-        // If a login becomes necessary, the event loop refuses the further requests of an anonymous call.
+        // If a login becomes necessary, the event loop rejects the further requests of an anonymous call.
         return { caller, follow: caller.credential === '' ? undefined : (end) => calls.track(request, end) };
       };
       handlers.onHttp2?.(socket, authenticate, gate.ownerOf(socket));
@@ -244,7 +244,7 @@ const MAX_CLIENT_HANDSHAKES = 1_024;
 
 /**
  * The most TLS client connections that may be in their handshake at once. The limit is lower than without TLS, because
- * each handshake blocks the event loop for a millisecond. Clients beyond the limit are refused and retry.
+ * each handshake blocks the event loop for a millisecond. Clients beyond the limit are rejected and retry.
  */
 const MAX_TLS_CLIENT_HANDSHAKES = 256;
 

@@ -114,7 +114,7 @@ async function checkDirectory(next: NodeSettings, run: PresentRun): Promise<void
   if (rejection !== null) throw rejection;
 }
 
-/** The connected peers have the present values, or they would have refused this node. */
+/** The connected peers have the present values, or they would have rejected this node. */
 function checkHandshake(next: NodeSettings, { settings, hasLinks }: PresentRun): void {
   const [before, after] = [settings, next].map(
     (each): Readonly<Record<string, string>> => ({
@@ -124,7 +124,7 @@ function checkHandshake(next: NodeSettings, { settings, hasLinks }: PresentRun):
   );
   const name = [...SETTINGS_MUST_BE_EQUAL, 'tls'].find((each) => before?.[each] !== after?.[each]);
   if (!hasLinks || name === undefined) return;
-  const message = `${name} would be ${after?.[name]}, which the other nodes refuse while theirs is ${before?.[name]}`;
+  const message = `${name} would be ${after?.[name]}, which the other nodes reject while theirs is ${before?.[name]}`;
   const hint = 'Undo the change, or make it on all nodes and restart them together.';
   throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
 }

@@ -49,7 +49,7 @@ import { conditionOf } from './node-condition.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
 import { createClientEffects, createPeerEffects } from './effects.ts';
 import { StartChecker } from '../status/start-checker.ts';
-import { notServingYet, refusalOf } from '../status/phases.ts';
+import { notServingYet, rejectionOf } from '../status/phases.ts';
 import {
   directoryOf,
   directoryWorkOf,
@@ -262,7 +262,7 @@ export class RunningNode {
         () => void this.#start().catch((error) => this.#fail(error)),
       );
       if (hasSpace) await this.#start();
-      // Rules of another format are not damaged. The start has refused those.
+      // Rules of another format are not damaged. The start has rejected those.
       if (hasUnreadableRules) this.#log.warn({ code: 'CORRUPT' }, DAMAGED_RULES);
       this.#heap?.start();
     } catch (error) {
@@ -303,7 +303,7 @@ export class RunningNode {
     if (core !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
     const condition = this.#condition;
     const { code, message } =
-      refusalOf(condition) ?? notServingYet(core === null ? condition.waitingFor : WITHOUT_STATE);
+      rejectionOf(condition) ?? notServingYet(core === null ? condition.waitingFor : WITHOUT_STATE);
     const retryAfterMs = this.#reconnects.nextDelayMs(this.#host.clock.now());
     throw new QuorateError(code, message, { details: { retryAfterMs } });
   };

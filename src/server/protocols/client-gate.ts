@@ -67,7 +67,7 @@ export class ClientGate {
   /** The users of the requests that have one, for as long as their connections or streams are open. */
   readonly #users = new WeakMap<IncomingRequest, Identity>();
   /** The requests whose password was not accepted. */
-  readonly #refused = new WeakMap<IncomingRequest, HttpRejection>();
+  readonly #rejected = new WeakMap<IncomingRequest, HttpRejection>();
   /** When the first of the accepted certificates and tokens expires or needs renewal, in milliseconds since 1970. */
   #earliestEndMs = Infinity;
 
@@ -96,15 +96,16 @@ export class ClientGate {
         // Node.js does not destroy the socket of an upgrade when the client closes its side.
         hasLeft: () => !request.socket.readable,
       });
-      if (identity === null) this.#refused.set(request, unauthenticated('the user or the password is wrong'));
+      if (identity === null)
+        this.#rejected.set(request, unauthenticated('the user or the password is wrong'));
       else this.#users.set(request, identity);
     } catch (error) {
       const { code, message } = QuorateError.is(error) ? error : new QuorateError('INTERNAL', String(error));
-      this.#refused.set(request, { status: code === 'OVERLOADED' ? 429 : 503, code, message });
+      this.#rejected.set(request, { status: code === 'OVERLOADED' ? 429 : 503, code, message });
     }
   }
 
-  /** Returns why a new request is refused, or null. */
+  /** Returns why a new request is rejected, or null. */
   readonly admit = (request: AnyRequest, wants: Wants): HttpRejection | null => {
     // The client only asks whether this port has TLS. That is no failed login.
     if (request.url === TLS_PROBE_TARGET) return unauthenticated('send the login now');
@@ -122,10 +123,10 @@ export class ClientGate {
   };
 
   #checkLogin(request: AnyRequest, wants: Wants): HttpRejection | null {
-    const refused = this.#refused.get(request);
+    const rejected = this.#rejected.get(request);
     const { access, failures } = this.#authenticator;
-    if (refused !== undefined && access.needsLogin && access.state !== null)
-      return isOpen(request, wants) ? null : refused;
+    if (rejected !== undefined && access.needsLogin && access.state !== null)
+      return isOpen(request, wants) ? null : rejected;
     const problem = this.#identify(request);
     if (problem === null || isOpen(request, wants)) return null;
     if (problem === UNKNOWN_RENEWAL) return { status: 503, code: 'UNAVAILABLE', message: problem };
@@ -143,7 +144,7 @@ export class ClientGate {
       this.#proxies.addressOf(request),
       message,
     );
-    // etcd has no words for a faulty certificate, because it refuses one in the handshake.
+    // etcd has no words for a faulty certificate, because it rejects one in the handshake.
     if (!isForEtcd(request) || (hasCertificate && !hasToken)) return unauthenticated(message);
     return hasToken ? INVALID_ETCD_TOKEN : NO_ETCD_USER;
   }

@@ -196,7 +196,7 @@ function storeBytes({ values }: Pick<NodeStatus, 'values'>): number {
  * Estimates the size of a full store, because Quorate has no quota. etcd's alerts divide the size by it, so the quotient
  * is the share of whichever is fuller, the disk or the heap. Returns null if neither is known.
  *
- *   size     free above the reserve    heap, of the level at which writes are refused    quota
+ *   size     free above the reserve    heap, of the level at which writes are rejected    quota
  *   1 GB     9 GB                      10 %                                              10 GB
  *   1 GB     9 GB                      80 %                                              1.25 GB
  *   1 GB     none                      10 %                                              1 GB

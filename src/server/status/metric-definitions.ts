@@ -175,7 +175,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_connections_over_limit_total',
     type: 'counter',
-    help: 'Connections that were closed or refused because the client port was full.',
+    help: 'Connections that were closed or rejected because the client port was full.',
     value: ({ descriptors }) => descriptors?.connectionsOverLimit ?? [],
   },
   {
@@ -230,17 +230,17 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
   {
     name: 'quorate_heap_limit_bytes',
     type: 'gauge',
-    help: 'Heap limit. When too many nodes reach 75% of it, writes that grow the store are refused.',
+    help: 'Heap limit. When too many nodes reach 75% of it, writes that grow the store are rejected.',
     value: ({ status: { heap } }) => (heap === null ? [] : heap.limitBytes),
   },
   gauge(
     'quorate_rejects_growth',
-    '1 while writes that grow the store are refused (NO_SPACE).',
+    '1 while writes that grow the store are rejected (NO_SPACE).',
     ({ rejectsGrowth }) => toGaugeValue(rejectsGrowth),
   ),
   gauge(
     'quorate_importing',
-    '1 while an import runs or is interrupted, so that clients are refused.',
+    '1 while an import runs or is interrupted, so that clients are rejected.',
     ({ isImporting }) => toGaugeValue(isImporting),
   ),
   gauge('quorate_values_memory_bytes', 'Values held in memory.', ({ values }) => values.memoryBytes),

@@ -2,14 +2,14 @@
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 
 /** The error for a client that the node does not serve. */
-export interface Refusal {
+export interface Rejection {
   readonly code: 'NO_QUORUM' | 'REPAIRING';
   readonly message: string;
 }
 
 interface PhaseRow {
   /** Builds the error for clients from what the node waits for; null if the core answers them. */
-  readonly refusal: ((waitingFor: string) => Refusal) | null;
+  readonly rejection: ((waitingFor: string) => Rejection) | null;
   /** Whether `/startupz` passes. */
   readonly hasStarted: boolean;
   /** Whether the check `data_corruption` passes. */
@@ -20,18 +20,18 @@ interface PhaseRow {
 
 /** `/livez` has no column, because it passes in every phase. */
 const PHASES: Readonly<Record<NodeStatus['phase'], PhaseRow>> = {
-  starting: { refusal: notServingYet, hasStarted: false, isIntact: true, isServing: false },
-  repairing: { refusal: withoutData, hasStarted: true, isIntact: false, isServing: false },
-  forked: { refusal: withoutData, hasStarted: true, isIntact: false, isServing: false },
-  retired: { refusal: withoutData, hasStarted: true, isIntact: true, isServing: false },
-  stalled: { refusal: notServingYet, hasStarted: true, isIntact: true, isServing: false },
-  serving: { refusal: null, hasStarted: true, isIntact: true, isServing: true },
-  stopping: { refusal: null, hasStarted: true, isIntact: true, isServing: false },
+  starting: { rejection: notServingYet, hasStarted: false, isIntact: true, isServing: false },
+  repairing: { rejection: withoutData, hasStarted: true, isIntact: false, isServing: false },
+  forked: { rejection: withoutData, hasStarted: true, isIntact: false, isServing: false },
+  retired: { rejection: withoutData, hasStarted: true, isIntact: true, isServing: false },
+  stalled: { rejection: notServingYet, hasStarted: true, isIntact: true, isServing: false },
+  serving: { rejection: null, hasStarted: true, isIntact: true, isServing: true },
+  stopping: { rejection: null, hasStarted: true, isIntact: true, isServing: false },
 };
 
 /** Returns the error for clients of every protocol, or null if the phase admits them. */
-export function refusalOf({ phase, waitingFor }: NodeCondition): Refusal | null {
-  return PHASES[phase].refusal?.(waitingFor) ?? null;
+export function rejectionOf({ phase, waitingFor }: NodeCondition): Rejection | null {
+  return PHASES[phase].rejection?.(waitingFor) ?? null;
 }
 
 /** Returns why the phase fails a probe, or null if it passes. */
@@ -42,10 +42,10 @@ export function probeFailure(
   return PHASES[phase][probe] ? null : waitingFor;
 }
 
-export function notServingYet(waitingFor: string): Refusal {
+export function notServingYet(waitingFor: string): Rejection {
   return { code: 'NO_QUORUM', message: `this node does not serve yet: ${waitingFor}` };
 }
 
-function withoutData(waitingFor: string): Refusal {
+function withoutData(waitingFor: string): Rejection {
   return { code: 'REPAIRING', message: waitingFor };
 }

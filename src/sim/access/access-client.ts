@@ -1,6 +1,6 @@
 /**
  * A user with tokens. It visits random nodes over WebSocket, HTTP and etcd's API. A real node also closes the
- * connections of a revoked token. Here they stay open, so the event loop alone must refuse their requests.
+ * connections of a revoked token. Here they stay open, so the event loop alone must reject their requests.
  */
 import type { ResponseMessage } from '../../client/engine/state/request.ts';
 import { tokenIdOf } from '../../kv/access/credentials.ts';
@@ -35,7 +35,7 @@ const TRANSLATORS = [overHttp, createEtcdTranslator('grpc'), createEtcdTranslato
 export interface AccessWorld extends ClientContext {
   readonly nodes: readonly SimulatedNode[];
   readonly invariants: AccessInvariants;
-  /** False during a fault and shortly after it. Then a deposed leader may refuse a write by outdated rules. */
+  /** False during a fault and shortly after it. Then a deposed leader may reject a write by outdated rules. */
   readonly isCalm: boolean;
   readonly isOver: boolean;
   tokenOf(user: string): string;
@@ -177,7 +177,7 @@ export class AccessClient {
     const { invariants, isCalm } = this.#world;
     const isLinearizable = request.type === 'read' ? request.level === 'linearizable' : isCalm;
     if (answer === 'PERMISSION_DENIED' || answer === 'UNAUTHENTICATED') {
-      if (isLinearizable) invariants.checkRefusal(login, request.type, key, since);
+      if (isLinearizable) invariants.checkRejection(login, request.type, key, since);
     } else if (typeof answer !== 'string' && answer.type === 'readResponse') {
       this.#seenRevision = answer.revision;
       invariants.checkRead(login, key, answer.revision, isLinearizable ? since : 0);

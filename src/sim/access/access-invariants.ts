@@ -19,7 +19,7 @@ export const KEYS = ['a', 'b'] as const;
 
 const WRITES = 'a write is applied exactly if it has its right at its place in the log';
 const READS = 'a read or watch shows only a state in which its client has the right';
-const GRANTS = 'a granted right is not refused';
+const GRANTS = 'a granted right is not rejected';
 const ADMISSION = 'a node serves no state from before it became a member';
 
 /** A client, as the node `member` has let it in. `tokenId` is null if the node needed no login and ignored the token. */
@@ -97,7 +97,7 @@ export class AccessInvariants {
     const [key, value] = [keyToLatin1(operation.key), keyToLatin1(operation.value)];
     const login = this.#senders.get(value);
     if (login === undefined || allows(rules, login, 'write', key)) this.#values.set(key, value);
-    else this.#count('writes refused in the log');
+    else this.#count('writes rejected in the log');
     return rules;
   }
 
@@ -133,9 +133,9 @@ export class AccessInvariants {
       this.#fail(READS, member, `${user} sees ${key} at revision ${revision}`);
   }
 
-  /** Checks the refusal of a request that was sent when the index `since` had been applied. */
-  checkRefusal(login: Login, right: 'read' | 'write', key: string, since: LogIndex): void {
-    this.#count('refusals under changing rules');
+  /** Checks the rejection of a request that was sent when the index `since` had been applied. */
+  checkRejection(login: Login, right: 'read' | 'write', key: string, since: LogIndex): void {
+    this.#count('rejections under changing rules');
     if (this.#states.slice(since).every(({ rules }) => allows(rules, login, right, key)))
       this.#fail(GRANTS, login.member, `${login.user} may ${right} ${key} since index ${since}`);
   }

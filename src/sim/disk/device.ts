@@ -21,7 +21,7 @@ export type WriteOutcome =
   | 'misdirected'
   | 'write error'
   | 'no space'
-  /** The database refuses the write, because one of its earlier writes has failed. */
+  /** The database rejects the write, because one of its earlier writes has failed. */
   | 'rejected';
 
 export class DiskDevice {

@@ -24,7 +24,7 @@ export class SimulatedEngine implements KeyValueEngine {
   #isClosed = false;
   /**
    * The cause of the first write failure; null if no write has failed. It decides how later writes behave, as in
-   * LevelDB (docs/internals/storage.md). After a failed sync, writes are refused. After a "disk full" error, writes are
+   * LevelDB (docs/internals/storage.md). After a failed sync, writes are rejected. After a "disk full" error, writes are
    * acknowledged but lost at the next start.
    */
   #failed: 'write error' | 'no space' | null = null;

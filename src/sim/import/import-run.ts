@@ -149,7 +149,7 @@ export class ImportRun extends OperatedRun {
           this.#invariants.checkRead(node.member, key, answer.revision, answer.result.records[0] ?? null);
       } catch (error) {
         if (!QuorateError.is(error)) throw error;
-        if (error.code === 'IMPORTING') this.#invariants.count('reads refused during an import');
+        if (error.code === 'IMPORTING') this.#invariants.count('reads rejected during an import');
       }
       await caller.sleep(1 + draws.below(60));
     }

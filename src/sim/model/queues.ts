@@ -53,7 +53,7 @@ export const QUEUE_ROWS: OperationModels<QueueName> = {
       const lastClaimed = parseWorkerState(draft.text(workerKey)).claimed?.split(' ') ?? [];
       if (isCopy ? lastClaimed.length > request.maxJobs : !isNext) return { code: 'FENCED', current: null };
       const outcome = isCopy
-        ? { refused: [], isBlocked: false }
+        ? { rejected: [], isBlocked: false }
         : endAndClaim(draft, queue, request, before.clusterTimeMs);
       const state = draft.finish();
       const token = draft.get(workerKey)?.modRevision ?? 0;
@@ -103,7 +103,7 @@ function endAndClaim(
   queue: string,
   request: Take,
   clusterMs: number,
-): { readonly refused: readonly number[]; readonly isBlocked: boolean } {
+): { readonly rejected: readonly number[]; readonly isBlocked: boolean } {
   const { lease, ends } = request;
   const held = ends.filter(({ job }) => draft.get(`${queue}running/${bytesText(job)}`)?.lease === lease);
   const endOf = new Map(held.map((end) => [bytesText(end.job), end]));
@@ -136,7 +136,7 @@ function endAndClaim(
   if (jobs.length === 0 && draft.get(woken) !== undefined) draft.wake(queue, 1);
   draft.delete(woken);
   return {
-    refused: ends.flatMap((end, at) => (held.includes(end) ? [] : [at])),
+    rejected: ends.flatMap((end, at) => (held.includes(end) ? [] : [at])),
     isBlocked: isBlocked || maxJobs === 0,
   };
 }

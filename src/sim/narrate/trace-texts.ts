@@ -19,7 +19,7 @@ export function describeSent(message: Message): { readonly before: string; reado
       return { before: 'asks', after: `for a vote in term ${term}` };
     case 'voteResponse':
       return {
-        before: message.granted ? 'grants its vote to' : 'refuses its vote to',
+        before: message.granted ? 'grants its vote to' : 'rejects its vote to',
         after: `in term ${term}`,
       };
     case 'append':

@@ -16,7 +16,7 @@ export interface HostProcess {
    * @default the address of the process's host
    */
   readonly principal?: () => ClientPrincipal;
-  /** Logs in at the node that accepts a connection, in place of `principal`. Returns null if the node refuses. */
+  /** Logs in at the node that accepts a connection, in place of `principal`. Returns null if the node rejects. */
   readonly admit?: ((authentication: Authentication) => Caller | null) | undefined;
   /** Runs the task at once. A paused process queues its tasks and runs them in order later; a dead one drops them. */
   run(task: () => void): void;

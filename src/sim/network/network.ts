@@ -1,7 +1,7 @@
 /**
  * Simulates connections between processes on simulated hosts, subject to the current network faults.
  *
- * - A connection request reaches its target after a delay. The acceptance or refusal travels back with another delay.
+ * - A connection request reaches its target after a delay. The acceptance or rejection travels back with another delay.
  * - While a link is blocked, its packets wait until the link is unblocked.
  * - When a process is killed, its host closes its connections, and the other side notices after a delay.
  * - When a machine fails, the other side notices nothing (half-open) until it sends to the restarted machine.
@@ -90,16 +90,16 @@ export class Network implements SocketNetwork {
         this.#kernel.schedule(1_000, () => this.#sendSyn(socket, address));
         return;
       }
-      this.#acceptOrRefuse(socket, address);
+      this.#acceptOrReject(socket, address);
     });
   }
 
-  #acceptOrRefuse(socket: SimulatedSocket, address: Endpoint): void {
+  #acceptOrReject(socket: SimulatedSocket, address: Endpoint): void {
     const backMs = this.conditions.drawLatencyMs(address.host, socket.owner.host, this.#kernel.now());
     const port = this.#ports.get(formatEndpoint(address));
     if (port === undefined || !port.owner.isAlive) {
       this.runLater(socket, backMs, () =>
-        socket.refuseConnection(`no process listens at ${formatEndpoint(address)}`),
+        socket.rejectConnection(`no process listens at ${formatEndpoint(address)}`),
       );
       return;
     }

@@ -129,7 +129,7 @@ export class SimulatedSocket implements DialedSocket {
   }
 
   /** Called by the network if no process listens at the dialed address. Emits ECONNREFUSED and closes the socket. */
-  refuseConnection(reason: string): void {
+  rejectConnection(reason: string): void {
     if (this.#state !== 'connecting') return;
     this.#emit('error', Object.assign(new Error(reason), { code: 'ECONNREFUSED' }));
     this.#end();

@@ -48,6 +48,6 @@ export type LifecycleEvent = (typeof LIFECYCLE_EVENTS)[number];
 export interface LockStats {
   /** The number of different fencing tokens that were granted to clients. */
   readonly grants: number;
-  /** The number of writes of lock holders that were refused because their token was stale. */
+  /** The number of writes of lock holders that were rejected because their token was stale. */
   readonly rejections: number;
 }

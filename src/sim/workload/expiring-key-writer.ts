@@ -127,12 +127,12 @@ export class ExpiringKeyWriter {
     const outcome = await this.#write(this.#operationOf(change, renewed.ttlMs));
     if (outcome === 'unknown') return false;
     if (change === 'roll back') return promised;
-    if (outcome === 'refused') return this.#checkNotEarly(promised);
+    if (outcome === 'rejected') return this.#checkNotEarly(promised);
     if (change === 'remove the time') return await this.#checkStaysAndDelete(promised);
     return change === 'put again' || change === 'touch' ? renewed : promised;
   }
 
-  /** Returns a write that is refused if the key is gone, or that sets a new time in any case. */
+  /** Returns a write that is rejected if the key is gone, or that sets a new time in any case. */
   #operationOf(change: (typeof CHANGES)[number], ttlMs: number): Operation {
     const ifPresent = { ...this.#put(), conditions: [{ type: 'present' }] } as const;
     switch (change) {
@@ -195,12 +195,12 @@ export class ExpiringKeyWriter {
     await this.#runtime.pause(sentAt + ttlMs + afterDeadlineMs - this.#runtime.now());
   }
 
-  async #write(operation: Operation): Promise<'applied' | 'refused' | 'unknown'> {
+  async #write(operation: Operation): Promise<'applied' | 'rejected' | 'unknown'> {
     const message = await this.#recorder.send({ type: 'write', operation }, CALL_MS);
     if (message?.type !== 'writeResponse') return 'unknown';
     const { response } = message;
     return response.type === 'failure' || (response.type === 'txn' && !response.succeeded)
-      ? 'refused'
+      ? 'rejected'
       : 'applied';
   }
 

@@ -1,7 +1,7 @@
 /**
  * Many clients on one machine that overload the cluster. During a flood fault they all send requests at once, more than
  * the nodes admit (server/loop/clients/admission.ts); at other times they send nothing. Each client increments and reads its
- * own counter. This reveals any request that was applied although it was refused, or that was applied twice.
+ * own counter. This reveals any request that was applied although it was rejected, or that was applied twice.
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';
 import type { RandomStream } from '../kernel/random.ts';

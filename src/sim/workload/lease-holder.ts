@@ -146,7 +146,7 @@ export class LeaseHolder {
     const response = await this.#runtime.sendUnrecorded({ kind: 'repeat', operation });
     if (response?.type !== 'writeResponse' || response.response.type !== 'leaseRenew') return true;
     if (response.response.ttlsMs[0] === 0) {
-      this.#checkNotExpiredEarly(held, 'a renewal was refused');
+      this.#checkNotExpiredEarly(held, 'a renewal was rejected');
       return false;
     }
     held.renewedAt = Math.max(held.renewedAt, sentAt);
@@ -236,7 +236,7 @@ export class LeaseHolder {
       return false;
     }
     if (response.response.type !== 'failure') return true;
-    this.#checkNotExpiredEarly(held, `a ${operation.type} was refused`);
+    this.#checkNotExpiredEarly(held, `a ${operation.type} was rejected`);
     return false;
   }
 

@@ -1,7 +1,7 @@
 /**
  * A client that tries to write keys that a lock protects, without holding the lock. It sends single writes,
  * transactions and range deletes, each with no fencing token, a stale token or a token for another lock. The cluster
- * must refuse them all. The client also turns lock protection on and off for a separate key prefix and writes to that
+ * must reject them all. The client also turns lock protection on and off for a separate key prefix and writes to that
  * prefix; the linearizability checkers verify the results of those writes.
  */
 import type { EngineDriver } from '../../client/requests/driver.ts';

@@ -1,5 +1,5 @@
 /**
- * Examines a data directory without changing it. A directory that is neither empty nor a data directory is refused.
+ * Examines a data directory without changing it. A directory that is neither empty nor a data directory is rejected.
  *
  *   quorate.identity    the node's name and the directory's random id. Created last, before any vote or acknowledgement
  *   quorate.access      the newest access rules that the node has applied; stays when the data is replaced

@@ -235,7 +235,7 @@ function isLevelOutOfDescriptors(error: unknown): boolean {
 
 /**
  * Returns true if LevelDB found no descriptor for its next log file. It has then written nothing, and accepts the batch
- * again. After the same failure in a compaction it refuses all writes until it is reopened, which only a start may do
+ * again. After the same failure in a compaction it rejects all writes until it is reopened, which only a start may do
  * (wal-replay.ts).
  */
 function isLogFileOpenFailure(error: unknown): boolean {

@@ -17,7 +17,7 @@ export interface LiveFiles {
 
 export type ManifestResult =
   | { readonly kind: 'valid'; readonly live: LiveFiles }
-  /** The manifest is damaged, so LevelDB would refuse to open the database. */
+  /** The manifest is damaged, so LevelDB would reject to open the database. */
   | { readonly kind: 'damaged'; readonly offset: number; readonly what: string };
 
 interface ManifestState {

@@ -2,7 +2,7 @@
  * Opens the log in these steps. Nothing is written until step 2 has accepted the log.
  *
  * 1. Read the two records of how far the log was durable: the state record in LevelDB and the watermark file.
- * 2. Scan the log, and refuse it if anything is damaged or missing (recovery-checks.ts).
+ * 2. Scan the log, and reject it if anything is damaged or missing (recovery-checks.ts).
  * 3. Reset the log if it does not continue from the newest snapshot (`findSnapshotAheadOfLog`).
  * 4. Record the log's current end in the watermark file.
  */

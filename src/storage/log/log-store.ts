@@ -357,7 +357,7 @@ function totalValueBytes(records: readonly EngineRecord[]): number {
 
 /**
  * Asserts that the write leaves no gap in the log, and appends no entry with a term above the stored current term. The
- * next start would refuse such a log.
+ * next start would reject such a log.
  */
 function assertWriteContinuesLog({ truncateFrom, append, hardState }: LogWrite, state: StateRecord): void {
   const end = Math.min(state.end.index, (truncateFrom ?? Infinity) - 1);

@@ -1,6 +1,6 @@
 /**
  * Decides whether an opened log contains everything that was acknowledged. The first rule in `RULES` that matches gives
- * the reason to refuse the log.
+ * the reason to reject the log.
  *
  * Two records say how many batches were written and where the log ended:
  *
@@ -10,7 +10,7 @@
  * Neither record is ever ahead of the durable log. So if either record shows more than the log has, data was lost. The
  * node must not start with such a log, because it could vote twice or contradict an acknowledgement.
  *
- * The node also refuses a log with damage beyond the end that the state record names. Batches are atomic, so such
+ * The node also rejects a log with damage beyond the end that the state record names. Batches are atomic, so such
  * damage cannot be a torn write. It means that a later batch was lost, perhaps with a vote.
  *
  * If the watermark points to an entry that was compacted since, only its batch count is compared. The same applies

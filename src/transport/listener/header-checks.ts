@@ -1,7 +1,7 @@
 /**
  * Checks the headers of a request before a port accepts it, to protect the node from malicious web pages. A request
  * with an `Origin` header is accepted only from the allowed origins, which prevents cross-site WebSocket hijacking. A
- * request with an unknown `Host` is refused, which prevents DNS rebinding. All functions are pure.
+ * request with an unknown `Host` is rejected, which prevents DNS rebinding. All functions are pure.
  */
 import { isIP } from 'node:net';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -52,7 +52,7 @@ export function checkUpgradeHeaders(headers: IncomingHttpHeaders, rules: HeaderR
 }
 
 /**
- * Refuses a request with several `Host` headers, because a proxy and the node might each use a different header (RFC
+ * Rejects a request with several `Host` headers, because a proxy and the node might each use a different header (RFC
  * 9112, section 3.2).
  */
 export function checkSingleHost(rawHeaders: readonly string[]): HttpRejection | null {
@@ -61,7 +61,7 @@ export function checkSingleHost(rawHeaders: readonly string[]): HttpRejection | 
   return { status: 400, code: 'INVALID_ARGUMENT', message: 'the request has more than one Host header' };
 }
 
-/** Refuses an HTTP/1.1 request without a `Host` header (RFC 9112, section 3.2). */
+/** Rejects an HTTP/1.1 request without a `Host` header (RFC 9112, section 3.2). */
 export function checkHostPresent(httpVersion: string, { host }: IncomingHttpHeaders): HttpRejection | null {
   if (httpVersion !== '1.1' || host !== undefined) return null;
   return { status: 400, code: 'INVALID_ARGUMENT', message: 'the request has no Host header' };
@@ -117,7 +117,7 @@ function checkOrigin(
 }
 
 /**
- * Refuses the requests that a browser sends when a page of another site embeds a URL of this node as an image, script
+ * Rejects the requests that a browser sends when a page of another site embeds a URL of this node as an image, script
  * or frame. These requests have no `Origin` header, so the origin check misses them. Such a page cannot read the
  * responses. But it could make the node take snapshots repeatedly, or learn from load errors which keys exist. Ordinary
  * links to the node are allowed.

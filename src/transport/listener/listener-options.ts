@@ -19,7 +19,7 @@ export interface ListenerOptions extends HeaderRules {
    * for the first frame.
    */
   readonly onConnection: (socket: FrameSocket, request: IncomingMessage) => void;
-  /** Handles plain HTTP requests. If it is absent, they are refused with status 426 (Upgrade Required). */
+  /** Handles plain HTTP requests. If it is absent, they are rejected with status 426 (Upgrade Required). */
   readonly onRequest?: (request: IncomingMessage, response: ServerResponse) => void;
   /**
    * Takes ownership of a connection that speaks HTTP/2, and must eventually close it. If this handler is absent, such
@@ -51,7 +51,7 @@ export interface ListenerOptions extends HeaderRules {
 
 /** The access checks that the HTTP/2 handler must apply to the requests on its connection. */
 export interface Http2AccessChecks {
-  /** Returns why the request is refused, or null if it is accepted. Must be called for each request. */
+  /** Returns why the request is rejected, or null if it is accepted. Must be called for each request. */
   readonly checkRequest: (request: AnyRequest) => HttpRejection | null;
   /**
    * Registers a long-running request. If the request's credentials stop being accepted, `end` is called to abort it.
@@ -121,13 +121,13 @@ export interface ListenerStats {
   readonly webSockets: number;
   /** The current limit of WebSockets: `maxConnections`, or less if the port has too few file descriptors. */
   readonly maxWebSockets: number;
-  /** The number of connections that were closed or refused because the port was at one of its limits. */
+  /** The number of connections that were closed or rejected because the port was at one of its limits. */
   readonly overLimit: number;
   readonly http: number;
   readonly silent: number;
   /** The number of connections that were closed to make room for new ones. */
   readonly displaced: number;
-  /** Requests that were refused for their `Host`, `Origin` or subprotocol, or because the port was full. */
+  /** Requests that were rejected for their `Host`, `Origin` or subprotocol, or because the port was full. */
   readonly rejected: number;
   /** Requests that were not HTTP, too slow or too large. */
   readonly invalidRequests: number;

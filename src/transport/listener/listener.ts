@@ -66,7 +66,7 @@ export class Listener {
   readonly #activeResponses = new WeakMap<Duplex, ServerResponse>();
   /** The unfinished responses for which a later request on the same connection is already waiting. */
   readonly #awaited = new WeakSet<ServerResponse>();
-  /** The connections that serve no further request, because one was refused or had no credentials. */
+  /** The connections that serve no further request, because one was rejected or had no credentials. */
   readonly #ending = new WeakSet<Duplex>();
   /** The connections on which a request waits for `ListenerOptions.prepare`. */
   readonly #preparing = new WeakSet<Duplex>();
@@ -126,7 +126,7 @@ export class Listener {
       // How often Node.js looks for requests that are too slow. The default is 30 s.
       connectionsCheckingInterval: Math.ceil(headersTimeoutMs / 5),
       noDelay: true,
-      // Node.js would refuse such a request itself, and go on parsing the connection.
+      // Node.js would reject such a request itself, and go on parsing the connection.
       requireHostHeader: false,
       // Emit `upgrade` only for WebSocket. Older Node.js versions ignore this option and emit the event for every
       // protocol; non-websocket-upgrade.ts handles those requests.
@@ -323,7 +323,7 @@ export class Listener {
     const before = this.#activeResponses.get(request.socket);
     // If the previous response on this connection is fully written, wait for its `close` event before handling this
     // request. Over TLS, the client's next request can arrive before that event. The listener would then consider the
-    // previous response unfinished, and refuse the request as pipelined.
+    // previous response unfinished, and reject the request as pipelined.
     if (before?.writableEnded === true && !this.#awaited.has(before)) {
       this.#awaited.add(before);
       return afterResponse(request.socket, before, () => this.#onRequest(request, response));
@@ -393,7 +393,7 @@ export class Listener {
   }
 
   /**
-   * Refuses a pipelined request, that is, one sent before the previous response was complete. Responses are created
+   * Rejects a pipelined request, that is, one sent before the previous response was complete. Responses are created
    * immediately but sent in order, so a client that never reads could otherwise pile up hundreds of them in memory.
    */
   #checkNotPipelined({ socket }: IncomingMessage): HttpRejection | null {
@@ -403,7 +403,7 @@ export class Listener {
   }
 
   /**
-   * Refuses a chunked body without credentials. Its chunks can be single bytes, and each costs as much as a large one.
+   * Rejects a chunked body without credentials. Its chunks can be single bytes, and each costs as much as a large one.
    */
   #checkAnonymousChunkedBody(request: IncomingMessage): HttpRejection | null {
     if (!isChunked(request) || this.#options.isAnonymous?.(request) !== true) return null;
@@ -430,7 +430,7 @@ export class Listener {
     }
     this.#rejected += 1;
     // If a browser fails authentication, accept its WebSocket and then close it with the reason. A web page can read a
-    // close reason, but not the HTTP status of a refused upgrade.
+    // close reason, but not the HTTP status of a rejected upgrade.
     if (rejection.status === 401 && request.headers.origin !== undefined) {
       return this.#upgrader.handleUpgrade(request, socket, head, (webSocket) =>
         this.#webSockets.rejectAfterUpgrade(webSocket, socket, rejection),

@@ -9,7 +9,7 @@ import type { ListenerLimits, ListenerOptions } from './listener-options.ts';
 import { sendUnauthorizedClose } from './rejections.ts';
 import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/websocket-options.ts';
 
-/** How long a refused client has to read the close frame before its socket is destroyed. */
+/** How long a rejected client has to read the close frame before its socket is destroyed. */
 const CLOSE_GRACE_MS = 1_000;
 /** How much a client without credentials may send meanwhile. That is enough for a hello and a close frame. */
 const MAX_BYTES_WHILE_CLOSING = 4 * 1024;
@@ -88,7 +88,7 @@ export class OpenWebSockets {
     webSocket.on('ping', counted).on('pong', counted);
   }
 
-  /** Closes a WebSocket that was opened only to tell a web page why it is refused. No memory limit counts its data. */
+  /** Closes a WebSocket that was opened only to tell a web page why it is rejected. No memory limit counts its data. */
   rejectAfterUpgrade(webSocket: WebSocket, connection: Duplex, rejection: HttpRejection): void {
     let bytes = 0;
     connection.on('data', ({ length }: Buffer) => {

@@ -34,7 +34,7 @@ export interface DialerHandlers {
 }
 
 interface WrongServer {
-  /** UNAUTHENTICATED if this node refuses the certificate of the server. */
+  /** UNAUTHENTICATED if this node rejects the certificate of the server. */
   readonly code: ErrorCode;
   readonly message: string;
 }

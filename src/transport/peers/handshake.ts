@@ -24,7 +24,7 @@
  *
  * A peer that gets MEMBER_UNKNOWN must ask to join (join-requester.ts). A member without a cluster id has missed
  * the cluster's founding record, and is sent the record again (server/cluster/founding/bootstrap.ts). In the last row the
- * decision is left to the peer, which refuses us if we are not a member of its cluster.
+ * decision is left to the peer, which rejects us if we are not a member of its cluster.
  *
  * The feature level is checked first, because it defines the meaning of all other fields of the hello.
  */
@@ -90,7 +90,7 @@ export interface HandshakeRejected {
  * `heartbeatMs`: a node's idle timeout is a multiple of its own heartbeat interval, so it would keep disconnecting a
  * peer that sends heartbeats much less often.
  *
- * `maxRequestBytes`: the node with the larger value would send frames that the other node refuses as too large.
+ * `maxRequestBytes`: the node with the larger value would send frames that the other node rejects as too large.
  */
 export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'maxRequestBytes'];
 
@@ -249,7 +249,7 @@ function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejecte
   );
 }
 
-/** Refuses the peer if neither node has a cluster yet and their lists of voters differ. */
+/** Rejects the peer if neither node has a cluster yet and their lists of voters differ. */
 function checkSameVoters(side: HandshakeContext, other: PeerHello): HandshakeRejected | null {
   const { self, genesis } = side;
   if (genesis !== null || other.clusterId !== null) return null;
@@ -272,7 +272,7 @@ function checkPeerIsMember(own: HandshakeContext, other: PeerHello): HandshakeRe
 
 function notMemberRejection(nodeId: string, clusterName: string): HandshakeRejected {
   const message = `${nodeId} with its data directory is not a member of cluster "${clusterName}" and has to ask to join`;
-  // The message gives the operator no advice, because the refused node asks to join automatically.
+  // The message gives the operator no advice, because the rejected node asks to join automatically.
   return { accept: false, code: 'MEMBER_UNKNOWN', message };
 }
 

@@ -38,7 +38,7 @@ export interface JoinRequesterHandlers {
     index: LogIndex,
     clients: readonly NamedAddress[],
   ): void;
-  /** Called when a peer has refused the request or cannot decide it yet. */
+  /** Called when a peer has rejected the request or cannot decide it yet. */
   onRejected(peer: string, reason: string, code: ErrorCode): void;
   /** Called when a peer answers that it has another history than this node. */
   onHistoryReport(peer: string, report: LogHistoryMessage): void;

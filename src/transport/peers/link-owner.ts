@@ -15,7 +15,7 @@ export type LinkCloseReason =
   | 'overflow'
   /** The peer has opened a new connection, which replaces this one. */
   | 'replaced'
-  /** One of the two nodes refused the other node's hello message. */
+  /** One of the two nodes rejected the other node's hello message. */
   | 'rejected'
   /** The peer has sent an invalid frame. */
   | 'invalid'
@@ -67,9 +67,9 @@ export interface LinkOwner<Link> {
   handleJoinRequest(link: Link, request: JoinRequest): PeerMessage;
   /** Returns the response to a standing. */
   handleStanding(link: Link, standing: Standing): PeerMessage;
-  /** Called when this node has refused the peer. */
+  /** Called when this node has rejected the peer. */
   onPeerRejected(link: Link, hello: PeerHello | null, rejection: HandshakeRejected): void;
-  /** Called when the peer has refused this node. */
+  /** Called when the peer has rejected this node. */
   onRejectedByPeer(link: Link, rejection: RejectMessage): void;
   onInvalidFrame(link: Link, reason: string): void;
   /** Called exactly once for each connection, when it closes for any reason. */

@@ -79,9 +79,9 @@ export interface PeerLinksHandlers {
 }
 
 export interface LinkWarning {
-  readonly kind: /** We refused a peer. */
+  readonly kind: /** We rejected a peer. */
     | 'rejected'
-    /** A peer has refused us. */
+    /** A peer has rejected us. */
     | 'rejectedByPeer'
     /** A setting differs between the two nodes, but does not prevent the connection. */
     | 'settings'

@@ -14,7 +14,7 @@ import type { PeerEndpoint, PeerLinksOptions } from './peer-links-types.ts';
 const TICKS = 5;
 const TICK_MS = 400;
 /** After this many refused connections the exchange ends early. */
-const MAX_REFUSALS = 3;
+const MAX_REJECTIONS = 3;
 
 /** `busy`: a peer port is open there, but gives no answer, as while its node opens the data directory. */
 export type StandingOutcome = Standing | 'busy' | 'silent';
@@ -30,7 +30,7 @@ export function exchangeStanding(
   const sockets = new Set<DialedSocket>();
   let cancelTick: Cancel | null = null;
   let unanswered: 'busy' | 'silent' = 'silent';
-  let refusals = 0;
+  let rejections = 0;
   const cancel = (): void => {
     cancelTick?.();
     for (const socket of sockets) if (sockets.delete(socket)) socket.terminate();
@@ -46,15 +46,15 @@ export function exchangeStanding(
       if (!sockets.delete(socket)) return;
       socket.terminate();
       if (isOpen) return;
-      refusals += 1;
-      if (refusals < MAX_REFUSALS) attempt();
+      rejections += 1;
+      if (rejections < MAX_REJECTIONS) attempt();
       else if (sockets.size === 0) finish('silent');
     };
     sockets.add(socket);
     socket.on('error', onEnd);
     socket.on('close', onEnd);
     socket.on('unexpected-response', (_request, { statusCode }) => {
-      // A node that refuses this node's certificate runs.
+      // A node that rejects this node's certificate runs.
       if (statusCode === 401 && sockets.has(socket)) finish('busy');
       else onEnd();
     });

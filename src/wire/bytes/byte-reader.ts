@@ -73,7 +73,7 @@ export class ByteReader {
     const length = this.uint16();
     if (length < LONG_KEY) return this.#readBytes(length);
     const key = this.bytes32();
-    // Refuse the long form of a short key, so that every key has one encoding.
+    // Reject the long form of a short key, so that every key has one encoding.
     this.#isTruncated ||= key.length < LONG_KEY;
     return key;
   }

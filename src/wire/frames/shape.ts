@@ -72,7 +72,7 @@ export const bool: Shape<boolean> = {
 
 const BYTE_ORDER_MARK = '\ufeff';
 
-/** A string of at most `maxLength` characters. A leading byte order mark is refused, as some decoders drop it. */
+/** A string of at most `maxLength` characters. A leading byte order mark is rejected, as some decoders drop it. */
 export function text(maxLength: number): Shape<string> {
   return {
     toWire: (value) => value,

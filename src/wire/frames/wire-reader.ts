@@ -197,7 +197,7 @@ export class WireReader {
 
   #readFloatAsSafeInteger(): number {
     const value = this.#readIntoScratchView(8).getFloat64(0);
-    // Accept only safe integers. Negative zero is refused too, because it would not survive being encoded again.
+    // Accept only safe integers. Negative zero is rejected too, because it would not survive being encoded again.
     if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value;
     throw new InvalidFrameError('unexpected float in a frame');
   }

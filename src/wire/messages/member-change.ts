@@ -18,8 +18,8 @@ export type MemberChange =
   /** Sets the placement, or clears it. The voters follow later (server/loop/leader/placement-keeper.ts). */
   | { readonly type: 'place'; readonly placement: Placement | null };
 
-/** The values of `details.reason` in the error of a refused change. etcd has an error for each. */
-export const MEMBER_REFUSALS = [
+/** The values of `details.reason` in the error of a rejected change. etcd has an error for each. */
+export const MEMBER_REJECTIONS = [
   'invalidAddress',
   'addressInUse',
   'notFound',
@@ -29,4 +29,4 @@ export const MEMBER_REFUSALS = [
   'noMajority',
   'standalone',
 ] as const;
-export type MemberRefusal = (typeof MEMBER_REFUSALS)[number];
+export type MemberRejection = (typeof MEMBER_REJECTIONS)[number];

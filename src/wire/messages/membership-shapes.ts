@@ -21,7 +21,7 @@ import type { Shape } from '../frames/shape.ts';
 import { isWellFormedPlacement, memberRecord, usesZones } from '../log/membership-codec.ts';
 import { asMemberId } from '../names/member-id.ts';
 import { areWellFormedRegistrations } from '../names/registrations.ts';
-import { MEMBER_REFUSALS } from './member-change.ts';
+import { MEMBER_REJECTIONS } from './member-change.ts';
 import {
   type LeaderResult,
   type LeaderTask,
@@ -147,7 +147,7 @@ const failed = {
     code: errorCode,
     message: freeText,
     outcome,
-    reason: nullable(enumShape(...MEMBER_REFUSALS)),
+    reason: nullable(enumShape(...MEMBER_REJECTIONS)),
     details: errorDetails,
   },
 };

@@ -17,7 +17,7 @@ import type { Bytes } from '../../kv/contract/operation-and-query-types.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
 import type { Principal } from '../../kv/contract/principal.ts';
-import type { MemberChange, MemberRefusal } from './member-change.ts';
+import type { MemberChange, MemberRejection } from './member-change.ts';
 
 /** The resources that a growing store uses up. */
 export type StorageResourceKind = 'disk' | 'memory';
@@ -58,7 +58,7 @@ export type PeerMessage =
   | { readonly type: 'forward'; readonly batch: number; readonly requests: readonly EncodedRequest[] }
   /**
    * Answers `forward` with one result per request, in order: the request's position in the leader's log, or why it was
-   * refused.
+   * rejected.
    */
   | { readonly type: 'forwarded'; readonly batch: number; readonly results: readonly ForwardResult[] }
   /** A follower forwards a client's administrative request to the leader. `request` is a random id. */
@@ -370,6 +370,6 @@ export type LeaderResult =
       readonly code: ErrorCode;
       readonly message: string;
       readonly outcome: Outcome;
-      readonly reason: MemberRefusal | null;
+      readonly reason: MemberRejection | null;
       readonly details: ErrorDetails;
     };

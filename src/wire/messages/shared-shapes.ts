@@ -132,7 +132,7 @@ export const kvRecord: Shape<KvRecord> = record<KvRecord>({
 
 /**
  * The keys of a get. The decoder keeps at most one key more than the limit and skips the rest. That extra key lets the
- * node detect and refuse an overlong list.
+ * node detect and reject an overlong list.
  */
 const keys = list(bytes, MAX_KEYS_IN_READ + 1);
 const get = { tag: 1, fields: { keys } };

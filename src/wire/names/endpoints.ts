@@ -49,7 +49,7 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
   return list.split(',').map((part) => {
     if (part.trim() === '') throw invalidArgumentError(`an address is missing in "${url}"`);
     const endpoint = parseEndpoint(part.trim());
-    // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket refuses them.
+    // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket rejects them.
     if (URL.canParse(`ws://${formatEndpoint(endpoint)}`)) return endpoint;
     throw invalidEndpointError(part.trim(), 'the host is neither a name nor an IP address');
   });
@@ -82,7 +82,7 @@ function invalidArgumentError(message: string): QuorateError {
   });
 }
 
-/** Names each reason once, after the addresses that failed for it: `a:1, b:1: refused; c:1: no response`. */
+/** Names each reason once, after the addresses that failed for it: `a:1, b:1: rejected; c:1: no response`. */
 export function describeFailures(
   failures: readonly (readonly [address: string, reason: string])[],
   separator = ': ',

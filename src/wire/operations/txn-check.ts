@@ -31,7 +31,7 @@ function isReadOnlyStep(step: TxnStep): step is ReadStep {
   return isRead(step);
 }
 
-/** Returns why the transaction is refused, or null if it is valid. */
+/** Returns why the transaction is rejected, or null if it is valid. */
 export function checkTxn(txn: TxnOperation, maxOperations: number): TxnRejection | null {
   const tooLarge = checkTxnSize(txn, maxOperations);
   if (tooLarge !== null) return tooLarge;

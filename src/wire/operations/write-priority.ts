@@ -1,5 +1,5 @@
 /**
- * Classifies encoded writes by their priority (ops/spec.ts): which writes nodes and clients may refuse under overload,
+ * Classifies encoded writes by their priority (ops/spec.ts): which writes nodes and clients may reject under overload,
  * and which go first.
  *
  * Renewals have an in-flight limit of their own, as large as the limit for all other requests

@@ -25,7 +25,7 @@ const isOf =
   ({ rpc }: Question): boolean =>
     methods.includes(rpc);
 
-/** The requests that Quorate refuses. etcd does not get them: it would change its keys, or exit. */
+/** The requests that Quorate rejects. etcd does not get them: it would change its keys, or exit. */
 export const REJECTIONS: readonly Rejection[] = [
   {
     row: 'a request above 1.5 MiB that only reads',
@@ -92,7 +92,7 @@ export function listedRejection(question: Question, response: Json): string | nu
   return REJECTIONS.find((each) => each.message.test(reason) && each.applies(question))?.row ?? null;
 }
 
-/** Whether a request is not sent, because Quorate accepts it and etcd would refuse it or change its store otherwise. */
+/** Whether a request is not sent, because Quorate accepts it and etcd would reject it or change its store otherwise. */
 export function isLeftOut(
   rpc: Question['rpc'],
   request: Fields,

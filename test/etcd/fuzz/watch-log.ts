@@ -24,7 +24,7 @@ export class WatchLog implements Disposable {
     this.#ended.catch(() => {});
   }
 
-  /** Resolves when every watch is created or refused. */
+  /** Resolves when every watch is created or rejected. */
   static async open(connection: EtcdConnection, watches: readonly Fields[]): Promise<WatchLog> {
     const log = new WatchLog(connection, watches);
     for (const watch of watches) log.#stream.send({ create_request: watch });

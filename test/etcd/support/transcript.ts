@@ -11,7 +11,7 @@ export const LAST_KEY = 'z';
 const REJECTED = -1n;
 
 export class Transcript {
-  /** Resolves when every watch is created or refused. */
+  /** Resolves when every watch is created or rejected. */
   readonly opened: Promise<void>;
   /** Resolves with the reports of each watch, in the order of the requests. */
   readonly complete: Promise<readonly (readonly string[])[]>;

@@ -97,8 +97,8 @@ function withoutListed({ path }: { readonly path: string }, response: Json): Jso
   if (isRejection(response) && UNTRANSLATED_ERRORS.test(path))
     return { code: 'own', message: String(message).replace(/^auth: /u, 'etcdserver: ') };
   // "a watch without a valid login"
-  const [, refusal] = LOGIN_ERROR.exec(String(Object(result).cancel_reason ?? message)) ?? [];
-  return path === rpcs.WATCH.path && refusal !== undefined ? refusal : response;
+  const [, rejection] = LOGIN_ERROR.exec(String(Object(result).cancel_reason ?? message)) ?? [];
+  return path === rpcs.WATCH.path && rejection !== undefined ? rejection : response;
 }
 
 function essenceOf(rpc: unknown, response: Json): string {

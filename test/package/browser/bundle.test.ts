@@ -105,7 +105,7 @@ test('the bundle reads and writes with the WebSocket of a browser', async () => 
   });
 });
 
-test('a page sends its token as a subprotocol and only over TLS, and gets a close code if it is refused', async () => {
+test('a page sends its token as a subprotocol and only over TLS, and gets a close code if it is rejected', async () => {
   const dialed: (readonly [string, readonly string[]])[] = [];
   class Rejecting extends EventTarget {
     constructor(url: string, protocols: string[]) {

@@ -160,7 +160,7 @@ async function marksIn(directoryPath: string): Promise<readonly ArchiveMark[]> {
 }
 
 testOverTrials(
-  'under load, with kills of nodes and of the job, a restore equals a scan at its revision, and a flipped bit is refused',
+  'under load, with kills of nodes and of the job, a restore equals a scan at its revision, and a flipped bit is rejected',
   { tags: ['long'], timeout: 400_000 },
   async (bound) => {
     await using sites = await startZones('abc');
@@ -225,32 +225,32 @@ testOverTrials(
       bytes[30] = (bytes[30] ?? 0) ^ 4;
       await writeFile(path.join(dir, name), bytes);
     }
-    const refused = { code: 7, err: expect.stringContaining('error[CORRUPT]') };
-    expect(await quorate(['snapshot', 'verify', dir])).toMatchObject(refused);
+    const rejected = { code: 7, err: expect.stringContaining('error[CORRUPT]') };
+    expect(await quorate(['snapshot', 'verify', dir])).toMatchObject(rejected);
     const output = ['--dir', `${dir}.none`, ...ONE_NODE];
     expect(await quorate(['snapshot', 'restore', dir, '--revision', String(last), ...output])).toMatchObject(
-      refused,
+      rejected,
     );
   },
 );
 
-test('a second job is refused, and the directory is free again after a kill', {
+test('a second job is rejected, and the directory is free again after a kill', {
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const args = jobArguments(await newDirectory(cluster), cluster);
   await using first = new Running(args);
   await first.logs(/the log archive is current/u);
-  const refused = { code: 1, out: '', err: expect.stringContaining('error[DATA_LOCKED]: another job') };
-  expect(await quorate(args)).toMatchObject(refused);
-  expect(await quorate(args.filter((word) => word !== '--log'))).toMatchObject(refused);
+  const rejected = { code: 1, out: '', err: expect.stringContaining('error[DATA_LOCKED]: another job') };
+  expect(await quorate(args)).toMatchObject(rejected);
+  expect(await quorate(args.filter((word) => word !== '--log'))).toMatchObject(rejected);
   first.signal('SIGKILL');
   await first.ended;
   await using second = new Running(args);
   await second.logs(/the log archive is current/u);
 });
 
-test('the job reports a gap after compaction and after a restore, and a target in a gap is refused', {
+test('the job reports a gap after compaction and after a restore, and a target in a gap is rejected', {
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 1 });

@@ -32,7 +32,7 @@ test('a backup that is taken under load is restored as a new cluster with every 
   await load.stop();
   const { revision: newest } = await db.put('after', 'the backup');
   expect(saved, saved.err).toMatchObject({ code: 0 });
-  expect(load.failures, 'a save is no reason to refuse a write').toEqual([]);
+  expect(load.failures, 'a save is no reason to reject a write').toEqual([]);
   expect((await quorate(['snapshot', 'verify', file])).code).toBe(0);
 
   const { restore, dataDirs, ...planned } = await planRestored(file, old);
@@ -144,7 +144,7 @@ test('doctor warns when a backup job has missed three runs', async () => {
   );
 });
 
-test('each flipped bit of a backup is refused with the number of the chunk, and no files are left behind', async () => {
+test('each flipped bit of a backup is rejected with the number of the chunk, and no files are left behind', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   await loadRecords(await cluster.connect(), MIME_RECORDS, LOAD);
   const { dir } = cluster.backend;

@@ -27,7 +27,7 @@ async function countOf(cluster: Cluster, range: { readonly prefix: string }): Pr
   return await db.count(range);
 }
 
-test('nodes that do not allow drills refuse them, and report that setting', async () => {
+test('nodes that do not allow drills reject them, and report that setting', async () => {
   await using cluster = await startCluster();
   const { code, out, err } = await drill(cluster);
   expect({ code, out }).toEqual({ code: 1, out: '' });
@@ -37,7 +37,7 @@ test('nodes that do not allow drills refuse them, and report that setting', asyn
   expect(await order((await cluster.leader()).client)).toMatchObject({ status: 409 });
 });
 
-test('a drill that would cost the cluster its majority is refused by the command and by the node', async () => {
+test('a drill that would cost the cluster its majority is rejected by the command and by the node', async () => {
   await using cluster = await startCluster(ALLOWED);
   const dry = await drill(cluster, '--dry-run');
   // On a busy machine the leader can change while the command starts, so the test looks it up afterwards.

@@ -186,7 +186,7 @@ test('with TLS, init needs a certificate, takes the first rules, and is in the a
   ]);
 });
 
-test('without TLS, init refuses first rules that nobody could change', async () => {
+test('without TLS, init rejects first rules that nobody could change', async () => {
   await using cluster = await planCluster({ nodes: 1 });
   const rules = path.join(cluster.backend.dir, 'rules');
   await writeFile(rules, 'user app  readwrite app/*\n');

@@ -109,7 +109,7 @@ describe('keys from the command line', () => {
     expect(await ok('scan', 'nothing/')).toBe('');
   });
 
-  test('increment adds and subtracts, and refuses values that are not counters', {
+  test('increment adds and subtracts, and rejects values that are not counters', {
     tags: ['long'],
   }, async () => {
     expect(await ok('increment', 'hits')).toBe('1\n');

@@ -75,7 +75,7 @@ test('each fault is named at once, and no longer when it is undone', { timeout: 
     [moved(config), 'the configuration file cannot be read'],
     [overwritten(config, '{,}'), 'is not JSON'],
     [edited({ hartbeatMs: 50 }), 'hartbeatMs'],
-    [edited({ heartbeatMs: 60 }), 'which the other nodes refuse'],
+    [edited({ heartbeatMs: 60 }), 'which the other nodes reject'],
     [edited({ diskReserveBytes: 2 * Number((await node.status()).freeBytes) }), 'diskReserveBytes'],
     [edited({ id: 'n2' }), 'it has the settings of another node'],
     [edited({ cluster: 'other' }), 'belongs to cluster'],

@@ -10,13 +10,13 @@ test('a placement is checked, set, kept through changes of members, and cleared'
   const run = (line: string): Promise<Ended> =>
     quorate([...line.split(' '), '--endpoints', cluster.endpoints]);
 
-  const refused = {
+  const rejected = {
     'placement set --voters a=1,x=1': 'no member is in zone "x" (a: n1, n2; b: n3, n4)',
     'placement set --voters a=3 --dry-run': 'zone "a" has too few members for 3 voters',
     'placement set --voters a=2 --leader b': 'the leader cannot be in zone "b"',
     'placement set --voters a=2 --replace-after 30': 'a time with a unit',
   };
-  for (const [line, message] of Object.entries(refused))
+  for (const [line, message] of Object.entries(rejected))
     expect(await run(line)).toMatchObject({ code: 2, out: '', err: expect.stringContaining(message) });
   expect((await run('placement set --voters b=2 --dry-run')).out).toBe(
     'a\t\tn1,n2\tminority\nb\tn3,n4\t\tmajority\n',

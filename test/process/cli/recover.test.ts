@@ -16,7 +16,7 @@ function run(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<E
   return quorate([...args, '--endpoints', endpointsOf(nodes)]);
 }
 
-const refused = (text: string) => ({
+const rejected = (text: string) => ({
   code: 4,
   err: expect.stringMatching(new RegExp(`error\\[RECOVERY_REJECTED\\]: .*${text}`)),
 });
@@ -48,7 +48,7 @@ test('one survivor of three becomes a cluster, which a running client follows', 
   const verified = await quorate(['snapshot', 'verify', file, '--output', 'json']);
   expect(JSON.parse(verified.out)).toMatchObject({ revision, keys: 1 });
 
-  expect(await run(survivor, 'recover')).toMatchObject(refused('writes may be lost'));
+  expect(await run(survivor, 'recover')).toMatchObject(rejected('writes may be lost'));
   expect(await run(survivor, 'recover', '--accept-loss')).toMatchObject({ code: 0 });
   expect((await db.put('after', 'the loss', { timeoutMs: 30_000 })).revision).toBeGreaterThan(revision);
   expect((await db.get('before'))?.text()).toBe('the loss');
@@ -103,7 +103,7 @@ test.for(['uninterrupted', 'resumed after a crash'])(
   },
 );
 
-test('two survivors of five: refusals, what clients see, the lost writes, and the way back', {
+test('two survivors of five: rejections, what clients see, the lost writes, and the way back', {
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 5 });
@@ -117,7 +117,7 @@ test('two survivors of five: refusals, what clients see, the lost writes, and th
   const watched = batches.next().catch((error: unknown) => error);
   await db.put('cached/kept', '1');
   await caughtUp(cluster);
-  expect(await run(survivors, 'recover', '--accept-loss')).toMatchObject(refused('leads it'));
+  expect(await run(survivors, 'recover', '--accept-loss')).toMatchObject(rejected('leads it'));
 
   await killAll(survivors);
   await cache.waitFor((await db.put('cached/lost', '1', { timeoutMs: 30_000 })).revision);
@@ -159,7 +159,7 @@ test('two survivors of five: refusals, what clients see, the lost writes, and th
   expect(statuses[0]?.clusterId).toBe(clusterId);
   expect((await run(survivors, 'export', '--lost', lost)).out).toContain('"cached/lost"');
   expect(survivors.filter(({ dataDir }) => existsSync(path.join(dataDir, 'lost')))).toEqual([]);
-  expect(await run(survivors, 'recover')).toMatchObject(refused('leads it'));
+  expect(await run(survivors, 'recover')).toMatchObject(rejected('leads it'));
 });
 
 test('with TLS and access rules, nodes that have lost their disks join the successor', {

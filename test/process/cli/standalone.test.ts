@@ -56,7 +56,7 @@ async function failedStart(...more: readonly string[]): Promise<Ended> {
   return await node.ended;
 }
 
-const refusal = (text: string) => ({ code: 2, out: '', err: expect.stringContaining(text) });
+const rejection = (text: string) => ({ code: 2, out: '', err: expect.stringContaining(text) });
 
 async function readIdentity(): Promise<IdentityRecord> {
   return decodeIdentity(await readFile(path.join(data, IDENTITY_FILE)), data);
@@ -101,7 +101,7 @@ test.each(['before', 'after'])(
 
 test('a standalone node opens no peer port, and takes no member through any protocol', async () => {
   expect(await failedStart('--peers', 'n1=127.0.0.1:1')).toMatchObject(
-    refusal('standalone and peers exclude each other'),
+    rejection('standalone and peers exclude each other'),
   );
   const [port = 0] = await freePorts(1);
   // The image sets this address for every node.
@@ -115,7 +115,7 @@ test('a standalone node opens no peer port, and takes no member through any prot
     ['n2', '--endpoints', client],
     ['--peer', '127.0.0.1:1', '--replica', '--endpoints', second.url],
   ])
-    expect(await quorate(['member', 'add', ...args])).toMatchObject(refusal('in place of --standalone'));
+    expect(await quorate(['member', 'add', ...args])).toMatchObject(rejection('in place of --standalone'));
   const etcd = new Etcd3({ hosts: client });
   onTestFinished(() => etcd.close());
   await expect(etcd.cluster.memberAdd({ peerURLs: ['http://127.0.0.1:1'] })).rejects.toThrow(
@@ -124,7 +124,7 @@ test('a standalone node opens no peer port, and takes no member through any prot
   expect((await etcd.cluster.memberList({})).members).toHaveLength(1);
 });
 
-test('without the flag the node takes members, and from then on the flag is refused', async () => {
+test('without the flag the node takes members, and from then on the flag is rejected', async () => {
   {
     // A zone makes the node write its peer address to the log.
     await using alone = await startNode({ ...EMBEDDED, id: 'n1', data, zone: 'a' });
@@ -145,16 +145,16 @@ test('without the flag the node takes members, and from then on the flag is refu
     await second.ready;
     expect(second.status()).toMatchObject({ keyCount: 1, members: [{ peer: n1 }, { peer: n2 }] });
   }
-  expect(await failedStart()).toMatchObject(refusal('belongs to a cluster with n2'));
+  expect(await failedStart()).toMatchObject(rejection('belongs to a cluster with n2'));
   // After a crash, only the log may know of n2.
   await changeIdentity({ membership: null });
-  expect(await failedStart()).toMatchObject(refusal('belongs to a cluster with n2'));
+  expect(await failedStart()).toMatchObject(rejection('belongs to a cluster with n2'));
 });
 
 test('a directory that waits to rejoin, or whose identity is damaged or gone, makes no new cluster', async () => {
   await createEmptyDirectory();
   await changeIdentity({ replaces: { reason: 'damaged', incarnation: null, clusterId: null, roster: [] } });
-  expect(await failedStart()).toMatchObject(refusal('waits to rejoin its cluster'));
+  expect(await failedStart()).toMatchObject(rejection('waits to rejoin its cluster'));
 
   await rm(data, { recursive: true });
   await countOnce();
@@ -180,5 +180,5 @@ test('a backup that is restored for one node runs standalone, and one for two no
   await restore('one', 'n1=another-host:7401');
   expect(await countOnce()).toMatchObject({ count: 2 });
   await restore('two', 'n1=127.0.0.1:1,n2=127.0.0.1:2');
-  expect(await failedStart()).toMatchObject(refusal('belongs to a cluster with n2'));
+  expect(await failedStart()).toMatchObject(rejection('belongs to a cluster with n2'));
 });

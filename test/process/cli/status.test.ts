@@ -7,7 +7,7 @@ import { STATUS_TIMEOUT_MS } from '../../../src/wire/defaults.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { quorate, Running } from './cli-process.ts';
 
-/** Browsers and `fetch` refuse this port, but a node can use it. */
+/** Browsers and `fetch` reject this port, but a node can use it. */
 const SHUNNED_PORT = 6_000;
 
 async function check(endpoints: string) {

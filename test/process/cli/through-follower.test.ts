@@ -94,7 +94,7 @@ test('changes of members and of the placement, and a drill, reach the leader thr
   await waitFor('the fault', () => leader.log.find((line) => line.includes('a drill begins')));
 });
 
-test('with only a follower in reach, drill refuses to begin, and member remove can remove that follower', async () => {
+test('with only a follower in reach, drill rejects to begin, and member remove can remove that follower', async () => {
   await using cluster = await startCluster({ args });
   const follower = await followerOf(cluster);
   const drill = await quorate(['drill', 'leader-pause', '--endpoints', follower.client]);

@@ -153,7 +153,7 @@ test('a log that ends before the stored rules does not bring the older rules bac
   await waitFor('the repair', async () => (await read({ auth: 'root:secret' })) === 404 || undefined);
 });
 
-test('init refuses the certificate of an ordinary client, and accepts that of a node', async () => {
+test('init rejects the certificate of an ordinary client, and accepts that of a node', async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const node = cluster.node('n1');
   node.launch();

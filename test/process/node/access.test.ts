@@ -107,7 +107,7 @@ test('rights apply to all users, also after a change and on open connections', a
   expect(await access(['apply', '-'], await access(['export', '--credentials']))).toBe('');
 });
 
-test('every node refuses what is revoked, also alone after a crash, and a forgotten flag opens nothing', async () => {
+test('every node rejects what is revoked, also alone after a crash, and a forgotten flag opens nothing', async () => {
   await using cluster = await startCluster({ tls: true });
   const { tlsOf, cli, access, onlyCa } = await secure(cluster);
   const accessToken = await access(['token', 'add', 'app']);
@@ -133,8 +133,8 @@ test('every node refuses what is revoked, also alone after a crash, and a forgot
   await access(['revoke', tlsOf('app')]);
   expect(new Set(await ends)).toEqual(new Set(['UNAUTHENTICATED']));
   await Promise.all(open.map((db) => db.close()));
-  const refused = credentials.map(() => 'UNAUTHENTICATED');
-  for (const node of cluster.nodes) expect(await outcomesAt(node)).toEqual(refused);
+  const rejected = credentials.map(() => 'UNAUTHENTICATED');
+  for (const node of cluster.nodes) expect(await outcomesAt(node)).toEqual(rejected);
 
   // No write follows the revocation, and the node that restarts has no leader to tell it what is committed.
   const { commitIndex } = await (await cluster.leader()).status();
@@ -148,7 +148,7 @@ test('every node refuses what is revoked, also alone after a crash, and a forgot
     'a login without a majority',
     async () => (await readAt(alone, current)) === 'ok' || undefined,
   );
-  expect(await outcomesAt(alone)).toEqual(refused);
+  expect(await outcomesAt(alone)).toEqual(rejected);
   const saved = path.join(cluster.backend.dir, 'saved');
   expect(await cli('backup', ['snapshot', 'save', '--local', saved])).toMatchObject({ code: 0 });
   expect(await cli('client', ['recover', '--dry-run'])).toMatchObject({

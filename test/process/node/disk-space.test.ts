@@ -34,7 +34,7 @@ const MINUTE_MS = 60_000;
 /** The limit of row 31 in docs/internals/fault-matrix.md. */
 const BACK_MS = 10_000;
 
-test('on small disks, the history of a large value is compacted before a write is refused', async () => {
+test('on small disks, the history of a large value is compacted before a write is rejected', async () => {
   await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
   const { cluster } = disks;
   for (const node of cluster.nodes) await disks.diskOf(node).leave(RESERVE + 128 * MIB);
@@ -239,7 +239,7 @@ async function morePuts(load: PutLoad): Promise<void> {
 }
 
 async function rejectsPuts(cluster: Cluster, db: Database): Promise<void> {
-  const error = await waitFor('puts are refused', async () => {
+  const error = await waitFor('puts are rejected', async () => {
     const outcome: unknown = await db
       .put('one', 'more', { timeoutMs: 300 })
       .catch((thrown: unknown) => thrown);

@@ -51,7 +51,7 @@ test.each<readonly [object, string, string]>([
   [{ peers: { a: '127.0.0.1:1' } }, 'cluster is not set', ''],
   [{ log: true }, 'log must have the methods', ''],
   [{ log: console, logLevel: 'info' }, 'log and logLevel exclude each other', ''],
-])('startNode refuses wrong options, and creates nothing: %#', async (options, message, hint) => {
+])('startNode rejects wrong options, and creates nothing: %#', async (options, message, hint) => {
   const error: unknown = await startNode({ id: 'a', data, port: 0, ...options }).catch(
     (cause: unknown) => cause,
   );

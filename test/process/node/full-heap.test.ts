@@ -20,14 +20,14 @@ const OPTIONS = {
   env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` },
 };
 
-/** Puts the keys from `from` on, until `until` or until the cluster refuses them. Returns the next one. */
+/** Puts the keys from `from` on, until `until` or until the cluster rejects them. Returns the next one. */
 async function fill(db: Database, from: number, until: number): Promise<number> {
   let next = from;
   while (next < until) {
     const first = next;
     const keys = Array.from({ length: KEYS_AT_ONCE }, (_, at) => String(first + at).padEnd(KEY_BYTES, 'k'));
     try {
-      // The SDK repeats a refused write until its deadline, so the deadline is short.
+      // The SDK repeats a rejected write until its deadline, so the deadline is short.
       await db.txn({ do: keys.map((key) => ({ put: key, value: '' })) }, { timeoutMs: 1_500 });
       next += KEYS_AT_ONCE;
     } catch (error) {

@@ -6,7 +6,7 @@ import { startCluster } from '../../support/cluster.ts';
 const MAX_KEY_BYTES = 4 * 1024;
 const MAX_VALUE_BYTES = 1024 * 1024;
 
-test('keys and values up to the limit are stored, and larger ones are refused with a specific error and no change', async () => {
+test('keys and values up to the limit are stored, and larger ones are rejected with a specific error and no change', async () => {
   await using cluster = await startCluster({
     // A failover on a busy machine is recorded in the state, and would change its digest.
     nodes: 1,
@@ -30,7 +30,7 @@ test('keys and values up to the limit are stored, and larger ones are refused wi
   });
   await expect(db.put('', 'x')).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', ...rejected });
 
-  // Bypasses the SDK, which may check the size before it sends: the node must refuse too.
+  // Bypasses the SDK, which may check the size before it sends: the node must reject too.
   const [node] = cluster.nodes;
   const url = (key: string): string => `http://${node?.client}/v1/kv/${key}`;
   const overKey = await fetch(url(`${longKey}k`), { method: 'PUT', body: 'x' });

@@ -16,7 +16,7 @@ test('when members move with their data, the others find them without a restart'
   // needs when n3 has moved.
   const asked = { method: 'POST', headers: { 'quorate-request': '1' } };
   await waitFor('n3 to lead', async () => {
-    // The leader refuses or abandons a transfer while n3 is slow to answer, and does not repeat it.
+    // The leader rejects or abandons a transfer while n3 is slow to answer, and does not repeat it.
     const response = await fetch(`http://${(await cluster.leader()).client}/v1/transfer?to=n3`, asked);
     await response.text();
     return (await cluster.leader()) === n3 ? true : undefined;

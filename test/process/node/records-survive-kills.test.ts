@@ -73,7 +73,7 @@ async function verify(
   report(
     `${load.revisions.size} records, ${IN_FLIGHT} in flight, ${milliseconds(load.elapsedMs)}; leaders of terms ` +
       `${terms.join(' and ')} killed at ${load.reachedAt.join(' and ')} acknowledgements; ` +
-      `longest gap ${milliseconds(load.longestGapMs)}; ${load.unknown} unknown settled, ${load.rejected} refused`,
+      `longest gap ${milliseconds(load.longestGapMs)}; ${load.unknown} unknown settled, ${load.rejected} rejected`,
   );
   const total = MIME_RECORDS.size;
   expect(total).toBeGreaterThan(2_400);

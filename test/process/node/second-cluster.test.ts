@@ -114,12 +114,12 @@ async function staysDown(cluster: Cluster, founders: readonly string[]): Promise
   return grown;
 }
 
-test('the only founder of two nodes loses its data: it serves nothing, and refuses init', async () => {
+test('the only founder of two nodes loses its data: it serves nothing, and rejects init', async () => {
   await using cluster = await planCluster({ nodes: 2 });
   await staysDown(cluster, ['n2']);
 });
 
-test('three founders of five nodes lose their data: they serve nothing, refuse init, and the doctor raises an alarm', async () => {
+test('three founders of five nodes lose their data: they serve nothing, reject init, and the doctor raises an alarm', async () => {
   await using cluster = await planCluster({ nodes: 5 });
   const { founders } = await staysDown(cluster, ['n1', 'n2', 'n3']);
   for (const { code, out } of await Promise.all([at(cluster.nodes, 'doctor'), at(founders, 'doctor')])) {
@@ -128,7 +128,7 @@ test('three founders of five nodes lose their data: they serve nothing, refuse i
   }
 });
 
-test('while the other members are down, an empty founder waits, and init with all addresses is refused', async () => {
+test('while the other members are down, an empty founder waits, and init with all addresses is rejected', async () => {
   await using cluster = await planCluster();
   const grown = new Grown(cluster, ['n2']);
   await grown.start();

@@ -76,7 +76,7 @@ test.for(LOADS)(
   },
 );
 
-test.for(LOADS)('with less memory, `start` refuses and says how much it needs', async ({ maxValueBytes }) => {
+test.for(LOADS)('with less memory, `start` rejects and says how much it needs', async ({ maxValueBytes }) => {
   const neededBytes = minMemoryFor(maxValueBytes);
   await using running = await SmallNode.of(neededBytes - 8 * MIB, maxValueBytes);
   const [node] = running.cluster.nodes;

@@ -80,7 +80,7 @@ async function descriptorsOf({ pid }: Running): Promise<number> {
   return (await readdir(`/proc/${pid}/fd`)).length;
 }
 
-/** Opens connections one after the other, which stay open until the test ends. The node may refuse or close them. */
+/** Opens connections one after the other, which stay open until the test ends. The node may reject or close them. */
 async function crowd(client: string, kind: 'silent' | 'HTTP' | 'WebSocket', count: number): Promise<void> {
   const [host, port] = client.split(':');
   const open = async (): Promise<Pick<Socket, 'destroy'> | { terminate(): void }> => {

@@ -36,17 +36,17 @@ test('one node serves under fake timers, and keeps its port and its data through
   await cluster.kill('n1');
   expect(cluster.nodes).toMatchObject([{ id: 'n1', url: cluster.url, isRunning: false }]);
   await expect(cluster.leader()).rejects.toMatchObject({ code: 'NO_QUORUM' });
-  const refusal = await new Promise((resolve) => {
+  const rejection = await new Promise((resolve) => {
     const rival = createServer().on('error', resolve);
     rival.listen(Number(new URL(cluster.url).port), '127.0.0.1', () => rival.close(resolve));
   });
-  expect(refusal).toMatchObject({ code: 'EADDRINUSE' });
+  expect(rejection).toMatchObject({ code: 'EADDRINUSE' });
 
   await cluster.heal();
   expect((await db.get('a'))?.text()).toBe('1');
 });
 
-test('a call that makes no sense is refused, and says what to do', async () => {
+test('a call that makes no sense is rejected, and says what to do', async () => {
   const cluster = await startTestCluster();
   const needsThree = { code: 'INVALID_ARGUMENT', details: { hint: expect.stringContaining('nodes: 3') } };
   await expect(cluster.killLeader()).rejects.toMatchObject(needsThree);
@@ -65,7 +65,7 @@ test.each<readonly [unknown, string]>([
   [{ settings: { data: '.' } }, 'chooses the setting "data" itself'],
   [{ nodes: 3, settings: { maxValueByte: 1 } }, '"maxValueByte" in the settings of startTestCluster is not'],
   [{ settings: { heartbeatMs: Number.NaN } }, 'heartbeatMs is NaN in the settings of startTestCluster'],
-])('the options %j are refused', async (options, message) => {
+])('the options %j are rejected', async (options, message) => {
   await expect(Reflect.apply(startTestCluster, null, [options])).rejects.toMatchObject({
     code: 'CONFIG_INVALID',
     message: expect.stringContaining(message),

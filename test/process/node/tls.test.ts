@@ -70,7 +70,7 @@ test('a client and a node with revoked certificates are disconnected at once, an
   expect(await quorate(['access', 'revoke', tls, directoryOf(out.id), ...asOther])).toMatchObject({
     code: 0,
   });
-  await waitFor('the client is refused', async () => {
+  await waitFor('the client is rejected', async () => {
     const failure = await revoked.put('a', 'after').catch((error: unknown) => error);
     return failure instanceof QuorateError && failure.code === 'UNAUTHENTICATED' ? true : undefined;
   });
@@ -95,13 +95,16 @@ test('open connections are closed when their token is revoked or the CA of their
   await using app = await connect(url, { tls });
   await holder.put('a', 'by token');
   expect(await quorate(['access', 'token', 'revoke', 'ci', ...flags])).toMatchObject({ code: 0 });
-  await waitFor('the token is refused', async () =>
+  await waitFor('the token is rejected', async () =>
     (await codeOf(holder.put('a', 'x'))) === 'UNAUTHENTICATED' ? true : undefined,
   );
   await app.put('a', 'by certificate');
   const next = new TestAuthority(hostsOf(cluster.nodes));
   for (const { id } of cluster.nodes) await writeKeys(path.join(dir, 'certs', id), next.keys(id));
-  await waitFor('the old certificate is refused', async () => (await codeOf(app.put('a', 'x'))) ?? undefined);
+  await waitFor(
+    'the old certificate is rejected',
+    async () => (await codeOf(app.put('a', 'x'))) ?? undefined,
+  );
   await using renewed = await connect(url, { tls: next.keys('app', 'client') });
   await renewed.put('a', 'by the new CA', { timeoutMs: 10_000 });
   expect(await codeOf(app.put('a', 'x'))).not.toBeNull();
@@ -151,7 +154,7 @@ test('no node accepts a node with a certificate of another CA, and the others lo
   const hosts = [three.client, three.peer].map((each) => each.replace(/:.*/u, ''));
   await writeKeys(path.join(cluster.backend.dir, 'certs', three.id), new TestAuthority(hosts).keys(three.id));
   for (const node of cluster.nodes) node.launch(argsOf(node));
-  await waitFor('it is refused', () => {
+  await waitFor('it is rejected', () => {
     const rejected = one.log.some((line) => line.includes('not signed by the trusted CA'));
     return rejected && two.log.some((line) => line.includes('link up')) ? true : undefined;
   });

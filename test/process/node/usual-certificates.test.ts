@@ -79,8 +79,8 @@ async function issueAll(base: string, nodes: readonly LocalNode[]): Promise<void
   await concatenate(base, 'foreign-n4/ca.crt', ['top', 'other']);
 }
 
-/** Asks for a WebSocket, and returns the body of the refusal or the code of the error. */
-async function refusalOf(address: string, dir: string, protocol = PEER_SUBPROTOCOL): Promise<string> {
+/** Asks for a WebSocket, and returns the body of the rejection or the code of the error. */
+async function rejectionOf(address: string, dir: string, protocol = PEER_SUBPROTOCOL): Promise<string> {
   const headers = {
     connection: 'upgrade',
     upgrade: 'websocket',
@@ -127,8 +127,8 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   expect((await as('nameless', 'get', 'app/1')).err).toContain('neither a common name nor a URI name');
   expect((await as('n2', 'get', 'app/1')).err).toContain('only for connections between nodes');
   expect((await as('false-n1', 'get', 'app/1')).err).toContain('PERMISSION_DENIED');
-  expect(await refusalOf(n2.peer, dir('false-n1'))).toContain('a client certificate was sent');
-  expect(await refusalOf(n2.peer, dir('foreign-n1'))).toContain('not signed by the trusted CA');
+  expect(await rejectionOf(n2.peer, dir('false-n1'))).toContain('a client certificate was sent');
+  expect(await rejectionOf(n2.peer, dir('foreign-n1'))).toContain('not signed by the trusted CA');
 
   // `both` gets through the handshake of the peer port. It is a node only after `member add` with its name: a client
   // could state any address.
@@ -171,8 +171,8 @@ test('usual certificates work for clients and nodes, and each CA gives only what
   // Only n3 ends the handshake of a client without a certificate.
   await mkdir(dir('none'));
   await concatenate(base, 'none/ca.crt', ['top']);
-  expect(await refusalOf(n2.client, dir('none'), CLIENT_SUBPROTOCOL)).toContain('UNAUTHENTICATED');
-  expect(await refusalOf(n3.client, dir('none'), CLIENT_SUBPROTOCOL)).toMatch(
+  expect(await rejectionOf(n2.client, dir('none'), CLIENT_SUBPROTOCOL)).toContain('UNAUTHENTICATED');
+  expect(await rejectionOf(n3.client, dir('none'), CLIENT_SUBPROTOCOL)).toMatch(
     /certificate required|EPIPE|ECONNRESET|hang up/u,
   );
 

@@ -34,7 +34,7 @@ async function edit(file: string, change: (bytes: Buffer) => void): Promise<void
 }
 
 /** Every command must end with this error and no other, and leave `dir` as it is. */
-async function expectRefusal(
+async function expectRejection(
   dir: string,
   commands: readonly Command[],
   code = 'FORMAT_UNSUPPORTED',
@@ -75,23 +75,23 @@ function jobIn(archive: string): Command {
   return ['snapshot', 'save', archive, '--every', '1h', '--log', '--endpoints', '127.0.0.1:1'];
 }
 
-describe.each(OLDER)('the data of %s is refused and stays as it is', (version) => {
+describe.each(OLDER)('the data of %s is rejected and stays as it is', (version) => {
   test('when a node starts on its directory', async () => {
     const data = await unpacked(version, 'data');
-    await expectRefusal(data, [await startOn(data)]);
+    await expectRejection(data, [await startOn(data)]);
   });
 
   test('when a command reads its directory, and when that has lost its identity', LONG, async () => {
     const data = await unpacked(version, 'data');
-    await expectRefusal(data, await offlineReadersOf(data));
+    await expectRejection(data, await offlineReadersOf(data));
     await rm(path.join(data, IDENTITY_FILE));
-    await expectRefusal(data, [await startOn(data)]);
+    await expectRejection(data, [await startOn(data)]);
   });
 });
 
 test.each(['0.2-early', '0.2-last'])('a backup of %s is rejected and left unchanged', async (version) => {
   const dir = path.join(RECORDINGS, 'unsupported', version);
-  await expectRefusal(dir, await restorersOf(path.join(dir, 'backup.snapshot')));
+  await expectRejection(dir, await restorersOf(path.join(dir, 'backup.snapshot')));
 });
 
 test('a backup of 0.3-early still loads, because it contains no log', LONG, async () => {
@@ -103,7 +103,7 @@ test.each(['0.2-last', '0.3-early'])('an archive of %s is rejected, and not repa
   const archive = await unpacked(`unsupported/${name}`, 'archive');
   const log = await fileEndingIn(archive, '.log');
   await rename(log, `${log}.open`);
-  await expectRefusal(archive, [...(await restorersOf(archive)), jobIn(archive)]);
+  await expectRejection(archive, [...(await restorersOf(archive)), jobIn(archive)]);
 });
 
 test.each([
@@ -111,21 +111,21 @@ test.each([
   ['.access', undefined],
   ['.manifest', undefined],
   ['.watermark', 4_096],
-])('a directory whose file *%s has a newer format is refused', LONG, async (end, recordBytes) => {
+])('a directory whose file *%s has a newer format is rejected', LONG, async (end, recordBytes) => {
   const data = await unpacked(SUPPORTED, 'data');
   await edit(await fileEndingIn(data, end), (bytes) =>
     writeChecksumHeader(bytes.subarray(0, recordBytes), NEWER_FORMAT),
   );
-  await expectRefusal(data, [await startOn(data), ['inspect', 'log', data]]);
+  await expectRejection(data, [await startOn(data), ['inspect', 'log', data]]);
 });
 
-test('a directory of a newer feature level is refused by every command', LONG, async () => {
+test('a directory of a newer feature level is rejected by every command', LONG, async () => {
   const data = await unpacked(SUPPORTED, 'data');
   const file = path.join(data, IDENTITY_FILE);
   const identity = decodeIdentity(await readFile(file), data);
   const membership = { voters: [], outgoing: [], learners: [], roster: [], level: 99_000 };
   await writeFile(file, encodeIdentity({ ...identity, membership: { index: 1, membership } }));
-  await expectRefusal(data, [await startOn(data), ...(await offlineReadersOf(data))]);
+  await expectRejection(data, [await startOn(data), ...(await offlineReadersOf(data))]);
 });
 
 test.each([
@@ -139,13 +139,13 @@ test.each([
     const archive = await unpacked(SUPPORTED, 'archive');
     const file = await fileEndingIn(archive, end);
     await edit(file, (bytes) => recordOf(bytes).writeUInt8(NEWER_FORMAT, 4));
-    await expectRefusal(archive, await restorersOf(archive), 'CORRUPT');
+    await expectRejection(archive, await restorersOf(archive), 'CORRUPT');
     await edit(file, (bytes) => writeChecksumHeader(recordOf(bytes), NEWER_FORMAT));
-    await expectRefusal(archive, await restorersOf(archive));
+    await expectRejection(archive, await restorersOf(archive));
   },
 );
 
-test('an export of another format is refused before a key is written', LONG, async () => {
+test('an export of another format is rejected before a key is written', LONG, async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const input = '{"format":"quorate-keys-2"}\n{"key":"a","value":"b"}\n{"end":true}\n';
   const { err } = await quorate(['import', '-', '--endpoints', cluster.endpoints], { input });

@@ -10,7 +10,7 @@ type RequestMessage = Extract<ClientMessage, { type: 'write' | 'read' }>;
 export class ModelNode {
   readonly id: string;
   readonly address: string;
-  /** Refuses connections. */
+  /** Rejects connections. */
   down = false;
   /** Accepts all input without answering, like a paused process. */
   silent = false;

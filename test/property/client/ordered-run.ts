@@ -219,7 +219,7 @@ export class OrderedRun {
     this.#drain();
   }
 
-  /** The engine only learns now that requests were refused without a response. */
+  /** The engine only learns now that requests were rejected without a response. */
   #hangUp(node: StoreNode): void {
     node.connection = null;
     for (const known of this.#known.values()) if (known.rejectedAt !== -1) known.rejectedAt = this.#time.now;

@@ -62,7 +62,7 @@ export class StoreCluster {
   #leader: string | null = 'n1';
   #term = 1;
   #session = 0n;
-  /** The percentage of writes that a leader refuses. */
+  /** The percentage of writes that a leader rejects. */
   busy = 0;
   full = false;
   roundTripMs = 2;

@@ -32,7 +32,7 @@ function isMessage(type: MessageType<unknown>, data: Uint8Array): boolean {
   return true;
 }
 
-test('any bytes are decoded to a message or refused as malformed', () => {
+test('any bytes are decoded to a message or rejected as malformed', () => {
   let messages = 0;
   fc.assert(
     fc.property(fc.constantFrom(...TYPES), fc.uint8Array({ maxLength: 60 }), (type, data) => {
@@ -43,7 +43,7 @@ test('any bytes are decoded to a message or refused as malformed', () => {
   expect(messages).toBeGreaterThan(0);
 });
 
-test('a transaction is unchanged by encoding and decoding, and a damaged one is decoded or refused', () => {
+test('a transaction is unchanged by encoding and decoding, and a damaged one is decoded or rejected', () => {
   fc.assert(
     fc.property(anyRequests(100).txn, damages, (txn, list) => {
       const data = TxnRequest.encode(txn);

@@ -49,7 +49,7 @@ function expectExactTotals(table: AccessTable): void {
   expect(table.current.bytes).toBe(encodeChanges(differenceOf(NO_RULES, table.current.rules)).length);
 }
 
-test('after any accepted and refused changes, digest and size are those of the same rules built from none', () => {
+test('after any accepted and rejected changes, digest and size are those of the same rules built from none', () => {
   const lists = fc.array(fc.array(anyChange, { minLength: 1, maxLength: 2 }), {
     minLength: 150,
     maxLength: 200,

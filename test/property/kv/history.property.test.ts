@@ -98,7 +98,7 @@ test('every revision from the compact revision on remains readable and unchanged
   );
 });
 
-test('a revision below the compact revision or above the current one is refused with the valid range, and 0 is the current one', () => {
+test('a revision below the compact revision or above the current one is rejected with the valid range, and 0 is the current one', () => {
   fc.assert(
     fc.property(anyHistory, fc.nat({ max: 70 }), anyScan, anyLimits, (operations, revision, read, limits) => {
       const machine = played(operations, () => 0);

@@ -13,7 +13,7 @@ import { anyEntry, requestOf } from './session-steps.ts';
 import type { CommittedRequest } from '../../../src/kv/contract/request.ts';
 import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 
-/** Small limits, so that some sessions and some of their requests are refused. */
+/** Small limits, so that some sessions and some of their requests are rejected. */
 export const LIMITS: StateLimits = {
   ...STATE_LIMITS,
   maxSessions: 3,
@@ -65,7 +65,7 @@ export class RecordedLog {
   readonly #opened: bigint[] = [];
   #clusterTimeMs = 0;
 
-  /** Creates the leases first. Otherwise most puts with a lease would be refused. */
+  /** Creates the leases first. Otherwise most puts with a lease would be rejected. */
   constructor() {
     this.#append(LEASES.map((id) => request({ type: 'leaseGrant', id, ttlMs: 50 })));
   }

@@ -237,7 +237,7 @@ test('the next index of a follower stays above its match index, and only outdate
           progress.recordAccepted(Math.min(each.accepted, sent), 0);
           match = Math.max(match, Math.min(each.accepted, sent));
         } else if (each.rejected > sent) {
-          continue; // A peer cannot refuse an index that was never sent.
+          continue; // A peer cannot reject an index that was never sent.
         } else if (progress.isStaleRejection(each.rejected)) {
           const open = { from: before.state === 'probe' ? before.next - 1 : match + 1, to: before.next - 1 };
           expect(each.rejected < open.from || each.rejected > open.to).toBe(true);

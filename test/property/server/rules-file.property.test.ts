@@ -101,7 +101,7 @@ test.each([
   ['user * read a', '1:6: expected a name, not *'],
   ['user app read "c".."a"', '1:15: expected a key'],
   ['auth on off', '1:9: expected the end of the line'],
-])('%j is refused', (text, problem) => {
+])('%j is rejected', (text, problem) => {
   expect(() => parseRulesFile(text, 'f')).toThrow(`f:${problem}`);
 });
 

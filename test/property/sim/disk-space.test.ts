@@ -40,7 +40,7 @@ function fill(nodes: readonly SimulatedNode[], freeBytes: number): void {
 }
 
 describe.each([1, 2, 3].slice(0, runs(3)))('seed %i', (seed) => {
-  test('when two of three disks are nearly full, only writes that need space are refused, until space is freed', async () => {
+  test('when two of three disks are nearly full, only writes that need space are rejected, until space is freed', async () => {
     const cluster = await workingCluster(seed);
     fill(cluster.nodes.slice(0, 2), SHORT);
     await cluster.run(NOTICED_MS);

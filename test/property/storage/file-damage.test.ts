@@ -25,7 +25,7 @@ const sound = [1, 11, 21, 31, 41, 51].flatMap((first) => commands(first, first +
 
 describe('damage to any file of a data directory', () => {
   for (const [name, damages] of Object.entries(DAMAGES)) {
-    it(`${name} is refused with a specific error or harmless`, async () => {
+    it(`${name} is rejected with a specific error or harmless`, async () => {
       const dir = await closedDirectory();
       const seen = new Set<string>();
       for await (const { copy } of damagedCopies(dir, damages)) seen.add(await outcome(copy));

@@ -35,7 +35,7 @@ function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): vo
       );
     });
 
-    it('a damaged frame is refused with a reason, or decodes to messages that are unchanged by encoding and decoding', () => {
+    it('a damaged frame is rejected with a reason, or decodes to messages that are unchanged by encoding and decoding', () => {
       const frame = fc.array(message, { minLength: 1, maxLength: 4 }).map(encode);
       fc.assert(
         fc.property(frame, damages, (sound, list) => {
@@ -47,7 +47,7 @@ function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): vo
       );
     });
 
-    it('a frame spliced from two frames is refused, or decodes to messages that are unchanged by encoding and decoding', () => {
+    it('a frame spliced from two frames is rejected, or decodes to messages that are unchanged by encoding and decoding', () => {
       const frame = fc
         .array(message, { minLength: 1, maxLength: 3 })
         .map((messages) => [...encode(messages)]);

@@ -30,7 +30,7 @@ describe('an operation', () => {
     );
   });
 
-  it('with damaged bytes is refused, or decodes to an operation that encodes to exactly those bytes', () => {
+  it('with damaged bytes is rejected, or decodes to an operation that encodes to exactly those bytes', () => {
     fc.assert(
       fc.property(operation, damages, (op, list) => {
         const bytes = damaged(encodeOperation(op), list);
@@ -53,7 +53,7 @@ describe('entries', () => {
     );
   });
 
-  it('with damaged bytes are refused, or decode to entries that encode to exactly those bytes', () => {
+  it('with damaged bytes are rejected, or decode to entries that encode to exactly those bytes', () => {
     fc.assert(
       fc.property(entries, damages, (list, fault) => {
         const bytes = damaged(encodeEntries(list), fault);

@@ -57,7 +57,7 @@ function flawOf(stream: Uint8Array, lengths: readonly number[]): string | null {
   }
 }
 
-it('a damaged stream is refused as corrupt or as another format, or its rows are unchanged by encoding and decoding', () => {
+it('a damaged stream is rejected as corrupt or as another format, or its rows are unchanged by encoding and decoding', () => {
   const codes = new Set<string | null>();
   fc.assert(
     fc.property(stateRows, damages, cuts, (rows, list, lengths) => {
@@ -68,7 +68,7 @@ it('a damaged stream is refused as corrupt or as another format, or its rows are
   expect(codes).toEqual(new Set([null, 'CORRUPT', 'FORMAT_UNSUPPORTED']));
 });
 
-it('arbitrary bytes are refused as corrupt or as another format, or decode to valid rows', () => {
+it('arbitrary bytes are rejected as corrupt or as another format, or decode to valid rows', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), cuts, (bytes, lengths) => {
       // Begins with the format, a length of two bytes and a kind, so that not all streams fail at the format.

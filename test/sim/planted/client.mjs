@@ -48,7 +48,7 @@ export const CLIENT = [
   {
     name: 'client-outage-is-overload',
     effect:
-      'While no node is reachable, the SDK assumes that its queue moves as slowly as before. New requests are refused as overload instead of being served a moment later.',
+      'While no node is reachable, the SDK assumes that its queue moves as slowly as before. New requests are rejected as overload instead of being served a moment later.',
     file: 'src/client/engine/queues/queue-wait-estimator.ts',
     find: 'return isKnown && !this.#isStalled(now)',
     replace: 'return isKnown',
@@ -74,7 +74,7 @@ export const CLIENT = [
   {
     name: 'client-rejection-settles-all',
     effect:
-      'A write that is refused because of overload is reported as not applied, although an earlier attempt may have been applied. The principal repeats it, and it takes effect twice.',
+      'A write that is rejected because of overload is reported as not applied, although an earlier attempt may have been applied. The principal repeats it, and it takes effect twice.',
     file: 'src/client/engine/request-tracker.ts',
     find: 'else this.#markOutcomeUnknown(request);',
     replace: `else this.#markOutcomeUnknown(request);

@@ -19,7 +19,7 @@ export const KV = [
   {
     name: 'kv-absent-value-differs',
     effect:
-      'The comparison "value is not X" is true for an absent key, so a conditional write succeeds where etcd and the documentation refuse it.',
+      'The comparison "value is not X" is true for an absent key, so a conditional write succeeds where etcd and the documentation reject it.',
     file: 'src/kv/records/compare.ts',
     find: "return operand.type !== 'value' && satisfiesOperator(operator, compareNumbers(0, numericOperand(operand)));",
     replace:
@@ -265,7 +265,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
     replace: "return { type: 'fenceVerify', holds: current !== null && current >= query.token, current };",
     finder: {
       simulator: { minutes: 0.2, load: 'light', extras: 'never' },
-      invariant: 'a replaced token is refused',
+      invariant: 'a replaced token is rejected',
     },
   },
   {
@@ -294,7 +294,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
   {
     name: 'kv-fences-not-in-snapshot',
     effect:
-      'Snapshots do not contain the fenced prefixes. A node that starts from one accepts writes that all others refuse.',
+      'Snapshots do not contain the fenced prefixes. A node that starts from one accepts writes that all others reject.',
     file: 'src/kv/state/capture.ts',
     find: 'fences: [this.#fences],',
     replace: 'fences: [],',
@@ -448,7 +448,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
   {
     name: 'kv-session-acknowledged-by-others',
     effect:
-      "A write of another principal in a session is refused, but its acknowledgements count. The session's owner can no longer find out the results of its writes.",
+      "A write of another principal in a session is rejected, but its acknowledgements count. The session's owner can no longer find out the results of its writes.",
     file: 'src/kv/sessions/session-operations.ts',
     find: 'const { session: id, sequence } = request; const { sessions } = state.tables;',
     replace: `const { session: id, sequence } = request;
@@ -467,7 +467,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
   {
     name: 'kv-session-principal-not-in-snapshot',
     effect:
-      'Snapshots contain sessions without their principals. A restored node refuses a session that the other nodes accept.',
+      'Snapshots contain sessions without their principals. A restored node rejects a session that the other nodes accept.',
     file: 'src/kv/restore.ts',
     find: 'sessions.open(row);',
     replace: "sessions.open({ ...row, principal: 'node' });",
@@ -475,7 +475,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
   },
   {
     name: 'kv-session-forgets-rejections',
-    effect: 'A session does not store rejections, so a late copy of a refused request takes effect.',
+    effect: 'A session does not store rejections, so a late copy of a rejected request takes effect.',
     file: 'src/kv/operations/execute-operations.ts',
     find: 'if (isInSession) state.tables.sessions.storeResponse(session, request.sequence, response, bytes);',
     replace:
@@ -598,7 +598,7 @@ function checkFenceAndWrite(state: KvState, operation: WriteOperation): Resumabl
   },
   {
     name: 'kv-limit-only-where-awaited',
-    effect: 'Only the node that answers the client refuses a too large response. The others apply the write.',
+    effect: 'Only the node that answers the client rejects a too large response. The others apply the write.',
     file: 'src/kv/operations/execute-operations.ts',
     find: 'if (tooLarge !== null && canBeUndone(response)) {',
     replace: 'if (tooLarge !== null && canBeUndone(response) && isAwaited(ordinal)) {',

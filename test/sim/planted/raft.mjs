@@ -111,7 +111,7 @@ export const RAFT = [
   {
     name: 'raft-compaction-forgets-base-term',
     effect:
-      'A compaction deletes the term of the last removed entry. A follower whose log ends exactly there is refused as if its log were different.',
+      'A compaction deletes the term of the last removed entry. A follower whose log ends exactly there is rejected as if its log were different.',
     file: 'src/raft/log/term-runs.ts',
     find: 'this.#runs.splice(0, this.#positionOfRunContaining(base) + 1 - MAX_TERM_RUNS);',
     replace: 'this.#runs.splice(0, this.#positionOfRunContaining(base) + 1, { from: base, term: 0, id: 0 });',
@@ -208,7 +208,7 @@ export const RAFT = [
   {
     name: 'raft-pre-vote-bumps-term',
     effect:
-      'A pre-vote raises the terms of its receivers, so candidates are always refused, and no leader is elected any more.',
+      'A pre-vote raises the terms of its receivers, so candidates are always rejected, and no leader is elected any more.',
     file: 'src/raft/dispatch.ts',
     find: "case 'preVote': return true;",
     replace: "case 'preVote': becomeFollower(core, message.term, null, now); return true;",

@@ -107,7 +107,7 @@ export const SERVER = [
   {
     name: 'server-full-disks-stay-full',
     effect:
-      'After disks were full, writes that grow the store are refused forever, although there is space again.',
+      'After disks were full, writes that grow the store are rejected forever, although there is space again.',
     file: 'src/server/maintenance/space/shortage-tracker.ts',
     find: 'this.#setRejection(null);',
     replace: '',

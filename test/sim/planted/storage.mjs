@@ -49,7 +49,7 @@ export const STORAGE = [
   {
     name: 'storage-identity-before-watermark',
     effect:
-      'The identity is created before the watermark. A crash in between leaves a directory without a watermark, which is refused forever.',
+      'The identity is created before the watermark. A crash in between leaves a directory without a watermark, which is rejected forever.',
     file: 'src/storage/data-directory.ts',
     find: `await files.replace(WATERMARK_FILE, initialWatermarkFile(chainStart(identity.incarnation)));
   await files.replace(IDENTITY_FILE, encodeIdentity(identity));`,

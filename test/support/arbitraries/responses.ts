@@ -140,7 +140,7 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
     token: count,
     items: fc.array(kvRecord, { maxLength: 2 }),
     states: fc.array(bytes, { maxLength: 2 }),
-    refused: fc.array(count, { maxLength: 2 }),
+    rejected: fc.array(count, { maxLength: 2 }),
     isIdle: fc.boolean(),
     isBlocked: fc.boolean(),
   }),

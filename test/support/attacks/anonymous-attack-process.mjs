@@ -1,6 +1,6 @@
 /**
  * Runs attacks without credentials against nodes with TLS: `node anonymous-attack-process.mjs PLAN`. The plan is JSON
- * (attack.mjs). The node refuses most of what they send, so an attack that fails begins again until its time is over.
+ * (attack.mjs). The node rejects most of what they send, so an attack that fails begins again until its time is over.
  * Each runs in a thread of its own, because one that waits for a response cannot be stopped otherwise.
  */
 import { once } from 'node:events';

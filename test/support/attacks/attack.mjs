@@ -15,7 +15,7 @@
  * @property {Readonly<Record<string, unknown>>} [small] a size that did the same to nodes with a small heap; absent where it takes a minute
  * @property {readonly string[]} [nodeArgs] more arguments of `quorate start`, for the small size
  * @property {number} [heapMiB] of each node, for the small size; HEAP_MIB unless given
- * @property {boolean} [fillsStore] all writes are refused for a while, and a leader without space transfers its leadership,
+ * @property {boolean} [fillsStore] all writes are rejected for a while, and a leader without space transfers its leadership,
  *   so throughput and leader changes are not checked
  * @property {boolean} [isHonest] some of its clients are honest, so the attack does not run at low priority
  * @property {(context: AttackContext) => Promise<void>} run resolves when the attack has done all it can
@@ -25,7 +25,7 @@
  * @property {number} elections terms that began meanwhile
  * @property {number} longestTurnMs of the event loop of any node, in processor time
  * @property {number} peakMiB resident memory of the largest node
- * @property {number} unauthenticated requests that the nodes refused for lack of credentials
+ * @property {number} unauthenticated requests that the nodes rejected for lack of credentials
  * @property {number} share honest clients' throughput during the attack, as a share of that before
  */
 import { spawn } from 'node:child_process';
@@ -227,7 +227,7 @@ class HonestClients {
   }
 
   /**
-   * A refused write reduces the throughput, which is measured. @param {Awaited<ReturnType<typeof connect>>} db @param
+   * A rejected write reduces the throughput, which is measured. @param {Awaited<ReturnType<typeof connect>>} db @param
    * {number} place
    */
   async #write(db, place) {

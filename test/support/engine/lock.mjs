@@ -48,14 +48,14 @@ function tryLock() {
 function untilReleased(print) {
   return new Promise((resolve, reject) => {
     const socket = connect(PORT, HOST).setTimeout(GREETING_TIMEOUT_MS);
-    const refuse = () => {
+    const rejectAsLocked = () => {
       reject(
         new EngineMissing(`The container tests use port ${PORT} as a lock. End the program that has it.`),
       );
       socket.destroy();
     };
-    socket.once('timeout', refuse).once('data', (data) => {
-      if (String(data) !== GREETING) return refuse();
+    socket.once('timeout', rejectAsLocked).once('data', (data) => {
+      if (String(data) !== GREETING) return rejectAsLocked();
       socket.setTimeout(0);
       print('waiting for the end of another run on this machine');
     });

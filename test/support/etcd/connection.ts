@@ -26,7 +26,7 @@ export interface Stream<Request, Response> {
   readonly status: Promise<Status>;
 }
 
-/** The server has refused a call. */
+/** The server has rejected a call. */
 export class Rejection extends Error {
   readonly code: number;
 

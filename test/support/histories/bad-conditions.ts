@@ -37,7 +37,7 @@ export const BAD_CONDITIONS: readonly BadHistory[] = [
       log  put x=0; put x=1; put x=2 if rev 3`,
   },
   {
-    invariant: 'a condition that holds is not refused',
+    invariant: 'a condition that holds is not rejected',
     seenBy: 'both',
     bad: `
       a    [put x=0 @2] [put x=1 if present ! 0 @2]
@@ -57,7 +57,7 @@ export const BAD_CONDITIONS: readonly BadHistory[] = [
       log  put x=0; put x=1; put x=2 if absent`,
   },
   {
-    invariant: 'what was refused has no effect',
+    invariant: 'what was rejected has no effect',
     seenBy: 'both',
     bad: `
       a    [put x=0 @2] [put x=1 if absent ! 0 @2] [get x=1 @2]

@@ -125,7 +125,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; del x; put x=2 keep`,
   },
   {
-    invariant: 'a lease is not refused while a key hangs on it',
+    invariant: 'a lease is not rejected while a key hangs on it',
     seenBy: 'both',
     bad: `
       a    [put x=1 on 7 @2] [put y=1 on 7 ! gone @2] [get x=1:l7 @2]
@@ -135,7 +135,7 @@ export const BAD_LEASES: readonly BadHistory[] = [
       log  grant 7; put x=1 on 7; expire 7; put y=1 on 7`,
   },
   {
-    invariant: 'a lease that was refused is gone for good',
+    invariant: 'a lease that was rejected is gone for good',
     seenBy: 'search',
     bad: `
       a    [put x=1 on 7 ! gone] [put x=1 on 7]`,

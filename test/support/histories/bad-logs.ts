@@ -175,7 +175,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2`,
   },
   {
-    invariant: 'the past below the compact revision is refused',
+    invariant: 'the past below the compact revision is rejected',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [compact 3 @3] [put y=1 @4] [as of 2 get x=1 @4]
@@ -195,7 +195,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
       log  put x=1; put x=2; compact 3`,
   },
   {
-    invariant: 'the future is refused only while it is the future',
+    invariant: 'the future is rejected only while it is the future',
     seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [as of 2 get x ! future 2 @2]

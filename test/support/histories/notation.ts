@@ -6,7 +6,7 @@
  *     b           [put x=2 @3]      [put x=3 …)
  *     log  put x=1; put x=2
  *
- *   put x=1 @2                            put x=1 if absent ! 0 @3     refused, because x is 0
+ *   put x=1 @2                            put x=1 if absent ! 0 @3     rejected, because x is 0
  *   put x=1 prev 0 @3                     if present, if rev 2, if ver 1
  *   del x 1 @4       del a..z 2 @4        one deleted, two deleted
  *   inc x+1 =5 @2                         inc x+1 ! text @2   inc x+1 ! full 7 @2
@@ -18,7 +18,7 @@
  *   put x=1 on 7 ! gone @2                lease 7 does not exist
  *   grant 7 @1   revoke 7 2 @4   renew 7 lives @4   revoke 7 ! gone @4   renew 7 gone @4
  *   fence a by b @1   free a yes @1       writes under `a` need a token of line `b`; `free a no`: no fence
- *   inc a+1 ! fenced 2 @3                 refused, because token 2 is valid; `none`: no token is
+ *   inc a+1 ! fenced 2 @3                 rejected, because token 2 is valid; `none`: no token is
  *   put x=1 failed                        known to have no effect
  *   compact 3 @5                          compact revision 3
  *

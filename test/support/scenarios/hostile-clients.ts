@@ -17,7 +17,7 @@ const APART_MS = 50;
 export const tooMuch: Scenario = {
   row: 59,
   name: 'values, keys and pages beyond the limits, beside one hot key',
-  promise: 'refused with an error code, and other requests take no longer than 600 ms',
+  promise: 'rejected with an error code, and other requests take no longer than 600 ms',
   nodes: 3,
   needs: [],
   minOperations: 60,

@@ -125,7 +125,7 @@ export class LeaseAudit {
       const heard = await client.ask({ type: 'write', operation: putWith(id, key) });
       if (heard.type !== 'writeResponse') return null;
       if (heard.response.type === 'put') continue;
-      this.#isGone(held, 'a put was refused');
+      this.#isGone(held, 'a put was rejected');
       return null;
     }
     return held;
@@ -137,7 +137,7 @@ export class LeaseAudit {
     const renewed = await told(() => this.#db.leases.renew(held.id));
     held.renewedByMs = this.#stage.now;
     if (!(renewed instanceof QuorateError)) held.livesUntilMs = livesUntilMs;
-    else if (renewed.code === 'LEASE_NOT_FOUND') this.#isGone(held, 'a renewal was refused');
+    else if (renewed.code === 'LEASE_NOT_FOUND') this.#isGone(held, 'a renewal was rejected');
     // A leader that has received the renewal may still commit it.
     else held.renewedByMs += FAILOVER_MS;
     return !(renewed instanceof QuorateError && renewed.code === 'LEASE_NOT_FOUND');

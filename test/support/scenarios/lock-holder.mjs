@@ -26,7 +26,7 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 process.exit(0);
 
-/** Ignores the state of its lock, so that only the store can refuse the write. @param {string} value */
+/** Ignores the state of its lock, so that only the store can reject the write. @param {string} value */
 async function written(value) {
   try {
     await db.put(guarded, value, { fence: { lock: name, token } });

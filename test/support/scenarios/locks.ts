@@ -22,7 +22,7 @@ export const holderPaused: Scenario = {
   row: 30,
   name: 'the holder of a lock is stopped past its time, and then writes',
   promise:
-    'another client holds the lock at most 2200 ms after its TTL, and the store refuses the stale token',
+    'another client holds the lock at most 2200 ms after its TTL, and the store rejects the stale token',
   nodes: 3,
   needs: [],
   minOperations: 60,
@@ -98,7 +98,7 @@ class Holder implements AsyncDisposable {
     return Number((await this.#response())['token']);
   }
 
-  /** Returns the error code if the write was refused, otherwise null. */
+  /** Returns the error code if the write was rejected, otherwise null. */
   async write(token: number, value: string): Promise<string | null> {
     this.#stage.unheard('first', { type: 'write', operation: guardedPut(token, value) });
     this.#child.stdin.write(`write ${value}\n`);

@@ -68,7 +68,7 @@ export const disksFill: Scenario = {
   row: 31,
   name: 'the disks of all nodes fill up, one after the other, and then there is space again',
   promise:
-    'another leads for a leader that is short; before a disk is full, puts are refused, deletes go on; puts are back within 10000 ms of space',
+    'another leads for a leader that is short; before a disk is full, puts are rejected, deletes go on; puts are back within 10000 ms of space',
   nodes: 3,
   needs: ['fillDisk'],
   minOperations: 60,
@@ -83,7 +83,7 @@ export const disksFill: Scenario = {
 
     for (const node of followers) await stage.cluster.fillDisk(node, 64 * MIB);
     stage.proveFaults(3);
-    await waitFor('puts are refused', () => stage.recorded.find(({ code }) => code === 'NO_SPACE'));
+    await waitFor('puts are rejected', () => stage.recorded.find(({ code }) => code === 'NO_SPACE'));
     const fullMs = stage.now;
     await stage.pass(3_000);
     const written = stage.recorded.filter(

@@ -67,7 +67,7 @@ export const nodeTwice: Scenario = {
 export const wrongCluster: Scenario = {
   row: 47,
   name: 'a node started with the name of another cluster',
-  promise: 'refused with WRONG_CLUSTER before any Raft message; the others continue',
+  promise: 'rejected with WRONG_CLUSTER before any Raft message; the others continue',
   nodes: 3,
   needs: ['wipe', 'kill9'],
   minOperations: 30,
@@ -79,7 +79,7 @@ export const wrongCluster: Scenario = {
     const sinceMs = stage.now;
     const stranger = await cluster.backend.launchBeside(follower, { cluster: 'another', inPlace: true });
     await untilSaid(cluster, [follower], 'WRONG_CLUSTER', stranger.log);
-    stage.prove('it was refused', () => stranger.log.some((line) => line.includes('WRONG_CLUSTER')));
+    stage.prove('it was rejected', () => stranger.log.some((line) => line.includes('WRONG_CLUSTER')));
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
     if (stranger.alive) await stranger.kill9();
     await cluster.restart(follower);

@@ -4,7 +4,7 @@ import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
 
-/** The duration of a partition: long enough for a minority's clients to be refused and to try again. */
+/** The duration of a partition: long enough for a minority's clients to be rejected and to try again. */
 const CUT_MS = 3_000;
 
 export const leaderIsolated: Scenario = {
@@ -37,7 +37,7 @@ export const leaderInMinority: Scenario = {
   row: 11,
   name: 'the leader in a minority of two of five',
   promise:
-    'the minority refuses reads and writes in time and never hangs; the majority serves within 1200 ms',
+    'the minority rejects reads and writes in time and never hangs; the majority serves within 1200 ms',
   nodes: 5,
   needs: ['partition'],
   minOperations: 60,
@@ -240,7 +240,7 @@ export const rejoined: Scenario = {
   },
 };
 
-/** When the partition has had time to take effect, requests to the disconnected nodes are refused. */
+/** When the partition has had time to take effect, requests to the disconnected nodes are rejected. */
 /** From the last change of the links on. Before that, a node may still have been connected with a majority. */
 async function minorityRejects(stage: Stage, nodes: readonly FaultNode[], cutMs: number): Promise<void> {
   await stage.pass(CUT_MS - (stage.now - cutMs));

@@ -285,7 +285,7 @@ export class Stage {
     this.#proveCount('faulted', count);
   }
 
-  /** Requires that operations that used only these nodes between the two moments were refused in time. */
+  /** Requires that operations that used only these nodes between the two moments were rejected in time. */
   async requireRejections(nodes: readonly FaultNode[], fromMs: number, toMs: number): Promise<void> {
     const ids = new Set(nodes.map(({ id }) => id));
     const opened = (): readonly Recorded[] =>
@@ -309,7 +309,7 @@ export class Stage {
       settledMs === null ? [] : [settledMs - operation.callMs],
     );
     const latestMs = Math.max(0, ...waitedMs);
-    this.measureMs('longest wait for a refusal by the minority', latestMs, {
+    this.measureMs('longest wait for a rejection by the minority', latestMs, {
       atMost: this.#timeoutMs + DEADLINE_SLACK_MS,
     });
   }

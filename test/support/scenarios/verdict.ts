@@ -19,7 +19,7 @@ function linearizability(history: History, log: CommittedLog): readonly string[]
 }
 
 /**
- * Each acknowledged write must be in the committed log once, each refused one must not, and each one with an unknown
+ * Each acknowledged write must be in the committed log once, each rejected one must not, and each one with an unknown
  * result may be there at most once. Writes are identified by their content: values are unique, and increments are
  * counted by their amount.
  */
@@ -39,7 +39,7 @@ function durability(history: History, log: CommittedLog): readonly string[] {
   for (const [name, found] of stored) {
     const count = promised.possible.get(name) ?? 0;
     if (found > count)
-      complaints.push(`${name}: in the log ${found} times, and at most ${count} were not refused`);
+      complaints.push(`${name}: in the log ${found} times, and at most ${count} were not rejected`);
   }
   return complaints;
 }

@@ -1,7 +1,7 @@
 /**
  * The clients' operations during the faults: puts, conditional puts, increments, deletes, gets and scans of few keys,
  * with unique values and at a fixed rate. One client uses only one node each, so that a disconnected node gets requests
- * all the time and must refuse them. A few clients choose their nodes with the SDK and use sessions, as real programs
+ * all the time and must reject them. A few clients choose their nodes with the SDK and use sessions, as real programs
  * do.
  */
 import type { Bytes, Condition, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
@@ -15,7 +15,7 @@ export interface WorkloadOptions {
   readonly rate: number;
   /** The number of clients that choose their node. */
   readonly roaming: number;
-  /** Adds a client at each node that only reads, so that slowly refused writes do not delay it. */
+  /** Adds a client at each node that only reads, so that slowly rejected writes do not delay it. */
   readonly readers: boolean;
   /** The size of each value. It begins with its unique part. */
   readonly valueBytes: number;

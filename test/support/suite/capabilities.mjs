@@ -181,8 +181,10 @@ export async function lackOf({ requires, programs = [], download, probe }) {
   if (missing.length > 0) return howToInstall(missing);
   const notDownloaded = await failureOf(download);
   if (notDownloaded !== null) return notDownloaded;
-  const refusal = await failureOf(probe);
-  return refusal === null ? null : `This machine refuses it (${refusal}). In a container, add --privileged.`;
+  const rejection = await failureOf(probe);
+  return rejection === null
+    ? null
+    : `This machine rejects it (${rejection}). In a container, add --privileged.`;
 }
 
 /** Returns the error of the action on one line, or null. @param {(() => Promise<unknown>) | undefined} action */

@@ -1,7 +1,7 @@
 /**
  * A process with candidates of an election, to be killed or paused (SIGSTOP): `node candidate-process.mjs URL ELECTION
  * COUNT TTL_MS`. Each elected candidate writes its token to the key that is named after the election until a write is
- * refused, and then becomes a candidate again. Prints JSON lines to standard output:
+ * rejected, and then becomes a candidate again. Prints JSON lines to standard output:
  *
  *   {"led": 42}       the first write was acknowledged
  *   {"rejected": 42}   a write was too late: FENCED

@@ -47,7 +47,7 @@ export class ElectionTrial {
   /**
    * Kills or pauses the leader's process, and optionally the node that leads the cluster. Returns the time until
    * another leader has written. When it resolves, all processes run again, and a paused leader's late write was
-   * refused.
+   * rejected.
    * @param {Fault} fault @param {boolean} withNode
    */
   async round(fault, withNode) {
@@ -63,7 +63,7 @@ export class ElectionTrial {
     if (fault === 'killed') this.#launch();
     else {
       program.child.kill('SIGCONT');
-      await waitFor('the stale leader refused', () => this.#rejected.has(token) || undefined, PATIENCE_MS);
+      await waitFor('the stale leader rejected', () => this.#rejected.has(token) || undefined, PATIENCE_MS);
     }
     await this.#allStand();
     return tookMs;

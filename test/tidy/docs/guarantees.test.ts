@@ -24,7 +24,7 @@ test.each([
   ['| a |\n|---|\n| One |\n| b |\n', 'no evidence: | b |'],
   ['## One\n', '0 claims say: One'],
   ['- One.\n- One more.\n', '2 claims say: One'],
-])('the page %j is refused', (page, complaint) => {
+])('the page %j is rejected', (page, complaint) => {
   expect(unheldClaims(page, '> One\n\nIts test.\n')).toEqual([complaint]);
 });
 
@@ -34,6 +34,6 @@ test.each([
   ['Invariants "election safety", "no such invariant"', 'the simulator has no "no such invariant"'],
   ['', 'names no test and no invariant'],
   ['It is obvious.', 'names no test and no invariant'],
-])('the evidence %j is refused', (body, complaint) => {
+])('the evidence %j is rejected', (body, complaint) => {
   expect(missingEvidence(`> One\n\n${body}\n`)).toEqual([`> One: ${complaint}`]);
 });

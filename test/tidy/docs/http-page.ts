@@ -131,7 +131,7 @@ a header to it. [maintain.md](../operate/maintain.md) says when to use them, and
 
 const ABOUT_PARAMS = `## Parameters
 
-A parameter without \`=\` in this table is a switch: \`?ifAbsent\`. The routes of \`/v1\` refuse unknown parameters, so that a misspelled condition
+A parameter without \`=\` in this table is a switch: \`?ifAbsent\`. The routes of \`/v1\` reject unknown parameters, so that a misspelled condition
 cannot make a write unconditional. The health checks ignore them, as those of etcd do. See also [reads](guarantees.md#reads) for \`level\`, and
 [sites.md](../operate/sites.md) for placements.
 `;

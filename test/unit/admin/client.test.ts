@@ -38,7 +38,7 @@ test.for<readonly [string, Reaction]>([
   expect(reactions).toEqual([deny]);
 });
 
-test('the outcome stays unknown if the repetition of a change is refused', async () => {
+test('the outcome stays unknown if the repetition of a change is rejected', async () => {
   const options = { node: await serve([hangUp, deny]), retryForMs: 30_000 };
   await expect(admin.call('place', { clear: true }, options)).rejects.toMatchObject({
     code: 'PERMISSION_DENIED',

@@ -46,7 +46,7 @@ async function keysIn(place: string): Promise<{ ca: string; cert: string; key: s
   return { ca: await read('ca.crt'), cert: await read('tls.crt'), key: await read('tls.key') };
 }
 
-/** Returns the reasons of OpenSSL why each side refuses the other, or null for each side that accepts. */
+/** Returns the reasons of OpenSSL why each side rejects the other, or null for each side that accepts. */
 async function handshake(node: string, client: string): Promise<readonly unknown[]> {
   const server = createServer({ ...(await keysIn(node)), requestCert: true, rejectUnauthorized: false });
   const accepted = once(server, 'secureConnection');
@@ -73,7 +73,7 @@ test.each([
   },
 );
 
-test('a CA that cannot sign is refused with the reason, and no file is created', async () => {
+test('a CA that cannot sign is rejected with the reason, and no file is created', async () => {
   const strange = await withAuthority('Ed25519', ED25519_AUTHORITY);
   expect(await certs(strange, ...PEERS)).toContain('ca.key has the type ed25519');
   const mixed = await withAuthority('mixed', { cert: RSA_AUTHORITY.cert, key: P384_AUTHORITY.key });
@@ -157,7 +157,7 @@ test('root is made if it is missing, and is replaced only on request', async () 
   expect(await certs(output, '--peers', 'root=127.0.0.1:7401')).toContain('give the node another id');
 });
 
-test('a misspelled directory or name is refused, and no CA is created', async () => {
+test('a misspelled directory or name is rejected, and no CA is created', async () => {
   const output = path.join(dir, 'misspelled');
   expect(await certs(output)).toContain('--peers is missing');
   expect(await certs(output, '--clients', 'ci')).toContain('misspelled has no CA');
@@ -223,7 +223,7 @@ test('all directories get the addresses of new and moved nodes, and lose that of
   expect((await settingsIn(`${output}/n1`))['peers']).toEqual({ n1: 'a:7401', n3: 'c:7401', n4: 'b:7401' });
 });
 
-test('another cluster, a used address and invalid settings are refused before a certificate is issued', async () => {
+test('another cluster, a used address and invalid settings are rejected before a certificate is issued', async () => {
   const output = await newCluster();
   const issued = await readFile(`${output}/issued.txt`, 'utf8');
   expect(await certs(output, ...PEERS, '--cluster', 'test')).toContain('belongs to the cluster prod');

@@ -110,14 +110,14 @@ describe('the status of a cluster', () => {
     );
   });
 
-  test('is healthy only if no disk is short of space, and shows when writes are refused', () => {
+  test('is healthy only if no disk is short of space, and shows when writes are rejected', () => {
     expect(unhealthyReason(report())).toBeNull();
     const short = { shortOfSpace: ['n2', 'n3'], freeBytes: 120 * MIB };
     expect(unhealthyReason(report({}, short))).toBe(
       'the disk of n2 has 120 MiB left, and needs 320 MiB after falling below its reserve of 256 MiB: free space there, or lower --disk-reserve-bytes if it is too high',
     );
     expect(unhealthyReason(report({ rejectsGrowth: true }, short, short))).toContain(
-      'writes that grow the store are refused: disks are full, n2 (120 MiB left, needs 320 MiB), n3 (120 MiB left, needs 320 MiB)',
+      'writes that grow the store are rejected: disks are full, n2 (120 MiB left, needs 320 MiB), n3 (120 MiB left, needs 320 MiB)',
     );
   });
 
@@ -179,11 +179,11 @@ describe('the status of a cluster', () => {
     expect(unhealthyReason(report({}, { leader: 'n2' }))).toBe('n1 leads, but n2 follows n2');
   });
 
-  test('says why writes are refused: a full disk or no leader', () => {
+  test('says why writes are rejected: a full disk or no leader', () => {
     expect(writeRejectionReason(report({}, { leader: null }))).toBeNull();
     const full = { shortOfSpace: ['n1'], freeBytes: 2 * MIB, rejectsGrowth: true };
     expect(writeRejectionReason(report(full))).toContain(
-      'writes that grow the store are refused: disks are full, n1 (2 MiB left,',
+      'writes that grow the store are rejected: disks are full, n1 (2 MiB left,',
     );
     const lonely = heard(['n2'], [], null);
     expect(writeRejectionReason(lonely)).toMatch(/^there is no leader/u);

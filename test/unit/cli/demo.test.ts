@@ -38,7 +38,7 @@ describe('a line in the shell', () => {
   });
 
   test.each(["put a 'b", 'put a "b', 'put a "b\\"'])(
-    '%j is refused for its missing closing quote',
+    '%j is rejected for its missing closing quote',
     (line) => {
       expect(() => splitWords(line)).toThrow(/is not closed/);
     },
@@ -116,7 +116,7 @@ describe('the data directory of a demo', () => {
     await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   });
 
-  test('is refused and left unchanged if it contains files of another program', async () => {
+  test('is rejected and left unchanged if it contains files of another program', async () => {
     await using place = await scratch();
     await writeFile(path.join(place.path, 'letter.txt'), 'mine');
     await expect(readMarkerFile(place.path)).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });

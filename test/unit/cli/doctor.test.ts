@@ -268,8 +268,8 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['link-slow n1 n2'],
       { n2: counted('late-heartbeats', 19, 'n1') },
     ],
-    ['overload', { n2: counted('overload', 5) }, ['clients-refused n2'], { n2: counted('overload', 4) }],
-    ['a full port', { n2: counted('port-full', 1) }, ['clients-refused n2'], {}],
+    ['overload', { n2: counted('overload', 5) }, ['clients-rejected n2'], { n2: counted('overload', 4) }],
+    ['a full port', { n2: counted('port-full', 1) }, ['clients-rejected n2'], {}],
     ['a repair', { n2: counted('repair', 1) }, ['node-repaired n2'], {}],
     [
       'pauses that break connections',
@@ -334,7 +334,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       all({ certificateValidMs: null }),
     ],
     [
-      'a node that is refused for its certificate',
+      'a node that is rejected for its certificate',
       { n1: LOST, n2: LOST, n3: 'the certificate of the server has expired (CERT_HAS_EXPIRED)' },
       ['certificate-ended n3', 'quorum-at-risk n3'],
       {},

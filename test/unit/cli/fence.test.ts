@@ -43,7 +43,7 @@ test('txn accepts a fence in the same text form as --fence', async () => {
   );
 });
 
-test('a fence on a prefix can be set, listed and removed, and a write that it refuses exits with 4', async () => {
+test('a fence on a prefix can be set, listed and removed, and a write that it rejects exits with 4', async () => {
   await using store = await StoreNode.start();
   const quorate = async (line: string): Promise<string> => {
     const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });

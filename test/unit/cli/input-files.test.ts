@@ -92,7 +92,7 @@ test.each([
   ['access password me --print', 'one\ntwo\n', 'several lines'],
   ['access check -', 'user me read é\n', 'is not UTF-8'],
   ['config print --config -', '{"data":"é"}', 'UTF-8'],
-])('%s refuses %j in Latin-1', async (line, text, problem) => {
+])('%s rejects %j in Latin-1', async (line, text, problem) => {
   expect((await quorate(line, Buffer.from(text, 'latin1'))).err).toContain(problem);
 });
 

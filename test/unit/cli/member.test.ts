@@ -135,7 +135,7 @@ test.for([
   expect(notes).toHaveLength(warnings);
 });
 
-test('invalid requests are refused at once', async () => {
+test('invalid requests are rejected at once', async () => {
   const n1 = await Leader.open('n1');
   n1.hears = () => 'INVALID_ARGUMENT';
   await expect(change('add', 'n2', n1)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });

@@ -69,7 +69,7 @@ test.each([
   ['Environment=NODE_OPTIONS=--max-old-space-size=8G', 'a number of MiB'],
   ['Environment=NODE_OPTIONS=--max-old-space-size=8', 'a number of MiB'],
   [`ExecStart=\n${START} --token=secret`, "'--token=…'"],
-  ['Environment=NODE_OPTIONS=--max-old-size=8192', 'which Node.js refuses'],
+  ['Environment=NODE_OPTIONS=--max-old-size=8192', 'which Node.js rejects'],
 ])('the drop-in %j is a problem until it is removed', async (lines, problem) => {
   const { root, write, zone } = await startedBy();
   await write(DROP_IN, lines);

@@ -282,7 +282,7 @@ test('a whole line in quotes is not a command, and the hint contains the correct
   expect(io.said.err()).toContain("spawn echo hi ENOENT\nhint: for a shell command use sh -c '…'");
 });
 
-test('a directory is refused as a value', async () => {
+test('a directory is rejected as a value', async () => {
   await using store = await StoreNode.start();
   const directory = openSync('.', 'r');
   const stdin = Object.assign(new PassThrough().end(), { fd: directory });

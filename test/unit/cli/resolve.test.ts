@@ -56,7 +56,7 @@ test('a write that is interrupted by Ctrl-C before its response prints a resolve
   expect(await quorate(store, `resolve ${operation}`)).toMatchObject({ code: 0, out: '2\n' });
 });
 
-test('resolve exits with 4 for a write that was not applied, and gives the reason if the write was refused', async () => {
+test('resolve exits with 4 for a write that was not applied, and gives the reason if the write was rejected', async () => {
   await using store = await StoreNode.start();
   await quorate(store, 'put a 1');
   const operation = await unheard(store, 'put a 2 --if-absent');

@@ -165,7 +165,7 @@ describe('the source of a setting', () => {
 });
 
 describe('a misspelled setting', () => {
-  test('in a file is refused, and the hint suggests the intended key', () => {
+  test('in a file is rejected, and the hint suggests the intended key', () => {
     const file = { path: 'n1.json', content: { ...ENOUGH, hartbeatMs: 20 } };
     expect(rejection({ file })).toMatchObject({
       code: 'CONFIG_INVALID',
@@ -174,23 +174,23 @@ describe('a misspelled setting', () => {
     });
   });
 
-  test('in an environment variable is refused, and the hint suggests the intended variable', () => {
+  test('in an environment variable is rejected, and the hint suggests the intended variable', () => {
     expect(rejection({ flags: ENOUGH, env: { QUORATE_HEARTBEET_MS: '20' } })).toMatchObject({
       message: 'QUORATE_HEARTBEET_MS is not a setting',
       details: { hint: 'did you mean QUORATE_HEARTBEAT_MS?' },
     });
   });
 
-  test('in a flag is refused, and the hint suggests the intended flag', () => {
+  test('in a flag is rejected, and the hint suggests the intended flag', () => {
     expect(rejected({ logLevl: 'info' })).toBe('--log-levl is not a setting | did you mean --log-level?');
   });
 
-  test('that resembles no known key is refused, and the hint names the command that lists all settings', () => {
+  test('that resembles no known key is rejected, and the hint names the command that lists all settings', () => {
     const file = { path: 'n1.json', content: { ...ENOUGH, color: 'blue' } };
     expect(rejection({ file }).details.hint).toBe('quorate config print lists every setting');
   });
 
-  test('such as __proto__ or constructor is refused like any other unknown key', () => {
+  test('such as __proto__ or constructor is rejected like any other unknown key', () => {
     const content: unknown = JSON.parse('{"__proto__": {}, "constructor": 1}');
     expect(rejection({ file: { path: 'n1.json', content } }).message).toContain('is not a setting');
   });
@@ -286,7 +286,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
     expect(rejected({ peers })).toContain(sentence);
   });
 
-  test.each(['id', 'data', 'cluster', 'peers'])('a missing %s is refused with a hint', (key) => {
+  test.each(['id', 'data', 'cluster', 'peers'])('a missing %s is rejected with a hint', (key) => {
     expect(rejected({ [key]: undefined })).toMatch(new RegExp(`^${key} is not set\\..*\\| give --${key} `));
   });
 
@@ -306,7 +306,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
   });
 });
 
-describe('inconsistent settings are refused', () => {
+describe('inconsistent settings are rejected', () => {
   test('if the election timeout is shorter than three heartbeats', () => {
     expect(rejected({ heartbeatMs: '200' })).toContain('allowed: 3 heartbeats (600) or more');
   });
@@ -335,7 +335,7 @@ describe('inconsistent settings are refused', () => {
 });
 
 describe('without TLS, only loopback addresses are allowed, unless insecure is set', () => {
-  test('listening on 0.0.0.0 is refused even if a program sets that address after the settings were validated', async () => {
+  test('listening on 0.0.0.0 is rejected even if a program sets that address after the settings were validated', async () => {
     const { settings } = resolveSettings({ flags: ENOUGH });
     const open = { ...settings, clientListen: { host: '0.0.0.0', port: 0 } };
     const nobody = { onClient: () => {}, onPeer: () => {}, onHttp: () => {}, isOriginAllowed: () => false };
@@ -345,7 +345,7 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
   });
 
   test.each(['0.0.0.0:7400', '[::]:7400', '10.0.0.1:7400', 'node.example:7400', '128.0.0.1:7400'])(
-    'clients on %s are refused with a hint',
+    'clients on %s are rejected with a hint',
     (client) => {
       expect(rejected({ client })).toMatch(
         /^client is .*, which other machines can reach, and there is no TLS \| .*--insecure/,
@@ -353,7 +353,7 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
     },
   );
 
-  test('peers at a network address are refused too', () => {
+  test('peers at a network address are rejected too', () => {
     expect(rejected({ peers: 'n1=10.0.0.1:7401' })).toMatch(/^peer is 10\.0\.0\.1:7401/);
   });
 
@@ -378,7 +378,7 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
   });
 });
 
-test('a configuration file that cannot be read or is not a JSON object is refused', async () => {
+test('a configuration file that cannot be read or is not a JSON object is rejected', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-settings-'));
   try {
     const file = path.join(dir, 'n1.json');

@@ -74,7 +74,7 @@ test('txn exits with 4 if a comparison fails and there is no otherwise branch, a
   expect(store.revision).toBe(1);
 });
 
-test('txn refuses input that is not UTF-8 or contains invalid base64', async () => {
+test('txn rejects input that is not UTF-8 or contains invalid base64', async () => {
   await using store = await StoreNode.start();
   const latin1 = Buffer.from('{"do":[{"put":"d/\xe9","value":"x"}]}', 'latin1');
   const notText = await quorate(store, 'txn', latin1);

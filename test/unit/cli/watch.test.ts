@@ -58,7 +58,7 @@ test('watch --snapshot prints the existing keys first, and they do not count tow
   expect((await watching).out).toBe('5  is      b/1  other\n6  delete  b/1\n');
 });
 
-test('contradicting options are refused, and an error about removed history contains the first available revision', async () => {
+test('contradicting options are rejected, and an error about removed history contains the first available revision', async () => {
   await using store = await storeWithHistory();
   for (const line of ['watch a --key a', 'watch a --from 3 --snapshot', 'watch --filter some']) {
     expect(await quorate(store, line)).toMatchObject({ code: 2, out: '' });

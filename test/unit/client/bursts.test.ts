@@ -46,7 +46,7 @@ test.each([
   expect(resultsOf(bench, ids)).toEqual(['ok']);
 });
 
-test('a request that a node refuses once waits again, behind the rest of its burst', () => {
+test('a request that a node rejects once waits again, behind the rest of its burst', () => {
   const bench = slowCluster();
   const ids = burst(bench, READ, 2_000);
   serve(bench, TICK_MS, (id) => failed(id, 'OVERLOADED'));

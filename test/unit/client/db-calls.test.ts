@@ -277,7 +277,7 @@ test('an exception from a getter of the options rejects only that call', async (
   await expect(put).rejects.toThrow('not now');
 });
 
-test('a misspelled option of connect is refused rather than ignored', async () => {
+test('a misspelled option of connect is rejected rather than ignored', async () => {
   await expect(Reflect.apply(connect, undefined, ['quorate://x', { timeoutMS: 5 }])).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
     message: expect.stringContaining('"timeoutMS"'),

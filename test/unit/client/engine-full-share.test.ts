@@ -88,7 +88,7 @@ test('a write that is never resolved does not block later writes', () => {
   share.expectAppliedOnce(share.write(20));
 });
 
-test('lost writes can be resolved together in any order, while other writes are refused', () => {
+test('lost writes can be resolved together in any order, while other writes are rejected', () => {
   const share = new FullShare();
   const lost = share.lose(20);
   const others = share.write(20);
@@ -97,7 +97,7 @@ test('lost writes can be resolved together in any order, while other writes are 
   for (const id of ids) expect(share.bench.settled.get(id)).toMatchObject(NEVER);
 });
 
-test('a write can be resolved after the refusal of a write that was sent before it failed', () => {
+test('a write can be resolved after the rejection of a write that was sent before it failed', () => {
   const share = new FullShare();
   const [lost = 0] = share.write(1, 5);
   share.bench.forgetSent();

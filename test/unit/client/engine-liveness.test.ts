@@ -314,7 +314,7 @@ test('a node of another cluster than the first is disconnected, and the next hel
   expect(bench.framesTo('b:1').flat()).toEqual([expect.objectContaining({ type: 'hello', clusterId: 'c1' })]);
 });
 
-test('if all endpoints refuse permanently, the call fails at once with WRONG_CLUSTER', () => {
+test('if all endpoints reject permanently, the call fails at once with WRONG_CLUSTER', () => {
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false, clusterId: 'mine' });
   const [connect, write] = [bench.submit({ kind: 'connect' }), bench.submit(WRITE)];
   bench.welcome('a:1', { clusterId: 'theirs' });
@@ -369,7 +369,7 @@ test('a node that reconnects and reports in its hello that it is the leader gets
   expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
 });
 
-test('if a starting node refuses a connection with retryAfterMs, the client reconnects only after that time', () => {
+test('if a starting node rejects a connection with retryAfterMs, the client reconnects only after that time', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
   bench.submit({ kind: 'connect' }, 60_000);
   bench.engine.opened(bench.connection('a:1'), bench.now);

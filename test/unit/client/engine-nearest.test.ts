@@ -226,7 +226,7 @@ test('watches for which the near nodes have no room go to a far node, and stay t
   expect(nodes()).toBe('n2,n2,n3,n3');
 });
 
-test('with retry: false a watch stays at its node, because a refusal elsewhere would end it', () => {
+test('with retry: false a watch stays at its node, because a rejection elsewhere would end it', () => {
   const sites = new Sites([80, 0.5, 80], { seeds: ['a:1'], retry: false });
   const node = sites.watch();
   sites.pass(5_000);

@@ -48,7 +48,7 @@ function withSession(random: () => number = () => 0.5): EngineBench {
   return bench;
 }
 
-/** Refuses the request because there is no room for its response. */
+/** Rejects the request because there is no room for its response. */
 function crowded(id: number): ServerMessage {
   const failure = { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough: 1 } as const;
   return { type: 'writeResponse', id, term: 1, response: { type: 'failure', revision: 2, failure } };
@@ -68,7 +68,7 @@ test('if two writes to a key are interrupted, the later one is repeated after th
   expect([bench.result(one), bench.result(two)]).toEqual(['ok', 'ok']);
 });
 
-test('a refused write is repeated before later ones to its key, and other writes do not wait for it', () => {
+test('a rejected write is repeated before later ones to its key, and other writes do not wait for it', () => {
   const bench = withSession();
   const one = bench.submit(put('a', '1'));
   bench.say('a:1', failed(one, 'OVERLOADED'));
@@ -81,7 +81,7 @@ test('a refused write is repeated before later ones to its key, and other writes
   expect(putsTo(bench, ...ALL)).toEqual(['a=1', 'a=2']);
 });
 
-test('of two writes that were refused together, the earlier one is repeated first, whatever the random delays are', () => {
+test('of two writes that were rejected together, the earlier one is repeated first, whatever the random delays are', () => {
   const chances = [0.9, 0.1];
   const bench = withSession(() => chances.shift() ?? 0.5);
   const [one, two] = [bench.submit(put('a', '1')), bench.submit(put('a', '2'))];
@@ -91,7 +91,7 @@ test('of two writes that were refused together, the earlier one is repeated firs
   expect(putsTo(bench, ...ALL)).toEqual(['a=1', 'a=2']);
 });
 
-test('if the first of three refused writes to a key needs a new sequence number, all three still succeed', () => {
+test('if the first of three rejected writes to a key needs a new sequence number, all three still succeed', () => {
   const bench = withSession();
   const ids = ['1', '2', '3'].map((value) => bench.submit(put('a', value)));
   const [one = 0, two = 0, three = 0] = ids;
@@ -117,7 +117,7 @@ test('only later writes to the same key wait for a write that is still with the 
   expect(putsTo(bench, 'b:1')).toEqual(['a=2']);
 });
 
-test('after a reconnect, a refused write, one that waited for it and a new one to the same key are sent in order', () => {
+test('after a reconnect, a rejected write, one that waited for it and a new one to the same key are sent in order', () => {
   const bench = withSession();
   const one = bench.submit(put('a', '1'));
   bench.say('a:1', failed(one, 'OVERLOADED'));
@@ -131,7 +131,7 @@ test('after a reconnect, a refused write, one that waited for it and a new one t
   expect(putsTo(bench, 'a:1')).toEqual(['a=1', 'a=2', 'a=3']);
 });
 
-test('a thousand writes that wait behind a refused one are not checked again when other writes are sent', () => {
+test('a thousand writes that wait behind a rejected one are not checked again when other writes are sent', () => {
   const bench = withSession();
   const one = bench.submit(put('a', '1'));
   bench.say('a:1', failed(one, 'OVERLOADED'));
@@ -143,7 +143,7 @@ test('a thousand writes that wait behind a refused one are not checked again whe
   looks.mockRestore();
 });
 
-test('many writes that were refused together are repeated without a round trip for each', () => {
+test('many writes that were rejected together are repeated without a round trip for each', () => {
   const chances = [0.9, 0.1, 0.8, 0.3, 0.7, 0.2, 0.6, 0.5, 0.4];
   const bench = withSession(() => chances.shift() ?? 0.5);
   const values = Array.from(chances, (_, index) => String(index));
@@ -163,7 +163,7 @@ test('if the client cannot reach the leader, writes to a key go through one foll
   expect(putsTo(bench, 'b:1')).toEqual(['a=2', 'a=3', 'a=4']);
 });
 
-test('if a write is refused for lack of response space and a later one to its key is interrupted, only the later is resent', () => {
+test('if a write is rejected for lack of response space and a later one to its key is interrupted, only the later is resent', () => {
   const bench = withSession();
   const one = bench.submit(put('a', '1'));
   bench.submit(put('a', '2'));

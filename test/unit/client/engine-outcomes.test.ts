@@ -41,7 +41,7 @@ test('a read whose connection breaks is sent to another node in the same turn', 
 });
 
 test.each(['NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED', 'UNAVAILABLE', 'REPAIRING'] as const)(
-  'a write that is refused with %s is repeated only if it was not applied',
+  'a write that is rejected with %s is repeated only if it was not applied',
   (code) => {
     const bench = EngineBench.threeNodes();
     // A later write to the same key would keep the first one from being sent again.
@@ -67,7 +67,7 @@ test.each(['INVALID_ARGUMENT', 'VALUE_TOO_LARGE', 'INTERNAL'] as const)(
   },
 );
 
-test('a refused request is not sent to the same node again while there is another one', () => {
+test('a rejected request is not sent to the same node again while there is another one', () => {
   const bench = EngineBench.threeNodes();
   const write = bench.submit(WRITE);
   bench.forgetSent();
@@ -77,7 +77,7 @@ test('a refused request is not sent to the same node again while there is anothe
   expect(bench.sentTo('b:1')).toEqual([`write ${write}`]);
 });
 
-test('a write that an overloaded leader refuses is sent to the same leader after retryAfterMs, and to no other node', () => {
+test('a write that an overloaded leader rejects is sent to the same leader after retryAfterMs, and to no other node', () => {
   const bench = EngineBench.threeNodes({ random: () => 0 });
   const write = bench.submit(WRITE);
   bench.forgetSent();
@@ -94,7 +94,7 @@ test('a write that an overloaded leader refuses is sent to the same leader after
   expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
 });
 
-/** Returns how often a write is sent in four seconds if every node refuses it at once. */
+/** Returns how often a write is sent in four seconds if every node rejects it at once. */
 function attemptsIn4s(random: number): number {
   const bench = EngineBench.threeNodes({ random: () => random });
   const write = bench.submit(WRITE);
@@ -118,7 +118,7 @@ test('the interval between attempts increases to half a second, with a random de
   expect(attemptsIn4s(0.5)).toBe(19);
 });
 
-test('a write that was refused with NO_QUORUM is repeated at once when a new leader is reported', () => {
+test('a write that was rejected with NO_QUORUM is repeated at once when a new leader is reported', () => {
   const bench = EngineBench.threeNodes({ random: () => 0.999 });
   bench.say('a:1', newLeader(1, null));
   const write = bench.submit(WRITE);

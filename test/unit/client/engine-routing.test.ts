@@ -223,7 +223,7 @@ test('a stopping node gets no new requests, answers the open ones, and is then d
   expect(bench.closes).toEqual([bench.connection('a:1')]);
 });
 
-test('requests that a stopping node refuses are sent to another node in the same turn', () => {
+test('requests that a stopping node rejects are sent to another node in the same turn', () => {
   const bench = EngineBench.threeNodes();
   const write = bench.submit(WRITE);
   bench.say('a:1', { type: 'goodbye' }, failed(write, 'SHUTTING_DOWN'));
@@ -267,7 +267,7 @@ test('the client limits the unanswered bytes on a connection, more strictly unti
   expect(bench.sentTo('a:1')).toHaveLength(7);
 });
 
-test('a full request queue refuses a request at once with OVERLOADED and retryAfterMs', () => {
+test('a full request queue rejects a request at once with OVERLOADED and retryAfterMs', () => {
   const bench = new EngineBench();
   const ids = Array.from({ length: MAX_LARGE_WRITES + 1 }, () =>
     bench.engine.submit(LARGE_WRITE, 5_000, bench.now),
@@ -279,7 +279,7 @@ test('a full request queue refuses a request at once with OVERLOADED and retryAf
   expect(bench.error(last).details.retryAfterMs).toBeGreaterThan(0);
 });
 
-test('a request that exceeds the limit of the node is refused without sending it', () => {
+test('a request that exceeds the limit of the node is rejected without sending it', () => {
   const bench = EngineBench.threeNodes();
   const work = { kind: 'write', operation: new Uint8Array(LIMITS.maxRequestBytes + 1) } as const;
   const id = bench.submit(work);

@@ -146,7 +146,7 @@ describe('a session', () => {
   });
 });
 
-describe('a client that is refused a session because its principal has too many', () => {
+describe('a client that is rejected a session because its principal has too many', () => {
   const quota = { principal: 'user:ci', own: 5_000, free: 5_000, limit: 10_000 } as const;
   const rejected = (id: number): ServerMessage =>
     written(id, { type: 'failure', revision: 2, failure: { code: 'TOO_MANY_SESSIONS', ...quota } });
@@ -287,7 +287,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${last} 9/4 back 1 increment`]);
   });
 
-  it('stays unknown if a later attempt was refused, because the first one may still be applied', () => {
+  it('stays unknown if a later attempt was rejected, because the first one may still be applied', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT, 2_000);
     bench.cut('a:1');
@@ -319,7 +319,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${id} 10/1 increment`]);
   });
 
-  it('that was sent twice keeps its sequence number if refused for lack of response space, as the first copy may arrive', () => {
+  it('that was sent twice keeps its sequence number if rejected for lack of response space, as the first copy may arrive', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT);
     bench.cut('a:1');
@@ -355,7 +355,7 @@ describe('a write in a session', () => {
     ]);
   });
 
-  it('keeps its number and its unknown outcome if a later attempt is refused because of overload', () => {
+  it('keeps its number and its unknown outcome if a later attempt is rejected because of overload', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT, 5_000);
     const failed = { type: 'failed', id, message: 'not now', details: {} } as const;
@@ -375,7 +375,7 @@ describe('a write in a session', () => {
     expect(bench.result(id)).toMatch(/ unknown$/u);
   });
 
-  it('still gets a sequence number while hundreds of writes that were refused for disk space wait for a retry', () => {
+  it('still gets a sequence number while hundreds of writes that were rejected for disk space wait for a retry', () => {
     const bench = withSession({ ...LIMITS, maxInFlight: 2 * MAX_WINDOW });
     const full = { type: 'failed', code: 'NO_SPACE', message: 'full', outcome: 'not-applied' } as const;
     for (let count = 0; count < 2 * MAX_WINDOW; count += 1) bench.engine.submit(INCREMENT, 60_000, bench.now);
@@ -423,7 +423,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')[0]).toMatch(/9\/1002 back 2 increment$/);
   });
 
-  it('that is refused for lack of response space is repeated, and gives up the responses to earlier unknown writes', () => {
+  it('that is rejected for lack of response space is repeated, and gives up the responses to earlier unknown writes', () => {
     const bench = withSession();
     const unknown = bench.submit(INCREMENT, 400);
     bench.pass(400);
@@ -436,7 +436,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${id} 9/4 back 1 increment`]);
   });
 
-  it('that is refused twice for lack of response space is repeated alone, and acknowledges all earlier responses', () => {
+  it('that is rejected twice for lack of response space is repeated alone, and acknowledges all earlier responses', () => {
     const bench = withSession();
     const [a = 0, b = 0, c = 0, d = 0] = [1, 2, 3, 4].map(() => bench.submit(INCREMENT));
     bench.forgetSent();

@@ -35,7 +35,7 @@ test.for<readonly [string, Operation, Operation]>([
   ['a put, by a put', putA, { ...putA, value: Buffer.from('2') }],
   ['a deletion, by a put', deleteA, putA],
 ])(
-  'a refused write is not repeated after a later write with which it conflicts: %s',
+  'a rejected write is not repeated after a later write with which it conflicts: %s',
   ([, earlier, later]) => {
     const bench = EngineBench.threeNodes();
     const [one, two] = [bench.submit(write(earlier)), bench.submit(write(later))];
@@ -55,7 +55,7 @@ test.for<readonly [string, Operation, Operation]>([
   ['increments', increment, increment],
   ['places in a queue', sequentialPut, sequentialPut],
   ['places that transactions take', txn(sequentialPut), txn(sequentialPut)],
-])('a refused write is repeated if later writes do not conflict with it: %s', ([, earlier, later]) => {
+])('a rejected write is repeated if later writes do not conflict with it: %s', ([, earlier, later]) => {
   const bench = EngineBench.threeNodes();
   const [one, two] = [bench.submit(write(earlier)), bench.submit(write(later))];
   bench.forgetSent();
@@ -64,7 +64,7 @@ test.for<readonly [string, Operation, Operation]>([
   expect(writesTo(bench)).toEqual([`write ${one}`]);
 });
 
-test('a refused write is not repeated until later writes to the same key have been answered', () => {
+test('a rejected write is not repeated until later writes to the same key have been answered', () => {
   const bench = EngineBench.threeNodes();
   const one = bench.submit(write(putA));
   const [two, three] = [bench.submit(write(deleteA)), bench.submit(write(putA))];
@@ -77,7 +77,7 @@ test('a refused write is not repeated until later writes to the same key have be
   expect(writesTo(bench)).toEqual([`write ${one}`, `write ${two}`, `write ${three}`]);
 });
 
-test('a later write that was refused too does not prevent the repetition of an earlier one', () => {
+test('a later write that was rejected too does not prevent the repetition of an earlier one', () => {
   const bench = EngineBench.threeNodes();
   const [one, two] = [bench.submit(write(putA)), bench.submit(write(txn(deleteA)))];
   bench.forgetSent();
@@ -86,7 +86,7 @@ test('a later write that was refused too does not prevent the repetition of an e
   expect(writesTo(bench)).toEqual([`write ${one}`, `write ${two}`]);
 });
 
-test('a deletion that succeeds on a full disk is not undone by an earlier put that was refused', () => {
+test('a deletion that succeeds on a full disk is not undone by an earlier put that was rejected', () => {
   const bench = EngineBench.threeNodes();
   const one = bench.submit(write(putA));
   bench.say('a:1', failed(one, 'NO_SPACE'));
@@ -98,7 +98,7 @@ test('a deletion that succeeds on a full disk is not undone by an earlier put th
   expect(bench.result(one)).toBe('NO_SPACE not-applied');
 });
 
-test('without a session, a write that a former leader refuses is not sent to the new one after a later write', () => {
+test('without a session, a write that a former leader rejects is not sent to the new one after a later write', () => {
   const bench = EngineBench.threeNodes();
   const one = bench.submit(write(putA));
   for (const address of ALL) bench.say(address, newLeader(2, 'n2'));

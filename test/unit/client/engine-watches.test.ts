@@ -132,7 +132,7 @@ test('a node that announces its stop is left at once', () => {
   expect(asked(bench).address).not.toBe(address);
 });
 
-test('a watch that is refused with NO_QUORUM moves to a node that knows a leader', () => {
+test('a watch that is rejected with NO_QUORUM moves to a node that knows a leader', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();
   const first = asked(bench);
@@ -258,7 +258,7 @@ test('closing the client ends its watches with an error', () => {
   expect(told(bench.news)).toEqual(['CLOSED', 'CLOSED']);
 });
 
-test('a watch that prefers the leader follows it, and uses another node if the leader refuses', () => {
+test('a watch that prefers the leader follows it, and uses another node if the leader rejects', () => {
   const bench = EngineBench.threeNodes();
   bench.watch({ prefersLeader: true });
   expect(asked(bench).address).toBe('a:1');

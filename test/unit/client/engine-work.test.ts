@@ -30,7 +30,7 @@ function idsSentTo(bench: EngineBench, address: string): number[] {
   return bench.sentTo(address).map((each) => Number(each.split(' ')[1]));
 }
 
-/** Refuses every request that is sent. */
+/** Rejects every request that is sent. */
 function rejectAll(bench: EngineBench): void {
   for (const address of NODES) {
     const ids = idsSentTo(bench, address);
@@ -62,7 +62,7 @@ test('repeating the requests whose retry delay is over does not make the client 
   expect(idsSentTo(bench, 'b:1').length + idsSentTo(bench, 'c:1').length).toBeGreaterThan(100);
 });
 
-test('repeating a refused write does not make the client scan the writes to other keys', () => {
+test('repeating a rejected write does not make the client scan the writes to other keys', () => {
   const bench = EngineBench.threeNodes({}, ROOMY);
   for (let count = 0; count < 1_000; count += 1) {
     const put = { type: 'put', key: Buffer.from(`key ${count}`), value: Buffer.from('1') } as const;

@@ -38,7 +38,7 @@ test('touch changes only the time of a key, and creates none', async () => {
   expect([a?.text(), a?.remainingMs, b]).toEqual(['x', 900, undefined]);
 });
 
-test('an invalid time, or one together with a lease, is refused and changes nothing', async () => {
+test('an invalid time, or one together with a lease, is rejected and changes nothing', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const calls = [

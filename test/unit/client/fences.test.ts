@@ -68,7 +68,7 @@ test('a write with the wrong fencing token gets an error that names its own toke
   });
 });
 
-test('under a fenced prefix, writes without the token are refused until the fence is removed', async () => {
+test('under a fenced prefix, writes without the token are rejected until the fence is removed', async () => {
   await withHolder(async (db, held) => {
     await db.fences.set('jobs/', { lock: 'jobs' });
     await db.fences.set('k/', { election: 'k' });
@@ -121,7 +121,7 @@ test.each([
   ['without a token', { lock: 'jobs' }],
   ['of nothing', { token: 2 }],
   ['of a lock without a name', { lock: '', token: 2 }],
-])('a fence that is %s is refused, and not ignored', async (_, fence) => {
+])('a fence that is %s is rejected, and not ignored', async (_, fence) => {
   await withHolder(async (db) => {
     const write: unknown = Reflect.apply(Reflect.get(db, 'put'), db, ['a', 'x', { fence }]);
     expect(await told(Promise.resolve(write))).toEqual(['INVALID_ARGUMENT']);

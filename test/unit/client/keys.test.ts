@@ -37,7 +37,7 @@ test('every well-formed text is encoded as UTF-8', () => {
   );
 });
 
-test('a lone surrogate that does not represent a byte is refused, not replaced', () => {
+test('a lone surrogate that does not represent a byte is rejected, not replaced', () => {
   expect(() => keyBytes('a\ud800', undefined)).toThrow(/U\+D800/);
 });
 

@@ -5,7 +5,7 @@ import { connect, QuorateError } from '../../../src/client/index.ts';
 import { EngineBench, READ } from './engine-bench.ts';
 import { failed, found, ScriptedNode, written } from './scripted-node.ts';
 
-test('a read that is refused with UNAUTHENTICATED is repeated on a new connection', async () => {
+test('a read that is rejected with UNAUTHENTICATED is repeated on a new connection', async () => {
   await using node = await ScriptedNode.start();
   node.script = {
     read: (message, to) =>
@@ -31,11 +31,11 @@ test('a write whose session has stored UNAUTHENTICATED is repeated with a new nu
 });
 
 test.each(['UNAUTHENTICATED', 'PROTOCOL_MISMATCH'] as const)(
-  'calls end with %s only when most members refuse the handshake, also if another one is down',
+  'calls end with %s only when most members reject the handshake, also if another one is down',
   (code) => {
     const bench = EngineBench.threeNodes();
     const close = (address: string): void => {
-      bench.engine.lost(bench.connection(address), new QuorateError(code, 'refused'), bench.now);
+      bench.engine.lost(bench.connection(address), new QuorateError(code, 'rejected'), bench.now);
       bench.drain();
     };
     bench.watch({}, Infinity);

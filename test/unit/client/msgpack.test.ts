@@ -40,7 +40,7 @@ test('bytes, dates, bigints and sets are unchanged by encoding and decoding', as
   expect((await settings.get('a'))?.value.icon).toEqual(SETTINGS.icon);
 });
 
-test('invalid MessagePack is refused with VALUE_INVALID, and unsupported values with INVALID_ARGUMENT', async () => {
+test('invalid MessagePack is rejected with VALUE_INVALID, and unsupported values with INVALID_ARGUMENT', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const anything = db.withCodec(msgpack<unknown>());

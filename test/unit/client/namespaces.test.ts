@@ -82,7 +82,7 @@ test('a value that is not JSON does not end the scan, and reading it names the k
   });
 });
 
-test('a value that JSON cannot represent is refused, and nothing is written', async () => {
+test('a value that JSON cannot represent is rejected, and nothing is written', async () => {
   await withStore(async (db, store) => {
     const anything = db.withCodec(json<unknown>());
     for (const value of [undefined, 5n, () => 1]) {

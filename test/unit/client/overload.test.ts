@@ -27,7 +27,7 @@ function busyCallers(
   return ids;
 }
 
-test('requests beyond the capacity of the cluster are refused at once, and the others are answered', () => {
+test('requests beyond the capacity of the cluster are rejected at once, and the others are answered', () => {
   const bench = EngineBench.threeNodes();
   const ids = busyCallers(bench, 5 * ANSWERED_A_TICK, 500);
   const results = ids.map((id) => bench.result(id));
@@ -76,7 +76,7 @@ test('a short outage of the cluster is not an overload, so requests wait until i
   expect(during.map((id) => bench.result(id)).filter((result) => result !== undefined)).toEqual([]);
 });
 
-test('2,000 writes that are each refused once with OVERLOADED are all repeated and succeed', () => {
+test('2,000 writes that are each rejected once with OVERLOADED are all repeated and succeed', () => {
   const bench = EngineBench.threeNodes();
   const ids = Array.from({ length: 2_000 }, () => bench.engine.submit(WRITE, 5_000, bench.now));
   const rejected = new Set<number>();
@@ -92,7 +92,7 @@ test('2,000 writes that are each refused once with OVERLOADED are all repeated a
   expect(ids.filter((id) => bench.result(id) !== 'ok')).toEqual([]);
 });
 
-test('a program that exceeds the limit of waiting requests is refused at once, before its request is encoded', async () => {
+test('a program that exceeds the limit of waiting requests is rejected at once, before its request is encoded', async () => {
   await using node = await ScriptedNode.start({ write: () => {} });
   await using db = await connect(node.url, { sessions: false });
   let made = 0;

@@ -9,7 +9,7 @@ import { msgpack } from '../../../src/client/msgpack/index.ts';
 import { isError, messageOf } from '../../../src/wire/thrown.ts';
 import { StoreNode } from './store-node.ts';
 
-test('bytes from another realm are keys, ends of ranges and values, and an imitation is refused', async () => {
+test('bytes from another realm are keys, ends of ranges and values, and an imitation is rejected', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const bytes: Uint8Array = runInNewContext('Uint8Array.of(0, 97, 98).subarray(1)');

@@ -22,7 +22,7 @@ function copyOf(source: object | undefined): object {
 test.each([
   ['json', json],
   ['msgpack', msgpack],
-])('%s with a schema refuses to write and to read a value that does not match', async (_, codec) => {
+])('%s with a schema rejects to write and to read a value that does not match', async (_, codec) => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const servers = db.withCodec(codec(SERVER));
@@ -46,7 +46,7 @@ test('a schema gives the types, and transforms a value once', async () => {
   expect((await db.get('a'))?.json(LENGTH)).toBe(4);
 });
 
-test('a value that could not be read back, an asynchronous schema and any other argument are refused', () => {
+test('a value that could not be read back, an asynchronous schema and any other argument are rejected', () => {
   expect(() => json(v.date()).encode(new Date(0))).toThrow('Expected Date');
   expect(() => json(v.objectAsync({})).encode({})).toThrow('asynchronous');
   for (const other of [null, {}, String])

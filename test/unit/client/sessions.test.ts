@@ -135,7 +135,7 @@ test('keys that are put with a lease are listed with that lease, and deleted whe
   expect(await failureOf(db.put('a', '1', { lease: 99n }))).toMatchObject({ code: 'LEASE_NOT_FOUND' });
 });
 
-test('leases above the limit of the cluster are refused, and the error contains the limit', async () => {
+test('leases above the limit of the cluster are rejected, and the error contains the limit', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   for (let id = 1n; id <= 100_000n; id += 1n) store.apply({ type: 'leaseGrant', id, ttlMs: 1_000 });
@@ -238,7 +238,7 @@ test('an aborted leases.grant leaves its lease for resolve to find, and an abort
   expect(await failureOf(db.resolve(kept))).toMatchObject({ code: 'SEQUENCE_ACKNOWLEDGED' });
 });
 
-test('a lease that is requested while the client is closing is refused with CLOSED, and no lease remains', async () => {
+test('a lease that is requested while the client is closing is rejected with CLOSED, and no lease remains', async () => {
   await using store = await StoreNode.start();
   const db = await connect(store.node.url);
   const lease = await db.lease({ ttlMs: 10_000 });

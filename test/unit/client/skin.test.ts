@@ -232,7 +232,7 @@ test('one working endpoint is sufficient, whatever the others do', async () => {
   await expect(db.put('a', 'b')).resolves.toMatchObject({ revision: 2 });
 });
 
-test('a node of another cluster is refused with WRONG_CLUSTER long before the deadline', async () => {
+test('a node of another cluster is rejected with WRONG_CLUSTER long before the deadline', async () => {
   await using node = await ScriptedNode.start({ clusterId: 'theirs' });
   await expect(connect(node.url, { clusterId: 'mine', timeoutMs: 60_000 })).rejects.toMatchObject({
     code: 'WRONG_CLUSTER',
@@ -298,7 +298,7 @@ test('any number of calls with the same signal share one listener', async () => 
   expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
 
-test('close rejects open calls, refuses later ones, and closes the sockets', async () => {
+test('close rejects open calls, rejects later ones, and closes the sockets', async () => {
   await using node = await ScriptedNode.start();
   const db = await connect(node.url);
   const write = db.put('a', 'b');

@@ -61,7 +61,7 @@ test('the example of docs/guide/sdk.md creates a span with operation, node and e
   ]);
 });
 
-test('a node publishes answered and refused requests on its diagnostics channel only while there is a subscriber', () => {
+test('a node publishes answered and rejected requests on its diagnostics channel only while there is a subscriber', () => {
   const requests = channel('quorate.test.request');
   const meters = new NodeMetrics(() => 0, requests);
   const heard: unknown[] = [];
@@ -75,7 +75,7 @@ test('a node publishes answered and refused requests on its diagnostics channel 
   expect(heard).toEqual([{ kind: 'write', ms: 2 }, { code: 'NO_QUORUM' }]);
 });
 
-test('calls that the client refuses under overload are reported, each with its operation', async () => {
+test('calls that the client rejects under overload are reported, each with its operation', async () => {
   await using node = await ScriptedNode.start({ write: () => {} });
   await using db = await connect(node.url, { sessions: false });
   const failed: unknown[] = [];

@@ -168,7 +168,7 @@ function writeJobs(tx: Transaction): void {
   tx.delete('jobs/b');
 }
 
-test('transact writes under a fenced prefix with the fencing token, and is refused without a valid one', async () => {
+test('transact writes under a fenced prefix with the fencing token, and is rejected without a valid one', async () => {
   await withStore(async (db) => {
     await db.fences.set('jobs/', { lock: 'jobs' });
     await using lock = await db.lock('jobs');
@@ -235,7 +235,7 @@ test('transact gives up on repeated conflicts after maxAttempts or timeoutMs, an
   });
 });
 
-test('transact writes nothing if its function throws, reads its own writes, and refuses reads after it has ended', async () => {
+test('transact writes nothing if its function throws, reads its own writes, and rejects reads after it has ended', async () => {
   await withStore(async (db, store) => {
     const thrown = new RangeError('not enough');
     await expect(

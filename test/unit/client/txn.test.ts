@@ -108,7 +108,7 @@ test('a read-only transaction is sent as a read, and a failed one names the step
   });
 });
 
-test('an invalid transaction is refused and changes nothing', async () => {
+test('an invalid transaction is rejected and changes nothing', async () => {
   await withStore(async (db, store) => {
     const rejected = async (txn: unknown, code: string): Promise<void> => {
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- as a program without types may call it
@@ -170,7 +170,7 @@ test('all pages of a scan have the revision of the first one, whatever is writte
   });
 });
 
-test('results that are too large for one response are refused completely: reads, deletions and transactions', async () => {
+test('results that are too large for one response are rejected completely: reads, deletions and transactions', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.put('large', new Uint8Array(1 << 20));

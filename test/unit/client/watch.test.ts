@@ -243,7 +243,7 @@ test('of several unread progress reports, only the last one is kept', async () =
   expect(await take(db.watch('a', { from: 5, progress: true }), 1)).toEqual(['progress 6:']);
 });
 
-test('a watch that is refused with NO_QUORUM until its deadline fails with that code, not with TIMEOUT', async () => {
+test('a watch that is rejected with NO_QUORUM until its deadline fails with that code, not with TIMEOUT', async () => {
   ignoreStalls();
   await using node = await ScriptedNode.start({
     watch: ({ type, id }, to) => {

@@ -89,7 +89,7 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
       reportOf('n3'),
     ),
     'bad',
-    'Serves reads, but refuses writes: the disks are full',
+    'Serves reads, but rejects writes: the disks are full',
     ['disks are full, n1 (5 MiB left,'],
   ],
   [

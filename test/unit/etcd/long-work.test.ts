@@ -58,7 +58,7 @@ test('a long list is sorted in steps, and equal items keep their order', async (
   expect(steps).toBeGreaterThan(20);
 });
 
-test('a transaction that is nested a thousand times is refused', () => {
+test('a transaction that is nested a thousand times is rejected', () => {
   let nested: Parameters<typeof TxnRequest.encode>[0] = {};
   for (let depth = 0; depth < 1_000; depth += 1) nested = { success: [{ request_txn: nested }] };
   expect(() => TxnRequest.decode(TxnRequest.encode(nested))).toThrow(TooManyFields);
@@ -72,7 +72,7 @@ function messagesIn(text: string): AsyncGenerator {
 test.each([
   ['too many fields', `{"compare":[${'{},'.repeat(20_000)}{}]}`],
   ['too many levels', `${'{"a":'.repeat(500)}1${'}'.repeat(500)}`],
-])('JSON with %s is refused before it is parsed', async (_what, text) => {
+])('JSON with %s is rejected before it is parsed', async (_what, text) => {
   await expect(messagesIn(text).next()).rejects.toThrow(TooManyFields);
 });
 
@@ -98,7 +98,7 @@ test('long integers in JSON stay exact, wherever the connection divides them', a
   }
 });
 
-test('JSON with long integers but no commas is refused before it is complete', async () => {
+test('JSON with long integers but no commas is rejected before it is complete', async () => {
   await expect(messagesIn(`[${'1234567890123456 '.repeat(3)}`).next()).rejects.toThrow('expected a comma');
 });
 

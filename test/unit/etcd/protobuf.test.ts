@@ -127,7 +127,7 @@ describe('a message', () => {
     ['has an unknown field that is cut short', '9902 01'],
     ['has a broken message within it', '4a 02 0896'],
     ['has a packed list that is cut short', '5a 02 0196'],
-  ])('is refused if it %s', (_what, encoded) => {
+  ])('is rejected if it %s', (_what, encoded) => {
     expect(() => Sample.decode(data(encoded))).toThrow(MalformedMessage);
   });
 
@@ -135,7 +135,7 @@ describe('a message', () => {
     ['messages in a list', '6200'],
     ['unknown fields', '980201'],
     ['packed numbers', '5a0101'],
-  ])('is refused if it has too many %s', (_what, one) => {
+  ])('is rejected if it has too many %s', (_what, one) => {
     expect(() => Sample.decode(data(one.repeat(MAX_FIELDS / 2)))).not.toThrow();
     expect(() => Sample.decode(data(one.repeat(MAX_FIELDS + 1)))).toThrow(TooManyFields);
   });
@@ -197,7 +197,7 @@ describe('in JSON', () => {
     [[]],
     [null],
     ['text'],
-  ] as Parameters<(typeof Sample)['fromJson']>[])('%j is refused', (json) => {
+  ] as Parameters<(typeof Sample)['fromJson']>[])('%j is rejected', (json) => {
     expect(() => Sample.fromJson(json)).toThrow(MalformedMessage);
   });
 });

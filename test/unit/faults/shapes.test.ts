@@ -37,6 +37,6 @@ test.each([
   expect(drawn(hears)).toBe(picture);
 });
 
-test('a ring of three nodes is refused, because it disconnects none of them', () => {
+test('a ring of three nodes is rejected, because it disconnects none of them', () => {
   expect(() => inRing(['a', 'b', 'c'])).toThrow(/no fault/);
 });

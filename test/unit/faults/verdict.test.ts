@@ -68,7 +68,7 @@ test.each<[string, History, CommittedLog, RegExp | null]>([
   ],
   ['an acknowledged write that is there twice', [put(1)], log(1, 1), /v1: in the log 2 times/],
   [
-    'a refused write that was applied',
+    'a rejected write that was applied',
     [put(1), put(2, { type: 'failed' })],
     log(1, 2),
     /v2: in the log 1 times/,

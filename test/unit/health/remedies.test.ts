@@ -107,25 +107,25 @@ describe('a node is named for its certificate, and the network is not blamed', (
   const alone = { ...withoutLinksTo('n1', 'n2'), leader: null };
 
   test('if it is revoked', () => {
-    const refusing = rejecting('UNAUTHENTICATED', 'it has been revoked (CERT_REVOKED)', 'n3');
-    const findings = findingsOf({ n1: refusing, n2: refusing, n3: alone });
-    expect(causesOf(findings)).toEqual(['quorum-at-risk n3', 'certificate-refused n3']);
-    expect(findings[1]?.what).toMatch(/refused by n1, n2: it has been revoked.* --renew n3 /u);
+    const withRejections = rejecting('UNAUTHENTICATED', 'it has been revoked (CERT_REVOKED)', 'n3');
+    const findings = findingsOf({ n1: withRejections, n2: withRejections, n3: alone });
+    expect(causesOf(findings)).toEqual(['quorum-at-risk n3', 'certificate-rejected n3']);
+    expect(findings[1]?.what).toMatch(/rejected by n1, n2: it has been revoked.* --renew n3 /u);
   });
 
-  test('if it has a foreign CA, and so refuses the others too', () => {
-    const refusing = rejecting('UNAUTHENTICATED', 'unknown CA', 'n3');
+  test('if it has a foreign CA, and so rejects the others too', () => {
+    const withRejections = rejecting('UNAUTHENTICATED', 'unknown CA', 'n3');
     const n3 = { ...alone, ...rejecting('UNAUTHENTICATED', 'unknown CA', 'n1', 'n2') };
-    expect(causesOf(findingsOf({ n1: refusing, n2: refusing, n3 }))).toEqual([
+    expect(causesOf(findingsOf({ n1: withRejections, n2: withRejections, n3 }))).toEqual([
       'quorum-at-risk n3',
-      'certificate-refused n3',
+      'certificate-rejected n3',
     ]);
   });
 
   test('if only the observer has seen it', () => {
     const { nodes } = clusterOf({ n1: withoutLinksTo('n3'), n2: withoutLinksTo('n3'), n3: 'unknown CA' });
     const report = clusterReportOf(nodes.map((node) => ({ ...node, isUntrusted: node.id === 'n3' })));
-    expect(causesOf(diagnose(report).findings)).toEqual(['quorum-at-risk n3', 'certificate-refused n3']);
+    expect(causesOf(diagnose(report).findings)).toEqual(['quorum-at-risk n3', 'certificate-rejected n3']);
   });
 });
 

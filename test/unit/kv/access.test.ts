@@ -58,7 +58,7 @@ test.each<[string, string, AccessChange, string]>([
     { type: 'setPassword', user: 'app', passwordHash: null },
     'UNAUTHENTICATED',
   ],
-])('a write is refused after %s has gone, even in the same entry', (_what, credential, revocation, code) => {
+])('a write is rejected after %s has gone, even in the same entry', (_what, credential, revocation, code) => {
   expect(apply(secured(), byApp(credential), request(change(revocation)), byApp(credential))).toEqual([
     'ok',
     'ok',
@@ -123,7 +123,7 @@ test.each<[Operation, string]>([
     }),
     'the rules would be too large',
   ],
-])('a refused list changes nothing (%#)', (operation, reason) => {
+])('a rejected list changes nothing (%#)', (operation, reason) => {
   const store = secured();
   const digest = store.machine.digest();
   expect(apply(store, request(operation))).toEqual([reason]);

@@ -170,7 +170,7 @@ describe('a key with a time to live', () => {
     ['a new lease and its old time', expiring('a', 'keep', { lease: 7n })],
     ['a time beyond 34 years', expiring('a', 2 ** 40 + 1)],
     ['no time at all in an increment', count('a', 0)],
-  ])('is refused with %s', (_, operation) => {
+  ])('is rejected with %s', (_, operation) => {
     const decoded = decodeOperation(encodeOperation(operation), { maxKeyBytes: 9, maxValueBytes: 9 });
     expect(decoded).toMatchObject({ code: 'INVALID_ARGUMENT' });
   });

@@ -96,7 +96,7 @@ describe('a sequential key (a key that queues for a lock)', () => {
     );
   });
 
-  test('is refused with CONFLICT if its key already exists', () => {
+  test('is rejected with CONFLICT if its key already exists', () => {
     const store = new Store();
     store.run(put('~lock/a#0000000000000003', 'mine'));
     expect(told(store.response(sequentialPut()))).toBe('CONFLICT');
@@ -175,7 +175,7 @@ describe('a prefix that requires a fencing token', () => {
     ['range delete of everything', erase('', ''), 'FENCED 2'],
     ['range delete around it', erase('k', ''), 'delete'],
     ['range delete under the longer one', erase('jobs/free/1', 'jobs/free/2'), 'FENCED null'],
-  ])('refuses a write without a token only if it touches the prefix: %s', (_, operation, expected) => {
+  ])('rejects a write without a token only if it touches the prefix: %s', (_, operation, expected) => {
     const store = guarded();
     expect(told(store.response(operation))).toBe(expected);
     expect(told(store.response(txn(operation)))).toBe(

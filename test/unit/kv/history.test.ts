@@ -57,7 +57,7 @@ test.each([
   },
 );
 
-test('a compaction to an already compacted or a future revision is refused, and no compaction creates a revision', () => {
+test('a compaction to an already compacted or a future revision is rejected, and no compaction creates a revision', () => {
   const store = history();
   const [first, again, lower, future] = store.run(compact(4), compact(4), compact(2), compact(8));
   expect(first).toEqual({ type: 'compact', revision: 6, compactRevision: 4 });

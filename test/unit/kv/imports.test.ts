@@ -63,7 +63,7 @@ test.each(['finished', 'given up'])(
   },
 );
 
-test('an import refuses writes and watches, and ends a watch that began before it', async () => {
+test('an import rejects writes and watches, and ends a watch that began before it', async () => {
   const { store, writer } = await importing();
   for (const operation of [put('c', '1'), { type: 'leaseRevoke', id: 5n } as const])
     expect(store.response(operation)).toMatchObject({ failure: { code: 'IMPORTING' } });
@@ -95,10 +95,10 @@ test('late copies of the operations change nothing, before or after the end', as
   expect(store.machine.digest()).toBe(digest);
 });
 
-test('an import does not finish if the cluster has other records than were read, or its users are refused', async () => {
+test('an import does not finish if the cluster has other records than were read, or its users are rejected', async () => {
   const { store, writer } = await importing();
-  const refused = { ifRevision: 0, changes: [{ type: 'setEnabled', isOn: true } as const] };
-  await expect(writer.finish(20, refused)).rejects.toThrow('root does not exist');
+  const rejected = { ifRevision: 0, changes: [{ type: 'setEnabled', isOn: true } as const] };
+  await expect(writer.finish(20, rejected)).rejects.toThrow('root does not exist');
   await expect(writer.finish(7, NO_CHANGES)).rejects.toThrow('above 7');
   const lists = { leases: [], records: [record('a', 6)], deletedKeys: [], endedLeases: [] };
   store.run({ type: 'importBatch', id: 1n, number: 2, ...lists });
@@ -153,7 +153,7 @@ const isValid = (numbers: Partial<KvRecord>): boolean => {
   return decodeOperation(encodeOperation({ type: 'importBatch', ...batch }), DEFAULT_LIMITS).ok;
 };
 
-test('an import refuses a version or revision that later writes could raise beyond 2^53', () => {
+test('an import rejects a version or revision that later writes could raise beyond 2^53', () => {
   expect([{ version: 4e15 }, { version: 2 ** 53 - 1 }, { modRevision: 2 ** 53 - 1 }].map(isValid)).toEqual([
     true,
     false,

@@ -56,7 +56,7 @@ test('a snapshot with records in the order of their rows has the same state', ()
   expect(rowsOf(store)).toEqual(rowsOf(expected));
 });
 
-test('a snapshot with two records of one key is refused', () => {
+test('a snapshot with two records of one key is rejected', () => {
   const rows = rowsOf(original()).flatMap((row): StateRow[] => (row.type === 'record' ? [row, row] : [row]));
   expect(() => load(rows)).toThrow('at most one record for each key');
 });

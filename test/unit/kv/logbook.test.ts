@@ -30,7 +30,7 @@ test('a record replaces the one of the same kind and time', () => {
   expect(timesOf(store, 'failover')).toEqual([1]);
 });
 
-test('a record that is too close to another of its kind is refused', () => {
+test('a record that is too close to another of its kind is rejected', () => {
   const store = new Store();
   write(store, 'drill', 100);
   for (const atMs of [91, 100, 109, 110, 90]) write(store, 'drill', atMs, { minGapMs: 10 });

@@ -66,7 +66,7 @@ class Shared {
     return response;
   }
 
-  /** Adds rows until the principal is refused, and returns their number. */
+  /** Adds rows until the principal is rejected, and returns their number. */
   fill(principal: Principal, table: Table, weight = 1): number {
     for (let count = 0; ; count += 1) {
       this.#added += 1;
@@ -94,7 +94,7 @@ describe.each(Object.entries(TABLES))(
       expect(shared.fill(THIRD, table)).toBe(table.max / 8);
     });
 
-    test('a principal that has used its share is refused with its count and the limit, and can add one after removing one', () => {
+    test('a principal that has used its share is rejected with its count and the limit, and can add one after removing one', () => {
       const shared = new Shared();
       const first = shared.ask(ATTACKER, table.add(2_000_000));
       const half = table.max / 2;

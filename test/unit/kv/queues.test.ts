@@ -84,7 +84,7 @@ test('a transaction with a push is no long write, whatever the backlog', () => {
 test('a worker cannot end the job of another, or use its lease for a second queue', () => {
   const store = withLeases(1n, 2n);
   store.run(push(), take(1n, 1));
-  expect(store.response(take(2n, 1, { ends: [end(FIRST, 'done')] }))).toMatchObject({ refused: [0] });
+  expect(store.response(take(2n, 1, { ends: [end(FIRST, 'done')] }))).toMatchObject({ rejected: [0] });
   expect(store.response(take(2n, 1, { key: bytes('~queue/other#') }))).toMatchObject(FENCED);
 });
 
@@ -140,7 +140,7 @@ test.each([
     take(1n, 1, { ends: Array.from({ length: 129 }, () => end(FIRST, 'done')) }),
     'INVALID_ARGUMENT',
   ],
-])('a request with %s is refused', (_, operation, code) => {
+])('a request with %s is rejected', (_, operation, code) => {
   const limits = { maxKeyBytes: `${QUEUE}waiting/${FIRST}`.length, maxValueBytes: 9 };
   expect(decodeOperation(encodeOperation(operation), limits)).toMatchObject({ code });
 });

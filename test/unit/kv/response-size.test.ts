@@ -25,14 +25,14 @@ function txn(steps: TxnOperation['do']): TxnOperation {
 }
 
 describe('a response contains at most 8 MiB of records', () => {
-  test('a get whose result exceeds the limit is refused as a whole, even if it only names one key many times', () => {
+  test('a get whose result exceeds the limit is rejected as a whole, even if it only names one key many times', () => {
     const { machine } = filled();
     const most = machine.query({ type: 'get', keys: names(7) }, PAGE);
     expect(most).toMatchObject({ type: 'get', records: Array.from({ length: 7 }, () => ({ version: 1 })) });
     expect(machine.query({ type: 'get', keys: names(8) }, PAGE)).toEqual({ type: 'failure', failure: LIMIT });
   });
 
-  test('a get at an earlier revision is refused if its result exceeds the limit, even if the key is now deleted', () => {
+  test('a get at an earlier revision is rejected if its result exceeds the limit, even if the key is now deleted', () => {
     const store = filled();
     store.run(remove(one('large')));
     expect(store.historical(2, { type: 'get', keys: names(8) })).toEqual({ type: 'failure', failure: LIMIT });
@@ -65,7 +65,7 @@ describe('a response contains at most 8 MiB of records', () => {
     expect(store.machine.query(readOnly, PAGE)).toEqual({ type: 'failure', failure });
   });
 
-  test('a delete that would return too many bytes of previous records is refused, but succeeds without them', () => {
+  test('a delete that would return too many bytes of previous records is rejected, but succeeds without them', () => {
     const store = new Store();
     store.run(...Array.from({ length: 8 }, (_, at) => putOf(`k${at}`, new Uint8Array(MIB))));
     const rejected = store.response(remove(ALL, { returnPrevious: true }));

@@ -7,7 +7,7 @@ import { ALL, compact, increment, put, remove, Store } from './store.ts';
 const swap = (letter: string) => put('a', letter.repeat(6_000), { returnPrevious: true });
 
 describe('the responses that a session keeps for retries', () => {
-  test('are limited to 1,024 sequence numbers after the last acknowledged one, and a write beyond is refused', () => {
+  test('are limited to 1,024 sequence numbers after the last acknowledged one, and a write beyond is rejected', () => {
     const sessions = new Sessions();
     expect(codeOf(sessions.write(1_025, increment('n', 1n)))).toBe('TOO_MANY_UNACKNOWLEDGED');
     expect(sessions.write(1_024, increment('n', 1n))).toMatchObject({ value: 1n });

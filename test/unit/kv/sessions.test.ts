@@ -72,7 +72,7 @@ describe('a retried request', () => {
     expect([...pieces].map(({ byteLength }) => byteLength)).toEqual([3 * 4]);
   });
 
-  test('is refused and not applied after its response was acknowledged', () => {
+  test('is rejected and not applied after its response was acknowledged', () => {
     const sessions = new Sessions();
     sessions.write(1, increment('n', 1n));
     sessions.write(2, increment('n', 1n), { acknowledgedThrough: 1 });
@@ -82,7 +82,7 @@ describe('a retried request', () => {
     expect(sessions.store.response(increment('n', 0n))).toMatchObject({ value: 2n });
   });
 
-  test('is still refused as acknowledged after a later request has carried a lower acknowledgement', () => {
+  test('is still rejected as acknowledged after a later request has carried a lower acknowledgement', () => {
     const sessions = new Sessions();
     sessions.write(3, increment('n', 1n), { acknowledgedThrough: 2 });
     sessions.write(4, increment('n', 1n), { acknowledgedThrough: 0 });

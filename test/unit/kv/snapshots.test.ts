@@ -216,7 +216,7 @@ describe('a state that was captured while thousands of rows changed', () => {
 });
 
 describe('a state restored from a snapshot', () => {
-  test('answers a retried request with the original response, and refuses one that was already acknowledged', () => {
+  test('answers a retried request with the original response, and rejects one that was already acknowledged', () => {
     const sessions = new Sessions();
     sessions.write(1, increment('n', 1n));
     sessions.write(2, increment('n', 1n), { acknowledgedThrough: 1 });

@@ -125,7 +125,7 @@ test('a scan loads no values back into memory, but repeated gets of one key do',
   expect(store.machine.values.coldReads).toBe(coldReads);
 });
 
-test('a value that many refused writes return is loaded back into memory instead of being read each time', () => {
+test('a value that many rejected writes return is loaded back into memory instead of being read each time', () => {
   const store = storeWith(new MemoryBlocks());
   fill(store, 1_000);
   const { coldReads } = store.machine.values;

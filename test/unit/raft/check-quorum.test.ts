@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Message } from '../../../src/raft/index.ts';
 import { Cluster } from './cluster.ts';
 
-test('a leader without a quorum steps down and refuses its reads, and the majority elects another leader', () => {
+test('a leader without a quorum steps down and rejects its reads, and the majority elects another leader', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
   cluster.story();
@@ -38,7 +38,7 @@ test('a leader without a quorum steps down and refuses its reads, and the majori
       800 B → A term 2: append after 1@1: no entries, commit 2 (lost)
       950 A follows no leader in term 1
       950 A read 1 must be retried
-     1000 A proposal 1000 refused: not-leader"
+     1000 A proposal 1000 rejected: not-leader"
   `);
 });
 
@@ -83,7 +83,7 @@ test('a leader that can send but not receive steps down, and its followers are f
   `);
 });
 
-test('a follower that can send but not receive keeps requesting pre-votes, and all are refused', () => {
+test('a follower that can send but not receive keeps requesting pre-votes, and all are rejected', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
   cluster.story();
@@ -94,10 +94,10 @@ test('a follower that can send but not receive keeps requesting pre-votes, and a
       850 C starts a pre-vote for term 2
       850 C → A term 2: pre-vote request, log ends at 1@1
       850 C → B term 2: pre-vote request, log ends at 1@1
-      850 A → C term 1: pre-vote refused (lost)
-      850 B → C term 1: pre-vote refused (lost)
+      850 A → C term 1: pre-vote rejected (lost)
+      850 B → C term 1: pre-vote rejected (lost)
       900 A → C term 1: append after 1@1: no entries, commit 1 (lost)
-     1350 A → C term 1: pre-vote refused (lost)
+     1350 A → C term 1: pre-vote rejected (lost)
      1400 A → C term 1: append after 1@1: no entries, commit 1 (lost)"
   `);
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
@@ -153,7 +153,7 @@ test('a leader that resumes after a long pause steps down before it sends or acc
     — what A finds first in its queue: a proposal and a read, and old news
      1050 A goes on
      1050 A follows no leader in term 1
-     1050 A proposal 1 refused: not-leader
+     1050 A proposal 1 rejected: not-leader
      1050 A read 2 must be retried
      1050 A follows no leader in term 2
      1050 A follows B in term 2

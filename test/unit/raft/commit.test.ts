@@ -151,7 +151,7 @@ test('a single voter commits an entry when it is on its own disk, not before', (
   `);
 });
 
-test('proposals beyond the limit of uncommitted bytes are refused, unless no other proposal is uncommitted', () => {
+test('proposals beyond the limit of uncommitted bytes are rejected, unless no other proposal is uncommitted', () => {
   const cluster = new Cluster('ABC', { maxUncommittedBytes: 3 }).start();
   cluster.run(300);
   cluster.story();
@@ -165,7 +165,7 @@ test('proposals beyond the limit of uncommitted bytes are refused, unless no oth
   cluster.propose('A', 'zz');
   expect(cluster.story()).toMatchInlineSnapshot(`
     "  300 A proposal 300 appended at 2@1
-      300 A proposal 300 refused: overloaded, leader A
+      300 A proposal 300 rejected: overloaded, leader A
       300 A has on disk write #3: append 2@1 command
       300 A → B term 1: append after 1@1: 2@1 command, commit 1 (lost)
       300 A → C term 1: append after 1@1: 2@1 command, commit 1 (lost)
@@ -185,6 +185,6 @@ test('proposals beyond the limit of uncommitted bytes are refused, unless no oth
       350 A → C term 1: append after 2@1: no entries, commit 2
       350 C applies 2@1 large
       360 A proposal 360 appended at 3@1
-      360 A proposal 360 refused: overloaded, leader A"
+      360 A proposal 360 rejected: overloaded, leader A"
   `);
 });

@@ -15,18 +15,18 @@ test('the only node that reaches a quorum fetches the entries that it lacks from
   cluster.run(599);
   expect(cluster.status('A')).toMatchObject({ term: 2, last: { index: 2, term: 1 } });
   cluster.story();
-  cluster.say('A has heard of term 2; it asks again, and of those who refuse C is the furthest');
+  cluster.say('A has heard of term 2; it asks again, and of those who reject C is the furthest');
   cluster.run(1);
   expect(cluster.told(/—| A (starts a pre-vote|has|is|leads)|A → C|[BCDE] → A/u)).toMatchInlineSnapshot(`
-    "— A has heard of term 2; it asks again, and of those who refuse C is the furthest
+    "— A has heard of term 2; it asks again, and of those who reject C is the furthest
       600 A starts a pre-vote for term 3
       600 A → C term 3: pre-vote request, log ends at 2@1
-      600 B → A term 2: pre-vote refused, log ends at 3@1
-      600 C → A term 2: pre-vote refused, log ends at 4@2
+      600 B → A term 2: pre-vote rejected, log ends at 3@1
+      600 C → A term 2: pre-vote rejected, log ends at 4@2
       600 C → A term 3: pre-vote request, log ends at 4@2
-      600 D → A term 2: pre-vote refused, log ends at 4@2
+      600 D → A term 2: pre-vote rejected, log ends at 4@2
       600 D → A term 3: pre-vote request, log ends at 4@2
-      600 E → A term 2: pre-vote refused, log ends at 4@2
+      600 E → A term 2: pre-vote rejected, log ends at 4@2
       600 E → A term 3: pre-vote request, log ends at 4@2
       600 A → C term 2: pull request for entries after 2@1
       600 A → C term 3: pre-vote granted
@@ -219,7 +219,7 @@ test('a follower that has a leader ignores the request of a candidate for entrie
   expect(cluster.status('B').term).toBe(1);
 });
 
-test('a node that cannot reach a quorum fetches no entries from voters, however often it is refused', () => {
+test('a node that cannot reach a quorum fetches no entries from voters, however often it is rejected', () => {
   const cluster = new Cluster('ABCDE');
   cluster.preload('A', 1);
   for (const name of OTHERS) cluster.preload(name, 1, 2);

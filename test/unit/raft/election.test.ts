@@ -93,7 +93,7 @@ test("a node votes once per term, and repeats that vote only while the candidate
   cluster.deliver({ ...vote, from: c, to: b });
   cluster.deliver({ ...vote, from: a, to: b });
   cluster.release();
-  cluster.say('B has stored entries of A by now; a late copy of the request of A is refused');
+  cluster.say('B has stored entries of A by now; a late copy of the request of A is rejected');
   cluster.deliver({ ...vote, from: a, to: b });
   cluster.settle();
   expect(cluster.story()).toMatchInlineSnapshot(`
@@ -101,7 +101,7 @@ test("a node votes once per term, and repeats that vote only while the candidate
       300 B → A term 1: vote granted
       300 A leads term 1
       300 C → A term 1: vote granted
-      300 B → C term 1: vote refused
+      300 B → C term 1: vote rejected
       300 A has on disk write #2: append 1@1 noop
       300 A → B term 1: append after 0@0: 1@1 noop, commit 0
       300 B follows A in term 1
@@ -116,9 +116,9 @@ test("a node votes once per term, and repeats that vote only while the candidate
       300 B applies 1@1 noop
       300 A → C term 1: append after 1@1: no entries, commit 1
       300 C applies 1@1 noop
-    — B has stored entries of A by now; a late copy of the request of A is refused
+    — B has stored entries of A by now; a late copy of the request of A is rejected
       300 A → B term 1: vote request, log ends at 0@0
-      300 B → A term 1: vote refused"
+      300 B → A term 1: vote rejected"
   `);
 });
 
@@ -137,7 +137,7 @@ test('a node that already has the term on disk still persists its vote in that t
   });
   cluster.settle();
   expect(cluster.story()).toMatchInlineSnapshot(`
-    "    0 A → B term 1: vote refused
+    "    0 A → B term 1: vote rejected
         0 B follows no leader in term 1
         0 B has on disk write #1: term 1, no vote
         0 A → B term 1: vote request, log ends at 0@0
@@ -173,7 +173,7 @@ test('a candidate counts its own vote when that vote is on disk, not when an old
   `);
 });
 
-test('refusing vote requests does not reset the election timer of a node, however many there are', () => {
+test('rejecting vote requests does not reset the election timer of a node, however many there are', () => {
   const cluster = new Cluster('ABC');
   cluster.preload('A', 1);
   cluster.start();
@@ -211,9 +211,9 @@ test('when two candidates split the votes, neither wins, and the next round deci
       300 B has on disk write #1: term 1, vote for B
       300 A → B term 1: vote request, log ends at 0@0
       300 B → A term 1: vote request, log ends at 0@0
-      300 B → A term 1: vote refused
+      300 B → A term 1: vote rejected
       300 A follows no leader in term 1
-      300 A → B term 1: vote refused
+      300 A → B term 1: vote rejected
       300 B follows no leader in term 1
       600 A starts a pre-vote for term 2
       600 A → B term 2: pre-vote request, log ends at 0@0
@@ -236,7 +236,7 @@ test('when two candidates split the votes, neither wins, and the next round deci
   `);
 });
 
-test('a candidate with a shorter log is refused, and the one with the longer log wins', () => {
+test('a candidate with a shorter log is rejected, and the one with the longer log wins', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.cut('A-C', 'B-C');
@@ -258,7 +258,7 @@ test('a candidate with a shorter log is refused, and the one with the longer log
       800 C starts a pre-vote for term 2
       800 C → A term 2: pre-vote request, log ends at 1@1 (lost)
       800 C → B term 2: pre-vote request, log ends at 1@1
-      800 B → C term 1: pre-vote refused, log ends at 2@1 (lost)
+      800 B → C term 1: pre-vote rejected, log ends at 2@1 (lost)
       800 B → C term 2: pre-vote request, log ends at 2@1 (lost)
      1100 B → C term 2: pre-vote request, log ends at 2@1
      1100 C follows no leader in term 1

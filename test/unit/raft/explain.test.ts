@@ -12,15 +12,15 @@ function explained(): { readonly cluster: Cluster; readonly reasons: string[] } 
   return { cluster, reasons };
 }
 
-test('the explanation for a refused pre-vote says how long ago the leader was heard', () => {
+test('the explanation for a rejected pre-vote says how long ago the leader was heard', () => {
   const { cluster, reasons } = explained();
   cluster.cut('A-C');
   cluster.run(500);
   expect(reasons).toMatchInlineSnapshot(`
     [
       "[A] pre-vote begins: the leader was last heard 500 ms ago",
-      "[C] pre-vote refused: the leader was heard 0 ms ago",
-      "[B] pre-vote refused by the peer",
+      "[C] pre-vote rejected: the leader was heard 0 ms ago",
+      "[B] pre-vote rejected by the peer",
     ]
   `);
 });
@@ -32,7 +32,7 @@ test('a leader that steps down explains that no majority has answered', () => {
   expect(reasons).toContain('this node gives up leadership: no majority has answered for 600 ms');
 });
 
-test('the explanation for a refused vote names the last entry of both logs', () => {
+test('the explanation for a rejected vote names the last entry of both logs', () => {
   const { cluster, reasons } = explained();
   cluster.cut('A-C');
   cluster.propose('A', 'x');
@@ -43,7 +43,7 @@ test('the explanation for a refused vote names the last entry of both logs', () 
   expect(reasons).toMatchInlineSnapshot(`
     [
       "[C] term 1 is over: the peer is in term 2 (vote)",
-      "[C] vote refused: its log ends at entry 1 of term 1, this node's at entry 2 of term 1",
+      "[C] vote rejected: its log ends at entry 1 of term 1, this node's at entry 2 of term 1",
     ]
   `);
 });

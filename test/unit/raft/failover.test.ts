@@ -49,7 +49,7 @@ test('one follower that loses its link does not replace the leader, because the 
     "  383 C starts a pre-vote for term 2
       383 C → A term 2: pre-vote request, log ends at 1@1 (lost)
       383 C → B term 2: pre-vote request, log ends at 1@1
-      383 B → C term 1: pre-vote refused
+      383 B → C term 1: pre-vote rejected
       400 A → C term 1: append after 1@1: no entries, commit 1 (lost)"
   `);
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
@@ -72,16 +72,16 @@ test('a follower whose link to the leader is reported closed starts a pre-vote o
   cluster.linkDown('C', 'A');
   cluster.run(300);
   expect(cluster.story()).toBe('');
-  cluster.say('now it falls silent; the link of B has not told it yet, so B refuses');
+  cluster.say('now it falls silent; the link of B has not told it yet, so B rejects');
   cluster.crash('A');
   cluster.run(100);
   expect(cluster.story()).toMatchInlineSnapshot(`
-    "— now it falls silent; the link of B has not told it yet, so B refuses
+    "— now it falls silent; the link of B has not told it yet, so B rejects
       640 A crashes
       733 C starts a pre-vote for term 2
       733 C → A term 2: pre-vote request, log ends at 1@1 (lost)
       733 C → B term 2: pre-vote request, log ends at 1@1
-      733 B → C term 1: pre-vote refused"
+      733 B → C term 1: pre-vote rejected"
   `);
 });
 

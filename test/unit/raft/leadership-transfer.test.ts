@@ -13,7 +13,7 @@ test('the target of a leadership transfer becomes the leader once it has all ent
   cluster.release();
   expect(cluster.story()).toMatchInlineSnapshot(`
     "  300 A proposal 300 appended at 2@1
-      300 A proposal 300 refused: transferring, leader C
+      300 A proposal 300 rejected: transferring, leader C
       300 A has on disk write #3: append 2@1 command
       300 A → B term 1: append after 1@1: 2@1 command, commit 1
       300 A → C term 1: append after 1@1: 2@1 command, commit 1
@@ -82,7 +82,7 @@ test('a transfer to an unreachable node fails after an election timeout, and pro
   cluster.propose('A', 'y');
   cluster.settle();
   expect(cluster.told(/ A (transfer|proposal)/u)).toMatchInlineSnapshot(`
-    "  890 A proposal 890 refused: transferring, leader C
+    "  890 A proposal 890 rejected: transferring, leader C
       900 A transfer 7 failed
       910 A proposal 910 appended at 2@1"
   `);

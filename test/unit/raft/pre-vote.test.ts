@@ -22,7 +22,7 @@ test('a disconnected node requests pre-votes in vain, keeps its term, and does n
   `);
 });
 
-test('followers with a leader refuse a pre-vote, and their term does not increase', () => {
+test('followers with a leader reject a pre-vote, and their term does not increase', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();
@@ -35,7 +35,7 @@ test('followers with a leader refuse a pre-vote, and their term does not increas
       800 C starts a pre-vote for term 2
       800 C → A term 2: pre-vote request, log ends at 1@1 (lost)
       800 C → B term 2: pre-vote request, log ends at 1@1
-      800 B → C term 1: pre-vote refused"
+      800 B → C term 1: pre-vote rejected"
   `);
   const vote = { type: 'vote', term: 9, reason: 'election', last: { index: 9, term: 8 } } as const;
   cluster.say(
@@ -63,7 +63,7 @@ test('a follower grants a pre-vote to its own leader at once, because the reques
   expect(cluster.story()).toMatchInlineSnapshot(`
     "  310 C → B term 2: pre-vote request, log ends at 1@1
       310 A → B term 2: pre-vote request, log ends at 1@1
-      310 B → C term 1: pre-vote refused
+      310 B → C term 1: pre-vote rejected
       310 B → A term 2: pre-vote granted"
   `);
 });

@@ -51,7 +51,7 @@ test('a paused follower whose leader has crashed starts a pre-vote, and a second
   expect(cluster.told(/^ *\d+ B starts a pre-vote/u)).toMatch(/starts a pre-vote for term/u);
 });
 
-test('a voter that was paused refuses a pre-vote until it has read the messages of its leader', () => {
+test('a voter that was paused rejects a pre-vote until it has read the messages of its leader', () => {
   const cluster = ledByA();
   cluster.cut('A-C');
   cluster.pause('B');

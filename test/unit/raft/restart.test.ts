@@ -95,7 +95,7 @@ test('a vote survives a crash, so the node cannot vote again in the same term', 
   cluster.release();
   expect(cluster.told(/B →/u)).toMatchInlineSnapshot(`
     "  300 B → A term 1: vote granted
-      300 B → C term 1: vote refused
+      300 B → C term 1: vote rejected
       300 B → A term 1: log matches up to 1"
   `);
 });

@@ -7,7 +7,7 @@ import { Cluster } from './cluster.ts';
  * once after it, with two different entries at 3@2. C would keep x and the others y, with the same index and term, and
  * no later check would notice.
  *
- * A pre-vote usually prevents this, because a voter refuses one for a term in which it has voted. A transfer of
+ * A pre-vote usually prevents this, because a voter rejects one for a term in which it has voted. A transfer of
  * leadership has no pre-vote.
  */
 test('a candidate requests votes only when its own vote is durable, so it never leads one term twice', () => {
@@ -41,7 +41,7 @@ test('a candidate requests votes only when its own vote is durable, so it never 
     "— A hands over to B, whose disk stalls; nobody else hears A, and A hears nobody
       310 A → B term 1: timeout now (leadership transfer), log ends at 1@1
       310 B is a candidate in term 2
-      310 B proposal 310 refused: not-leader
+      310 B proposal 310 rejected: not-leader
       310 B crashes, and its open writes are lost
     — B has forgotten term 2; A asks it again, and C is out of reach now
       310 B starts again

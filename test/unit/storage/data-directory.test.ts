@@ -66,7 +66,7 @@ describe('a data directory', () => {
     expect(one.identity.incarnation).not.toBe(two.identity.incarnation);
   });
 
-  it('keeps the first genesis record that is saved, and refuses one of another cluster', async () => {
+  it('keeps the first genesis record that is saved, and rejects one of another cluster', async () => {
     const dir = await temporaryDirectory();
     const made = await openDirectory(dir);
     const genesis = genesisOf(made.identity.incarnation);
@@ -112,7 +112,7 @@ describe('a data directory', () => {
   });
 });
 
-describe('a data directory is refused without any change', () => {
+describe('a data directory is rejected without any change', () => {
   it('if it contains data of another program', async () => {
     for (const make of [
       (dir: string) => writeFile(path.join(dir, 'notes.txt'), 'mine'),

@@ -48,7 +48,7 @@ describe('a data directory with snapshots', () => {
     expect(await wholeLog((await openLogIn(dir)).log, 509)).toEqual(commands(501, 509, 3));
   });
 
-  it('refuses to reopen its log after a failed write, because LevelDB could then lose acknowledged writes', async () => {
+  it('rejects to reopen its log after a failed write, because LevelDB could then lose acknowledged writes', async () => {
     const dir = await temporaryDirectory();
     const { directory, log } = await openLogIn(dir);
     await rm(path.join(dir, 'log', 'LOCK'));
@@ -57,7 +57,7 @@ describe('a data directory with snapshots', () => {
     expect(await rejection(directory.openLog(MEMBERS))).toBe('DATA_DIR_UNUSABLE');
   });
 
-  it('is refused as corrupt if its identity is missing, even if its log is missing too', async () => {
+  it('is rejected as corrupt if its identity is missing, even if its log is missing too', async () => {
     const dir = await temporaryDirectory();
     const { directory } = await openLogIn(dir);
     await makeSnapshot(directory.snapshots, { index: 9, term: 1 }, { chunks: 1 });

@@ -118,7 +118,7 @@ describe('a log that is opened in a directory with snapshots', () => {
     expect(warnings).toEqual([`snapshot ${idAt(50)} is damaged`]);
   });
 
-  it('is refused as CORRUPT if the snapshot conflicts with an entry that is known to be committed', async () => {
+  it('is rejected as CORRUPT if the snapshot conflicts with an entry that is known to be committed', async () => {
     const disk = await closedLog();
     await fetched(disk, { index: 10, term: 1 });
     expect(await rejection(openOn(disk))).toBe('CORRUPT');
@@ -148,7 +148,7 @@ describe('a log that is opened in a directory with snapshots', () => {
 });
 
 describe('a compacted log', () => {
-  it('is refused if no remaining snapshot covers the entries that were removed', async () => {
+  it('is rejected if no remaining snapshot covers the entries that were removed', async () => {
     const disk = await compactedLog();
     const snapshots = snapshotsOn(disk);
     expect((await openOn(disk, { snapshots })).baseIndex).toBe(20);
@@ -163,7 +163,7 @@ describe('a compacted log', () => {
     expect((await openOn(disk, { snapshots })).baseIndex).toBe(20);
   });
 
-  it('is refused as CORRUPT in another data directory, even together with its snapshots', async () => {
+  it('is rejected as CORRUPT in another data directory, even together with its snapshots', async () => {
     const disk = await compactedLog();
     const incarnation = 'f'.repeat(32);
     disk.files.set(WATERMARK_FILE, initialWatermarkFile(chainStart(incarnation)));

@@ -61,7 +61,7 @@ describe('opening a log', () => {
     }
   });
 
-  it('refuses a log with a damaged block as CORRUPT, even if it is the last block', async () => {
+  it('rejects a log with a damaged block as CORRUPT, even if it is the last block', async () => {
     for (const closed of [true, false]) {
       for (const first of [1, 11, 21]) {
         const disk = await threeBlocks({ closed });
@@ -81,14 +81,14 @@ describe('opening a log', () => {
     }
   });
 
-  it('refuses an otherwise valid log that ends before the point that the watermark file records as durable', async () => {
+  it('rejects an otherwise valid log that ends before the point that the watermark file records as durable', async () => {
     const disk = await threeBlocks({ closed: true });
     disk.delete(blockKey(21));
     disk.delete(stateKey(30));
     expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
-  it('refuses a log that has lost its last write, even if that write held only a term and vote', async () => {
+  it('rejects a log that has lost its last write, even if that write held only a term and vote', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     await written(log, append(commands(1, 10, 1)));
@@ -99,7 +99,7 @@ describe('opening a log', () => {
     expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
-  it('refuses a log whose state record (term and vote) is missing or damaged', async () => {
+  it('rejects a log whose state record (term and vote) is missing or damaged', async () => {
     const missing = await threeBlocks({ closed: true });
     missing.delete(stateKey(30));
     expect(await rejection(openOn(missing))).toBe('REPAIRING');
@@ -108,14 +108,14 @@ describe('opening a log', () => {
     expect(await rejection(openOn(broken))).toBe('CORRUPT');
   });
 
-  it('refuses a log that has blocks but no state record, even if the watermark records no writes', async () => {
+  it('rejects a log that has blocks but no state record, even if the watermark records no writes', async () => {
     const disk = await threeBlocks({ closed: true });
     for (const end of [10, 20, 30]) disk.delete(stateKey(end));
     disk.files.set(WATERMARK_FILE, initialWatermarkFile(chainStart(INCARNATION)));
     expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
-  it('refuses a missing or empty watermark file', async () => {
+  it('rejects a missing or empty watermark file', async () => {
     const missing = await threeBlocks({ closed: true });
     missing.files.delete(WATERMARK_FILE);
     expect(await rejection(openOn(missing))).toBe('REPAIRING');
@@ -124,7 +124,7 @@ describe('opening a log', () => {
     expect(await rejection(openOn(blank))).toBe('REPAIRING');
   });
 
-  it('refuses a valid block that has the right indexes but comes from a different log', async () => {
+  it('rejects a valid block that has the right indexes but comes from a different log', async () => {
     const other = freshDisk();
     const log = await openOn(other);
     await written(log, append(commands(1, 9, 1)));
@@ -135,13 +135,13 @@ describe('opening a log', () => {
     expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
 
-  it('refuses the whole log of another directory', async () => {
+  it('rejects the whole log of another directory', async () => {
     const disk = await threeBlocks({ closed: true });
     disk.files.set(WATERMARK_FILE, initialWatermarkFile(chainStart('f'.repeat(32))));
     expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
 
-  it('refuses a valid block under a wrong key, lower or higher', async () => {
+  it('rejects a valid block under a wrong key, lower or higher', async () => {
     for (const key of [9, 12]) {
       const disk = await threeBlocks({ closed: true });
       disk.put(blockKey(key), recordAt(disk, blockKey(11)));
@@ -150,7 +150,7 @@ describe('opening a log', () => {
     }
   });
 
-  it('refuses a log whose stored term is lower than the term of its last entry', async () => {
+  it('rejects a log whose stored term is lower than the term of its last entry', async () => {
     const disk = await threeBlocks({ closed: true });
     const found = decodeState(recordAt(disk, stateKey(30)));
     if (found.kind !== 'valid') throw new Error('not a state record');
@@ -158,19 +158,19 @@ describe('opening a log', () => {
     expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
 
-  it('refuses a log whose last block has no state record, because a vote may have been lost with it', async () => {
+  it('rejects a log whose last block has no state record, because a vote may have been lost with it', async () => {
     const disk = await threeBlocks({ closed: false });
     disk.delete(stateKey(30));
     expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
-  it('refuses a log in which an older state record is stored under the key of the newest one', async () => {
+  it('rejects a log in which an older state record is stored under the key of the newest one', async () => {
     const disk = await threeBlocks({ closed: false });
     disk.put(stateKey(30), recordAt(disk, stateKey(20)));
     expect(await rejection(openOn(disk))).toBe('CORRUPT');
   });
 
-  it('refuses a log in which truncated entries are back although a later vote was stored', async () => {
+  it('rejects a log in which truncated entries are back although a later vote was stored', async () => {
     const disk = await threeBlocks({ closed: false });
     const other = disk.clone();
     const log = await openOn(other);
@@ -180,7 +180,7 @@ describe('opening a log', () => {
     await expect(openOn(disk)).rejects.toThrow('the removed entries are back');
   });
 
-  it('refuses a log in which a truncation was lost but a later append was stored', async () => {
+  it('rejects a log in which a truncation was lost but a later append was stored', async () => {
     const disk = await threeBlocks({ closed: false });
     const other = disk.clone();
     const log = await openOn(other);

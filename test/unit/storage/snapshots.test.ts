@@ -123,7 +123,7 @@ describe('a snapshot', () => {
     expect(warnings).toEqual([`the data of snapshot ${manifest.id} is missing`]);
   });
 
-  it('with an unknown format is refused with a specific error, and nothing is deleted', async () => {
+  it('with an unknown format is rejected with a specific error, and nothing is deleted', async () => {
     const disk = emptyDisk();
     const { manifest } = await makeSnapshot(await foundOn(disk), AT_20);
     writeChecksumHeader(disk.files.get(`snapshots/${manifest.id}.manifest`) ?? new Uint8Array(5), 9);
@@ -199,7 +199,7 @@ describe('a snapshot from another node', () => {
     expect([...disk.files.keys()]).toEqual([]);
   });
 
-  it('refuses a chunk that does not match its manifest, without any change', async () => {
+  it('rejects a chunk that does not match its manifest, without any change', async () => {
     const { manifest, content } = snapshotAt(AT_20, CHUNK_BYTES);
     const [first, second] = chunksOf(content, CHUNK_BYTES);
     const disk = emptyDisk();
@@ -218,7 +218,7 @@ describe('a snapshot from another node', () => {
     );
   });
 
-  it('is refused if its manifest is invalid, before any file is changed', async () => {
+  it('is rejected if its manifest is invalid, before any file is changed', async () => {
     const { manifest } = snapshotAt(AT_20, CHUNK_BYTES);
     const disk = emptyDisk();
     const store = await foundOn(disk);

@@ -117,7 +117,7 @@ test('a rejection names both sides and the next step', () => {
   });
 });
 
-test('a peer with a known name but a different data directory is refused with MEMBER_UNKNOWN', () => {
+test('a peer with a known name but a different data directory is rejected with MEMBER_UNKNOWN', () => {
   const side: HandshakeContext = { self: identity('n2'), genesis: genesisOf(1), dialed: null };
   const verdict = checkHello(side, hello('n1', 'n2', { incarnation: incarnationOf('n1', 1) }));
   expect(verdict).toEqual({

@@ -137,7 +137,7 @@ test('listening on a port that is in use fails with ADDRESS_IN_USE, the address 
   });
 });
 
-test('an address of another machine is refused with RESOURCE_UNAVAILABLE', async () => {
+test('an address of another machine is rejected with RESOURCE_UNAVAILABLE', async () => {
   await expect(open({ host: '192.0.2.1' })).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });
 
@@ -159,7 +159,7 @@ test.each<[string, Try, number]>([
   socket.terminate();
 });
 
-test('plain HTTP requests reach the handler, unless their Origin or Host is refused with 403', async () => {
+test('plain HTTP requests reach the handler, unless their Origin or Host is rejected with 403', async () => {
   await using port = await open({ onRequest: (asked, response) => response.end(`you asked ${asked.url}`) });
   expect(await get(port)).toEqual({ status: 200, body: 'you asked /livez' });
   const rejected = await get(port, { origin: 'https://evil.example.org' });
@@ -168,7 +168,7 @@ test('plain HTTP requests reach the handler, unless their Origin or Host is refu
   expect((await get(port, { host: 'rebound.example.org' })).status).toBe(403);
 });
 
-test('a request with two Host headers is refused, and so is an upgrade', async () => {
+test('a request with two Host headers is rejected, and so is an upgrade', async () => {
   await using port = await open({ onRequest: (_, response) => response.end('here') });
   const two = 'Host: 127.0.0.1\r\nhost: rebound.example.org\r\n';
   for (const text of [`GET / HTTP/1.1\r\n${two}\r\n`, UPGRADE.replace('Host: 127.0.0.1\r\n', two)]) {
@@ -179,7 +179,7 @@ test('a request with two Host headers is refused, and so is an upgrade', async (
   }
 });
 
-test('the SDK reports at once that the host name in its URL is refused', async () => {
+test('the SDK reports at once that the host name in its URL is rejected', async () => {
   const server = createServer().on('upgrade', (_request, socket) => {
     const rejection = checkUpgradeHeaders(
       { host: 'quorate.internal' },
@@ -215,14 +215,14 @@ test('one pipelined request may wait behind a response that is already written, 
   expect(socket.said.match(/HTTP\/1.1 \d+/gu)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200', 'HTTP/1.1 429']);
 });
 
-test('of thousands of requests behind an unanswered one, one is refused and the others are not parsed', async () => {
+test('of thousands of requests behind an unanswered one, one is rejected and the others are not parsed', async () => {
   await using port = await open({ onRequest: () => {} });
   await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n'.repeat(1_500));
   await until('the rejection', () => port.listener.stats().rejected > 0);
   expect(port.listener.stats().rejected).toBe(1);
 });
 
-test('a chunked body without credentials is refused with 411, and its chunks are not parsed', async () => {
+test('a chunked body without credentials is rejected with 411, and its chunks are not parsed', async () => {
   const requests: AnyRequest[] = [];
   const isAnonymous = (sent: AnyRequest): boolean => requests.push(sent) > 0;
   await using port = await open({ isAnonymous, onRequest: (_, response) => void response.end() });
@@ -247,7 +247,7 @@ test.each([
 
 const CHUNKED = 'POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n';
 
-/** Whether Node.js joins the chunks of one read, as 26.15 does. The listener then sees no small ones to refuse. */
+/** Whether Node.js joins the chunks of one read, as 26.15 does. The listener then sees no small ones to reject. */
 async function nodeJoinsChunks(): Promise<boolean> {
   const connection = new PassThrough();
   const bytes = await new Promise<number>((resolve) => {
@@ -271,7 +271,7 @@ if (await nodeJoinsChunks()) {
     expect(pieces.length).toBeLessThan(100);
   });
 } else {
-  test('a body of one-byte chunks is refused, and the rest of its chunks is not parsed', async () => {
+  test('a body of one-byte chunks is rejected, and the rest of its chunks is not parsed', async () => {
     const requests: IncomingMessage[] = [];
     await using port = await open({ onRequest: (sent) => void requests.push(sent.on('error', () => {})) });
     const socket = await raw(port, `${CHUNKED}${'1\r\nx\r\n'.repeat(5_000)}0\r\n\r\n`);
@@ -385,7 +385,7 @@ test('a WebSocket that floods the port with pings is closed', async () => {
   expect(port.listener.stats().invalidFrames).toBe(1);
 });
 
-test('a web page without credentials cannot send a large message while it is told why it is refused', async () => {
+test('a web page without credentials cannot send a large message while it is told why it is rejected', async () => {
   const rejection = { status: 401, code: 'UNAUTHENTICATED', message: 'no token' } as const;
   await using port = await open({ clock: new ManualClock(), reject: () => rejection });
   const upgrade = UPGRADE.replace('Host:', 'Origin: https://console.example.org\r\nHost:');
@@ -634,7 +634,7 @@ test('the largest frame arrives even in the smallest pieces', async () => {
   socket.destroy();
 });
 
-test('closing notifies the clients, refuses new ones, and completes within its time limit', async () => {
+test('closing notifies the clients, rejects new ones, and completes within its time limit', async () => {
   const clock = new ManualClock();
   const port = await open({ clock });
   const polite = dial(port);

@@ -69,14 +69,14 @@ test('an offer of a protocol that does not exist is ignored', async () => {
   );
 });
 
-test('a pipelined request that offers HTTP/2 is answered or refused only after the request before it', async () => {
+test('a pipelined request that offers HTTP/2 is answered or rejected only after the request before it', async () => {
   const first = ['GET /first HTTP/1.1', 'Host: 127.0.0.1', '\r\n'].join('\r\n');
   const second = ['GET /second HTTP/1.1', 'Host: 127.0.0.1', ...OFFER, '\r\n'].join('\r\n');
-  // Node 22 and later read it as any other pipelined request, which is refused; Node 20 hands over the connection.
+  // Node 22 and later read it as any other pipelined request, which is rejected; Node 20 hands over the connection.
   expect(await responseTo(first + second)).toMatch(/GET \/first [^]*(?:GET \/second |HTTP\/1\.1 429 )/u);
 });
 
-test('a request that offers HTTP/2 is refused with 403 if its Host is not allowed', async () => {
+test('a request that offers HTTP/2 is rejected with 403 if its Host is not allowed', async () => {
   const foreign = ['GET /livez HTTP/1.1', 'Host: rebound.example.org', ...OFFER, '\r\n'].join('\r\n');
   expect(await responseTo(foreign)).toMatch(/^HTTP\/1\.1 403 /u);
 });

@@ -79,7 +79,7 @@ test.each(CASES)(
   },
 );
 
-test('a peer that refuses the hello of this node gets no messages, and is never reported as connected', async () => {
+test('a peer that rejects the hello of this node gets no messages, and is never reported as connected', async () => {
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using n1 = await FakePeer.open(n2);
@@ -95,7 +95,7 @@ test('a peer that refuses the hello of this node gets no messages, and is never 
   ]);
 });
 
-test('messages that arrive with a refused hello are not delivered', async () => {
+test('messages that arrive with a rejected hello are not delivered', async () => {
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using n1 = await FakePeer.open(n2);

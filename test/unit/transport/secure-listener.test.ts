@@ -157,7 +157,7 @@ test('a client with credentials may send more small TLS records', async () => {
   await until('the end', () => socket.closed);
 });
 
-test('HTTP/2 that was not negotiated in the TLS handshake is refused, however much data follows', async () => {
+test('HTTP/2 that was not negotiated in the TLS handshake is rejected, however much data follows', async () => {
   const onHttp2 = vi.fn();
   await using port = await open(new ManualClock(), 4, () => null, { onRequest: vi.fn(), onHttp2 });
   const socket = (await greeted(port, authority.keys('n2'))).on('error', () => {});

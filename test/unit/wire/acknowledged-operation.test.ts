@@ -34,7 +34,7 @@ describe('an operation with acknowledged responses', () => {
     ['nothing that could be read', [2, 1]],
     ['itself once more', [...prependSessionAck(1, prependSessionAck(1, encoded))]],
     ['in a format to come', [3, 0, 1, ...encoded]],
-  ])('is refused when it acknowledges %s', (_, bytes) => {
+  ])('is rejected when it acknowledges %s', (_, bytes) => {
     expect(decodeOperationWithAck(Uint8Array.from(bytes), LIMITS)).toMatchObject({ ok: false });
   });
 
@@ -103,7 +103,7 @@ describe('an operation on sessions or leases', () => {
     'leaseRevoke',
     'leaseExpire',
   ] as const)(
-    '%s is refused if it is truncated, has trailing bytes or flags, or is inside a transaction',
+    '%s is rejected if it is truncated, has trailing bytes or flags, or is inside a transaction',
     (type) => {
       const bytes = encodeOperation(OPERATIONS[type]);
       const flagged = Uint8Array.from(bytes);

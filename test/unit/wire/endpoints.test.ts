@@ -42,15 +42,15 @@ describe('a quorate:// URL', () => {
     'quorate://10.0.0.256:7400',
     'quorate://node.1:7400',
     'quorate://a:7400,foo^bar:7400',
-  ])('"%s" is refused', (url) => {
+  ])('"%s" is rejected', (url) => {
     expect(codeOf(() => parseEndpoints(url))).toBe('INVALID_ARGUMENT');
   });
 
-  it.each(['', 'quorate://', 'a:7400,'])('"%s" is refused for a missing address', (url) => {
+  it.each(['', 'quorate://', 'a:7400,'])('"%s" is rejected for a missing address', (url) => {
     expect(() => parseEndpoints(url)).toThrow(`an address is missing in "${url}"`);
   });
 
-  it('with an invalid part is refused with the name of that part and the correct format', () => {
+  it('with an invalid part is rejected with the name of that part and the correct format', () => {
     let thrown: unknown;
     try {
       parseEndpoints('quorate://a:7400,b:70000');

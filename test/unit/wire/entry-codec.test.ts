@@ -48,7 +48,7 @@ describe('entry codec', () => {
     expect(second.data.buffer).toBe(bytes.buffer);
   });
 
-  it('refuses input that is truncated anywhere except between two entries', () => {
+  it('rejects input that is truncated anywhere except between two entries', () => {
     const bytes = encodeEntries(log);
     const ends = log.map((_, i) => encodedEntriesBytes(log.slice(0, i)));
     for (let cut = 0; cut < bytes.length; cut++) {
@@ -56,7 +56,7 @@ describe('entry codec', () => {
     }
   });
 
-  it('refuses a gap, a decreasing term, index or term 0 and numbers above 2^53', () => {
+  it('rejects a gap, a decreasing term, index or term 0 and numbers above 2^53', () => {
     for (const bad of [[noop(1, 1), noop(3, 1)], [noop(1, 2), noop(2, 1)], [noop(0, 1)], [noop(1, 0)]]) {
       expect(decodeEntries(encodeEntries(bad))).toBeNull();
     }
@@ -75,7 +75,7 @@ describe('entry codec', () => {
     }
   });
 
-  it('refuses a membership that is unsorted, has duplicates, is empty, or overlaps its learners', () => {
+  it('rejects a membership that is unsorted, has duplicates, is empty, or overlaps its learners', () => {
     expect(decodeEntries(encodeMembers(['a', 'b'], ['c']))).not.toBeNull();
     for (const [voters, learners] of [
       [['b', 'a'], []],

@@ -99,7 +99,7 @@ describe('an envelope', () => {
     ],
     ['less than a header', sound.subarray(0, 17), 'an envelope of 17 bytes'],
     ['a request that is cut', sound.subarray(0, sound.length - 1), 'truncated'],
-  ])('with %s is refused with an exception', (_, data, message) => {
+  ])('with %s is rejected with an exception', (_, data, message) => {
     expect(() => decodeEnvelope(data)).toThrow(message);
   });
 

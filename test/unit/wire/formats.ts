@@ -24,7 +24,7 @@ export interface Format {
   readonly title: string;
   readonly sample: unknown;
   readonly bytes: Uint8Array;
-  /** Decodes the bytes. Returns undefined if they are refused. */
+  /** Decodes the bytes. Returns undefined if they are rejected. */
   readonly decode: (bytes: Uint8Array) => unknown;
   /** Decodes the bytes and encodes the value again. */
   readonly recode: (bytes: Uint8Array) => Uint8Array | null;

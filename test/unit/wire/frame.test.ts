@@ -109,7 +109,7 @@ it('bytes of another JavaScript realm are encoded as bytes', () => {
   });
 });
 
-describe('a frame is refused with the reason if', () => {
+describe('a frame is rejected with the reason if', () => {
   it.each([
     ['it is empty', '', 'the frame is truncated'],
     ['it is no list', '01', 'a frame must be a list of messages'],
@@ -157,7 +157,7 @@ describe('a frame is refused with the reason if', () => {
 });
 
 /** Sizes in headers must not be trusted, because decoders would allocate memory for them. */
-describe('a frame with false sizes is refused before memory is allocated for it:', () => {
+describe('a frame with false sizes is rejected before memory is allocated for it:', () => {
   const bombs = [
     ['5 bytes that promise 4 billion elements', hex('dd ffffffff')],
     ['6 bytes that promise 16 million', hex('91 dd 00ffffff')],

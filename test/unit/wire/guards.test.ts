@@ -51,14 +51,14 @@ const OTHER_TYPES: readonly WireValue[] = [
 ];
 
 describe('every message', () => {
-  it.each(FRAMES)('is refused with additional fields: $title', ({ bytes, decode }) => {
+  it.each(FRAMES)('is rejected with additional fields: $title', ({ bytes, decode }) => {
     for (const changed of changesOf(messageIn(bytes), (list) => [[...list, true]])) {
       expect(decode(packFrame([changed]))).toBeUndefined();
     }
   });
 
   it.each(FRAMES)(
-    'is refused if something is missing, unless it is another valid message: $title',
+    'is rejected if something is missing, unless it is another valid message: $title',
     (format) => {
       const changes = changesOf(messageIn(format.bytes), (list) =>
         list.map((_, place) => list.toSpliced(place, 1)),
@@ -75,7 +75,7 @@ describe('every message', () => {
   );
 
   it.each(FRAMES)(
-    'is refused if a field has another type, unless it is another valid message: $title',
+    'is rejected if a field has another type, unless it is another valid message: $title',
     (format) => {
       const changes = changesOf(messageIn(format.bytes), (list) =>
         list.flatMap((_, place) => OTHER_TYPES.map((other) => list.with(place, other))),
@@ -87,7 +87,7 @@ describe('every message', () => {
     },
   );
 
-  it.each(FRAMES)('is refused with an unknown tag: $title', ({ bytes, decode }) => {
+  it.each(FRAMES)('is rejected with an unknown tag: $title', ({ bytes, decode }) => {
     const message = messageIn(bytes);
     if (!isList(message)) throw new Error('a message is a list');
     for (const tag of [200, -1, '1', null, 1n])
@@ -96,7 +96,7 @@ describe('every message', () => {
 });
 
 describe('a frame of messages', () => {
-  it('is refused completely because of one invalid message', () => {
+  it('is rejected completely because of one invalid message', () => {
     const good = messageIn(encodeClientMessages([CLIENT_MESSAGES.ping]));
     const frame = decodeClientFrame(packFrame([good, [200], good]), LIMITS);
     expect(frame).toEqual({ ok: false, reason: 'expected a known tag, got 200' });
@@ -120,7 +120,7 @@ describe('a number', () => {
     expect(decodeClientFrame(uint64, LIMITS)).toMatchObject({ ok: true, value: [{ sequence: 2 ** 40 }] });
   });
 
-  it('is refused outside of the safe integers and below its minimum', () => {
+  it('is rejected outside of the safe integers and below its minimum', () => {
     expect([2n ** 53n, -1, -1n, 2n ** 63n].map(sequenceAs)).toEqual(Array(4).fill('rejected'));
   });
 });

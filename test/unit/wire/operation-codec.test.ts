@@ -71,13 +71,13 @@ describe('an operation', () => {
     ['a value of 4 GiB', '01 01 00 00 0001 61 ffffffff', 'truncated'],
     ['something behind it', '01 01 00 00 0001 61 00000000 00', 'trailing bytes'],
     ['nothing', '', 'operation format 0'],
-  ])('with %s is refused', (_, digits, reason) => {
+  ])('with %s is rejected', (_, digits, reason) => {
     const decoded = decodeOperation(Buffer.from(digits.replaceAll(' ', ''), 'hex'), LIMITS);
     expect(decoded).toMatchObject({ ok: false, code: 'INVALID_ARGUMENT' });
     expect(decoded.ok ? '' : decoded.message).toContain(reason);
   });
 
-  it('that the format cannot represent is refused before it is sent', () => {
+  it('that the format cannot represent is rejected before it is sent', () => {
     expect(codeOf(() => encodeOperation(increment(2n ** 63n)))).toBe('INVALID_ARGUMENT');
     expect(codeOf(() => encodeOperation(increment(-(2n ** 63n) - 1n)))).toBe('INVALID_ARGUMENT');
   });
@@ -151,7 +151,7 @@ describe('an operation', () => {
     ['the value to be kept, and has one', 64, 0],
     ['what no flag stands for', 128, 0],
     ['a fence of no line', 32, 10],
-  ])('is refused if it contains %s', (_, flags, more) => {
+  ])('is rejected if it contains %s', (_, flags, more) => {
     const bytes = Uint8Array.from([...encodeOperation(put(1, 2)), ...Array<number>(more).fill(0)]);
     bytes[2] = flags;
     expect(decodeOperation(bytes, LIMITS)).toMatchObject({ ok: false, code: 'INVALID_ARGUMENT' });

@@ -35,7 +35,7 @@ test('a filter of revisions in a read is unchanged by encoding and decoding', ()
   expect(plainBytes(decoded)).toEqual({ ok: true, value: [read] });
 });
 
-test('a filter of revisions in a transaction is unchanged by encoding and decoding, and a truncated one is refused', () => {
+test('a filter of revisions in a transaction is unchanged by encoding and decoding, and a truncated one is rejected', () => {
   const txn: TxnOperation = { type: 'txn', when: [], do: [historical], otherwise: [] };
   const bytes = encodeOperation(txn);
   expect(decodeOperation(bytes, DEFAULT_LIMITS)).toEqual({ ok: true, value: txn });

@@ -148,7 +148,7 @@ it('writing a row that is too large to be read back throws', () => {
   expect(() => stateStream([put])).toThrow('a snapshot row of 33554456 bytes exceeds the limit');
 });
 
-describe('a stream is refused', () => {
+describe('a stream is rejected', () => {
   it.each([
     ['of another format', '01', 'FORMAT_UNSUPPORTED', 'format 1; this version reads format 4'],
     [

@@ -39,7 +39,7 @@ test('without the text functions of the platform, text is encoded as the same by
   );
 });
 
-test('the fallback decoder refuses the same invalid UTF-8 as the decoder of the platform', () => {
+test('the fallback decoder rejects the same invalid UTF-8 as the decoder of the platform', () => {
   const byte = fc.constantFrom(0x41, 0x80, 0xa9, 0xbf, 0xc0, 0xc3, 0xe0, 0xe2, 0xed, 0xef, 0xf0, 0xf4, 0xf8);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 4 }), fc.array(byte, { maxLength: 5 }), (some, others) => {

@@ -69,7 +69,7 @@ describe('a transaction', () => {
     ['the same key in both branches of a nested one', txn([txn([set('a')], [set('a')])]), null],
     ['one key twice in a nested one', txn([txn([set('a'), set('a')])]), 'do[0].do[1]'],
     ['a key read and put', txn([get('a'), set('a'), get('a')]), null],
-  ])('with %s is refused only if it writes a key twice', (_what, subject, at) => {
+  ])('with %s is rejected only if it writes a key twice', (_what, subject, at) => {
     const flaw = check(subject);
     expect(flaw?.code).toBe(at === null ? undefined : 'DUPLICATE_KEY');
     expect(flaw?.message.split(' ')[0]).toBe(at ?? undefined);
@@ -109,7 +109,7 @@ describe('a transaction', () => {
     });
   });
 
-  it('with far too many operations is refused by the decoder, and one moderately above the limit is still decoded', () => {
+  it('with far too many operations is rejected by the decoder, and one moderately above the limit is still decoded', () => {
     const limits = { maxKeyBytes: 10, maxValueBytes: 10 };
     const decode = (count: number) => {
       const inner = txn(Array.from({ length: 100 }, () => get()));
@@ -150,7 +150,7 @@ describe('a transaction', () => {
     ['flags', '01050100 0000 0000 0000', 'flags or conditions'],
     ['something behind it', '01050000 0000 0000 0000 00', 'trailing bytes'],
     ['256 steps that are not there', '01050000 0000 0100', 'step kind 0'],
-  ])('with %s is refused', (_what, digits, reason) => {
+  ])('with %s is rejected', (_what, digits, reason) => {
     const decoded = decodeOperation(Buffer.from(digits.replaceAll(' ', ''), 'hex'), {
       maxKeyBytes: 10,
       maxValueBytes: 10,

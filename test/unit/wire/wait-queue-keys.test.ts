@@ -20,6 +20,6 @@ test('the key prefix of one lock is never a prefix of that of another lock, what
     expect(waitQueues.filter((other) => other.startsWith(waitQueue))).toEqual([waitQueue]);
 });
 
-test.each(['', '\udc80'])('the lock name %j is refused', (name) => {
+test.each(['', '\udc80'])('the lock name %j is rejected', (name) => {
   expect(() => waitQueuePrefix('lock', name)).toThrow('the name of the lock must be a non-empty string');
 });

@@ -66,7 +66,7 @@ export class KeyWriteOrder {
   }
 
   block(request: PendingRequest): void {
-    // A write refused with NO_SPACE must not block later writes to its key, because a later write may be a deletion
+    // A write rejected with NO_SPACE must not block later writes to its key, because a later write may be a deletion
     // that frees space.
     if (request.bestError?.code === 'NO_SPACE') return this.unblock(request);
     const key = writtenKeyOf(request);

@@ -12,7 +12,7 @@ import { maxQueueWaitMs, type Millis } from '../rules/timeouts-and-limits.ts';
  * typical of a cluster on fast machines.
  */
 const DEFAULT_DEQUEUES_PER_MS = 8;
-/** An assumed rate refuses only requests whose timeout is shorter than the default. */
+/** An assumed rate rejects only requests whose timeout is shorter than the default. */
 const MAX_ASSUMED_WAIT_MS = maxQueueWaitMs(DEFAULT_TIMEOUT_MS);
 /**
  * The measured rate at which requests leave the queue is used only if it covers at least this many milliseconds and

@@ -1,7 +1,7 @@
 /**
  * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry. Their memory
  * is limited. A request with the default timeout waits for as long as the queue moves. One with a given timeout is
- * refused with OVERLOADED if it would wait for too much of that time.
+ * rejected with OVERLOADED if it would wait for too much of that time.
  */
 import { KeyWriteOrder } from './key-write-order.ts';
 import { mergeByArrival, PendingRequestQueue } from './request-queue.ts';
@@ -119,7 +119,7 @@ export class SendQueues {
 
   /**
    * Moves a default deadline by the time for which the request has waited in a moving queue. Attempts and their backoff
-   * use up the timeout, so a request that is always refused still ends.
+   * use up the timeout, so a request that is always rejected still ends.
    */
   extendDeadline(request: PendingRequest): void {
     if (request.timeoutKind === 'given' || request.lane === null || request.lane === this.#delayed) return;

@@ -2,7 +2,7 @@
  * Prevents the retry of a write from undoing a later write to the same key. If the later write may already have been
  * applied, it has *superseded* the earlier write, which then fails instead of being retried:
  *
- *   put a       refused: OVERLOADED ── 50 ms ──►  fails as not-applied, because a retry would restore `a`
+ *   put a       rejected: OVERLOADED ── 50 ms ──►  fails as not-applied, because a retry would restore `a`
  *   delete a    ────────► applied
  *
  * Normally a later write waits for earlier writes to its key (key-write-order.ts). This file covers the cases in which
@@ -10,7 +10,7 @@
  *
  * - The later write was already in flight when the earlier write failed.
  * - The writes have no session.
- * - The earlier write was refused with NO_SPACE.
+ * - The earlier write was rejected with NO_SPACE.
  *
  * An increment is still retried after a later increment, because their order does not matter. Transactions and range
  * deletions are always retried, because most transactions are protected by their own conditions.
@@ -29,7 +29,7 @@ export class StaleRetryGuard {
   /** Writes that may need a retry, by key. A later write to the same key can make such a retry unsafe. */
   readonly #byKey = new Map<string, Set<PendingRequest>>();
   /**
-   * An index of the writes in flight, by key. It may also contain writes that have just been refused. The index is
+   * An index of the writes in flight, by key. It may also contain writes that have just been rejected. The index is
    * built only when a write needs a retry. In normal operation it is null and costs nothing.
    */
   #inFlight: Map<string, Set<PendingRequest>> | null = null;
@@ -48,7 +48,7 @@ export class StaleRetryGuard {
   }
 
   /**
-   * Records that a node refused the write. Writes that were sent after the refused write may now be applied before its
+   * Records that a node rejected the write. Writes that were sent after the rejected write may now be applied before its
    * retry.
    */
   rejected(request: PendingRequest): void {
@@ -80,7 +80,7 @@ export class StaleRetryGuard {
 
   /**
    * Whether the retry of a write must wait for the response to a later write to the same key. If the later write is
-   * applied, the earlier write fails without a retry. If the later write is also refused, both are resent in their
+   * applied, the earlier write fails without a retry. If the later write is also rejected, both are resent in their
    * original order.
    */
   mustWait(request: PendingRequest, open: PendingRequests): boolean {

@@ -51,7 +51,7 @@ function exponentialBackoffMs(baseMs: Millis, attempt: number, capMs: Millis): M
 
 /**
  * A token bucket that limits retries. Each retry takes one token. The bucket refills with time and with each new
- * request. A successful retry returns its token, so that a burst of refused requests can be retried quickly once the
+ * request. A successful retry returns its token, so that a burst of rejected requests can be retried quickly once the
  * cluster has capacity again.
  */
 export class RetryBudget {

@@ -32,8 +32,8 @@ export const HANDSHAKE_ERROR_MS = 20;
 export const BEHIND_MS = 1_000;
 /** Watches leave a node that has not been among the nearest for this long. Every idle node has been pinged meanwhile. */
 export const WATCH_MOVE_MS: number = PING_IDLE_MS + PING_BUSY_MS;
-/** A node that has refused or lost a watch gets no watches for this long, unless all nodes have. */
-export const WATCH_REFUSED_MS = 30_000;
+/** A node that has rejected or lost a watch gets no watches for this long, unless all nodes have. */
+export const WATCH_REJECTED_MS = 30_000;
 
 /**
  * Timeout for connecting to a node, including the handshake. It is long because a busy node handles handshakes one
@@ -144,7 +144,7 @@ export const SESSION_REQUEST_MS = 5_000;
 export const MAX_IDLE_RESPONSE_BYTES = 4_096;
 export const ACK_DELAY_MS = 100;
 /**
- * Delay before asking for a session again after the cluster has refused one. It is long so that many refused clients do
+ * Delay before asking for a session again after the cluster has rejected one. It is long so that many rejected clients do
  * not flood the leader with these requests.
  */
 export const SESSION_RETRY_MS = 30_000;
@@ -157,7 +157,7 @@ export const CLEANUP_TIMEOUT_MS = 1_000;
 export const MAX_WINDOW = 1_000;
 
 /**
- * Maximum memory of the requests in the client's queues. Further requests are refused with OVERLOADED. Each counts with
+ * Maximum memory of the requests in the client's queues. Further requests are rejected with OVERLOADED. Each counts with
  * its size and `WAITING_OVERHEAD_BYTES` for its objects and promises, so 100,000 requests of 1.5 KiB fit.
  */
 export const MAX_WAITING_BYTES: number = 256 * 1024 * 1024;
@@ -166,7 +166,7 @@ export const WAITING_OVERHEAD_BYTES = 1024;
 const DISK_STALL_MS = 750;
 
 /**
- * Returns how long a request with this given timeout may wait in the client's queue. The client refuses one whose
+ * Returns how long a request with this given timeout may wait in the client's queue. The client rejects one whose
  * expected wait is longer. The result leaves time for one disk stall on a node (`DISK_STALL_MS`), but is always between
  * a quarter and half of the timeout.
  */
@@ -175,7 +175,7 @@ export function maxQueueWaitMs(timeoutMs: number): number {
 }
 /** Maximum total size of the unanswered requests on one connection. This also bounds the socket's send buffer. */
 export const MAX_LINK_BYTES: number = 8 * 1024 * 1024;
-/** The `retryAfterMs` of the OVERLOADED error for a request that is refused because the client's queue is full. */
+/** The `retryAfterMs` of the OVERLOADED error for a request that is rejected because the client's queue is full. */
 export const OVERLOADED_RETRY_MS = 50;
 
 /**

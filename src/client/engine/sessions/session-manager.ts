@@ -3,9 +3,9 @@
  *
  *   none    ──► opening   a write needs a session
  *   opening ──► open      the cluster has opened the session
- *   opening ──► refused   this client identity has too many sessions or may have none; writes are sent without one
+ *   opening ──► rejected   this client identity has too many sessions or may have none; writes are sent without one
  *   opening ──► none      the request failed; the next write tries again
- *   refused ──► opening   a write arrives after `SESSION_RETRY_MS`
+ *   rejected ──► opening   a write arrives after `SESSION_RETRY_MS`
  *   open    ──► none      a node reports that the session no longer exists
  *
  * The requests that open and renew a session are safe to repeat on any node.
@@ -50,7 +50,7 @@ export interface SessionOptions {
 type SessionPhase =
   | { readonly kind: 'none' }
   /**
-   * The client has asked for a session and awaits the response. Normally writes wait for it. If the cluster refused the
+   * The client has asked for a session and awaits the response. Normally writes wait for it. If the cluster rejected the
    * previous request for a session, `sessionOpenError` holds that error, and writes are sent without a session meanwhile.
    */
   | { readonly kind: 'opening'; readonly request: number; readonly sessionOpenError: QuorateError | null }
@@ -61,11 +61,11 @@ type SessionPhase =
 export interface SessionStatus {
   /**
    * `none` means that there was no write yet or the last session has expired; the next write opens a session.
-   * `rejected` means that the cluster refused a session, so writes are sent without one. Such a write is not retried if
+   * `rejected` means that the cluster rejected a session, so writes are sent without one. Such a write is not retried if
    * its connection breaks, and `db.resolve` cannot look up its outcome.
    */
   readonly state: 'none' | 'opening' | 'open' | 'rejected';
-  /** Why the cluster refused the session, if `state` is `rejected`; otherwise null. */
+  /** Why the cluster rejected the session, if `state` is `rejected`; otherwise null. */
   readonly failure: QuorateError | null;
 }
 
@@ -112,7 +112,7 @@ export class SessionManager {
   }
 
   /**
-   * The error with which the cluster refused to open a session. While it is set, writes are sent without a session.
+   * The error with which the cluster rejected to open a session. While it is set, writes are sent without a session.
    * Null at all other times.
    */
   get sessionOpenError(): QuorateError | null {
@@ -200,7 +200,7 @@ export class SessionManager {
 }
 
 /**
- * Returns why the cluster refused a session, or null. A client that may write no key gets no session. Its writes are
+ * Returns why the cluster rejected a session, or null. A client that may write no key gets no session. Its writes are
  * sent all the same, so that each error and the audit trail name the key.
  */
 function sessionRejectionOf(settlement: RequestResult): QuorateError | null {

@@ -53,7 +53,7 @@ export class EndpointState {
     return this.phase.kind === 'open' && !this.phase.link.leaving;
   }
 
-  /** Why the node has refused the client for good; null if it has not, and during the next attempt. */
+  /** Why the node has rejected the client for good; null if it has not, and during the next attempt. */
   get rejection(): QuorateError | null {
     return this.phase.kind === 'idle' && isPermanentRejection(this.failure) ? this.failure : null;
   }

@@ -77,8 +77,8 @@ export class NodeConnection {
   isBehind: boolean;
   /** Since when the watches of this connection could be served by a better node; null if they could not. */
   farSince: Millis | null = null;
-  /** Until this time new watches avoid the node, because it has refused or lost one. */
-  refusesWatchesUntil: Millis = Number.NEGATIVE_INFINITY;
+  /** Until this time new watches avoid the node, because it has rejected or lost one. */
+  rejectsWatchesUntil: Millis = Number.NEGATIVE_INFINITY;
   /**
    * True if the node has announced its shutdown or is no longer a member. The connection then gets no new requests, and
    * is closed once it has none in flight.

@@ -4,7 +4,7 @@
  *   waiting  ──► attached   the watch was sent to a node
  *   attached ──► waiting    the connection broke, or the node is silent, is shutting down or cannot serve it now
  *   attached ──► waiting    another node is nearer
- *   attached ──► ended      the program closed the watch, or a node refused it permanently
+ *   attached ──► ended      the program closed the watch, or a node rejected it permanently
  *
  * Each node is asked for the changes from revision `next` on, so a move causes no gaps and no duplicates.
  */
@@ -59,7 +59,7 @@ interface WatchConnection {
   readonly watches: Map<RequestId, OpenWatch>;
   /** True while a frame is partly received on this connection. */
   readonly isArriving: boolean;
-  refusesWatchesUntil: Millis;
+  rejectsWatchesUntil: Millis;
 }
 
 export interface WatchAttachment {

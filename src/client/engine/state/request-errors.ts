@@ -213,7 +213,7 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
   );
   const message = `no endpoint could be reached (${attempts})`;
   const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
-  // If every address in the URL has refused permanently, report the rejection's code instead of UNAVAILABLE. Discovered
+  // If every address in the URL has rejected permanently, report the rejection's code instead of UNAVAILABLE. Discovered
   // addresses do not count, because they may belong to a former cluster and never answer again.
   if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isPermanentRejection(failure))) {
     return new QuorateError(cause.code, message, { details: cause.details, cause });

@@ -1,10 +1,10 @@
 /**
  * The state of one request, from its submission until it is settled (it has succeeded or failed):
  *
- *            ┌────────── delayed ◄───────┐ refused or disconnected, and safe to repeat
+ *            ┌────────── delayed ◄───────┐ rejected or disconnected, and safe to repeat
  *            ▼                           │
  *   submitted ──► queued ──► in flight ──┤
- *                   ▲            │       └─► settled: answered, refused finally, timed out, aborted or closed
+ *                   ▲            │       └─► settled: answered, rejected finally, timed out, aborted or closed
  *                   └────────────┘ its node no longer answers, and it is safe to repeat
  *
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no definite
@@ -97,7 +97,7 @@ export interface PendingRequest {
   /**
    * Identifies the writes that can make a retry of this write unsafe: those whose send number (`sendNumber`) is above
    * this value. If one of them changes the same key first, the retry would undo that change (stale-retry-guard.ts). It
-   * is set when this write is refused or its outcome becomes unknown, and only for a write to one known key. Otherwise
+   * is set when this write is rejected or its outcome becomes unknown, and only for a write to one known key. Otherwise
    * it is null.
    */
   staleAfter: number | null;

@@ -82,7 +82,7 @@ function leastBusy(links: readonly NodeConnection[]): NodeConnection | null {
 
 /**
  * Chooses the connection for a watch: of the nearest nodes, the one that serves the fewest of this client's watches. Ties
- * are broken at random, to spread clients over the nodes. A watch that prefers the leader gets it, unless it refuses.
+ * are broken at random, to spread clients over the nodes. A watch that prefers the leader gets it, unless it rejects.
  */
 export function chooseWatchConnection(
   { avoid, terms }: OpenWatch,
@@ -106,6 +106,6 @@ export function isFarForWatches(link: NodeConnection, { links }: UsableConnectio
   return near.length > 0 && !near.includes(link);
 }
 
-function takesWatches({ refusesWatchesUntil }: NodeConnection, now: Millis): boolean {
-  return now >= refusesWatchesUntil;
+function takesWatches({ rejectsWatchesUntil }: NodeConnection, now: Millis): boolean {
+  return now >= rejectsWatchesUntil;
 }

@@ -8,7 +8,7 @@
  *
  * A write that failed with outcome `unknown` is not acknowledged, so that `db.resolve` can still look up its outcome.
  * There are two exceptions. If the session runs out of sequence numbers, the oldest such write is acknowledged. If the
- * cluster stores too many responses, those before the refused write are acknowledged. Their outcomes can then no
+ * cluster stores too many responses, those before the rejected write are acknowledged. Their outcomes can then no
  * longer be looked up.
  */
 import {
@@ -31,7 +31,7 @@ export class SequenceWindow {
   readonly #unknown = new Map<number, number>();
   #sendCount = 0;
   /**
-   * The limit of writes in flight. It is halved when a write is refused because the cluster stores too many responses
+   * The limit of writes in flight. It is halved when a write is rejected because the cluster stores too many responses
    * for this session.
    */
   #window = MAX_WINDOW;
@@ -68,9 +68,9 @@ export class SequenceWindow {
   }
 
   /**
-   * Handles a write that was refused because the cluster stores too many responses for this session. Halves the limit
+   * Handles a write that was rejected because the cluster stores too many responses for this session. Halves the limit
    * of writes in flight, to a minimum of one. Also stops tracking the earlier writes with outcome `unknown`, so that
-   * the cluster can drop their responses. It keeps those that failed after the refused attempt (`sendNumber`) was sent,
+   * the cluster can drop their responses. It keeps those that failed after the rejected attempt (`sendNumber`) was sent,
    * because their callers may have had no time to call `db.resolve`.
    */
   shrinkWindow(sequence: number, sendNumber: number): void {
@@ -101,7 +101,7 @@ export class SequenceWindow {
     this.#window = Math.min(MAX_WINDOW, this.#window + 1);
   }
 
-  /** Releases the sequence number of a write that the cluster has refused. Its retry gets a new number. */
+  /** Releases the sequence number of a write that the cluster has rejected. Its retry gets a new number. */
   release(sequence: number): void {
     this.#markAcknowledgeable(sequence);
   }
@@ -213,7 +213,7 @@ export class WriteSequence {
     this.#sequences.unknown(this.sequence);
   }
 
-  /** Records that this write was refused because the cluster stores too many responses for the session. */
+  /** Records that this write was rejected because the cluster stores too many responses for the session. */
   shrinkWindow(): void {
     this.#sequences.shrinkWindow(this.sequence, this.#sendNumber);
   }

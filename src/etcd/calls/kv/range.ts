@@ -225,7 +225,7 @@ const COMPARE: Readonly<Record<RangeRequest['sort_target'], (one: KvRecord, othe
   CREATE: (one, other) => one.createRevision - other.createRevision,
   MOD: (one, other) => one.modRevision - other.modRevision,
   VALUE: (one, other) => Buffer.compare(one.value, other.value),
-  // `validateRange` refuses such a request.
+  // `validateRange` rejects such a request.
   [UNKNOWN_VALUE]: () => 0,
 };
 

@@ -7,7 +7,7 @@
  *   a line                                          is dropped when this much waits
  *   of a principal with more than 64 KiB waiting    4 MiB
  *   of another principal                            6 MiB
- *   about an administrative action                  12 MiB. Long before, the node refuses such actions if they can
+ *   about an administrative action                  12 MiB. Long before, the node rejects such actions if they can
  *                                                   come in bulk (request-auditor.ts)
  */
 import { constants } from 'node:fs';
@@ -165,7 +165,7 @@ export class AuditFile {
   async #append(): Promise<void> {
     await using file = await open(this.#path, APPEND, OWNER_ONLY);
     const found = await file.stat();
-    // Refuse devices such as /dev/null: the chmod below would change their permissions for all programs.
+    // Reject devices such as /dev/null: the chmod below would change their permissions for all programs.
     if (!found.isFile()) throw new Error(`${this.#path} is not a regular file`);
     const { mode, size } = found;
     // Only the owner can change the mode. A file of another user keeps the mode that its owner has chosen.

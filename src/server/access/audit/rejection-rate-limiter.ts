@@ -9,7 +9,7 @@ import type { AuditRecord } from '../../runtime/host/audit.ts';
 import { counterKeyFor } from './counter-key.ts';
 
 export const INTERVAL_MS: Millis = 60_000;
-/** The maximum number of refused requests per principal and minute that each get an audit record of their own. */
+/** The maximum number of rejected requests per principal and minute that each get an audit record of their own. */
 export const MAX_RECORDED = 10;
 
 interface RejectionCounts {

@@ -181,10 +181,10 @@ export class Authenticator implements Authentication {
     for (let attempt = 0; attempt < MAX_REHASH_ATTEMPTS; attempt += 1) {
       const hash = this.#passwordHashOf(user);
       const key = await this.#passwords.check({ user, password, hash, client }).catch((error: unknown) => {
-        this.#recordRefusal('a password that was not checked', user, address);
+        this.#recordRejection('a password that was not checked', user, address);
         throw error;
       });
-      if (key === null) return this.#recordRefusal('a wrong password', user, address);
+      if (key === null) return this.#recordRejection('a wrong password', user, address);
       if (key.hash !== hash && hash === this.#passwordHashOf(user)) await this.#replaceHash(user, key.hash);
       if (key.hash === this.#passwordHashOf(user)) return key;
     }
@@ -212,7 +212,7 @@ export class Authenticator implements Authentication {
     this.#parts.audit?.record({ audit: 'login', principal, address, operation: 'login', outcome: 'applied' });
   }
 
-  #recordRefusal(what: string, user: string, address: string): null {
+  #recordRejection(what: string, user: string, address: string): null {
     // An unknown name is not recorded: it may be a password that was typed into the wrong field.
     const target = this.#rules.users.has(user) ? `user ${user}` : 'an unknown user';
     this.failures.record('password', address, `${what} for ${target}`, {

@@ -5,7 +5,7 @@
  *
  *   the user has logged in   a miss costs                              when that is used up
  *   on this connection       the connection's login                    the next rows apply
- *   from this address        an attempt of the pair of address and     even the right password is refused
+ *   from this address        an attempt of the pair of address and     even the right password is rejected
  *                            user
  *   elsewhere, or never      that too, and an attempt that all such    without a shared attempt, even the right
  *                            addresses share for the user              password waits in the queue of hashes

@@ -1,4 +1,4 @@
-/** Why a request is refused, and the words for a refusal by the access rules. */
+/** Why a request is rejected, and the words for a rejection by the access rules. */
 import type { AccessRight } from '../../../kv/access/required-rights.ts';
 import { codeOfDenial, type Denial } from '../../../kv/access/rights.ts';
 import { type Sender, userNameOf } from '../../../kv/contract/principal.ts';

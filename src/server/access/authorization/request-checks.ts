@@ -45,8 +45,8 @@ const MAX_RENEWALS = 1_024;
 const MIN_FENCED_BYTES = 2;
 
 /**
- * Returns why the request is refused, or null if it is valid. Every request is checked here before it enters the log.
- * `level` is the feature level of the cluster. With `judge`, a write is also refused if its sender lacks a right. That
+ * Returns why the request is rejected, or null if it is valid. Every request is checked here before it enters the log.
+ * `level` is the feature level of the cluster. With `judge`, a write is also rejected if its sender lacks a right. That
  * only keeps it out of the log: the state machine judges every write.
  */
 export function checkWriteRequest(
@@ -131,7 +131,7 @@ function invalidArgument(message: string): RequestRejection {
   return { code: 'INVALID_ARGUMENT', message };
 }
 
-/** Returns why a query is refused, or null if it is valid. Its rights are checked when it is executed. */
+/** Returns why a query is rejected, or null if it is valid. Its rights are checked when it is executed. */
 export function checkQuery(query: AnyQuery, limits: NodeLimits): RequestRejection | null {
   if (isLeaseQuery(query) || isSessionQuery(query) || query.type === 'fenceList') return null;
   if (query.type === 'keyHistory') return checkKey(query.key, limits);

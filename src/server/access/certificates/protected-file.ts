@@ -1,5 +1,5 @@
 /**
- * Reads files that control access, such as keys and tokens. A world-writable file is refused, because any user of the
+ * Reads files that control access, such as keys and tokens. A world-writable file is rejected, because any user of the
  * machine could edit it to gain access.
  */
 import { constants } from 'node:fs';

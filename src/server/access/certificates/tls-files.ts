@@ -1,6 +1,6 @@
 /**
- * Reads the node's certificate, its private key and the CA certificates. Refuses a
- * node certificate that the other nodes would refuse.
+ * Reads the node's certificate, its private key and the CA certificates. Rejects a
+ * node certificate that the other nodes would reject.
  */
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import path from 'node:path';

@@ -21,7 +21,7 @@
  * - From `announce` on, this node's hello carries the cluster id, even before the record is on disk. So a founder that
  *   connects later does not consider this node fresh. (When a peer reconnects, this node closes the peer's old
  *   connection before it sends its hello. So no message from the old connection can arrive after the hello.)
- * - A data directory stores only one record, ever, and refuses any other.
+ * - A data directory stores only one record, ever, and rejects any other.
  *
  * If a node crashes before it has stored the record, any member that has the record sends it again.
  *
@@ -116,7 +116,7 @@ export type BootstrapAction =
   | { readonly type: 'objected'; readonly by: string; readonly objection: ClusterInitObjection }
   /** The genesis record (cluster id and first voters) is on disk: the node must open its log and may begin to vote. */
   | { readonly type: 'founded'; readonly genesis: Genesis }
-  /** Reports that a genesis record (cluster id and first voters) from a peer was refused. The state is unchanged. */
+  /** Reports that a genesis record (cluster id and first voters) from a peer was rejected. The state is unchanged. */
   | { readonly type: 'reject'; readonly from: string; readonly code: ErrorCode; readonly message: string };
 
 export interface BootstrapStep {
@@ -334,7 +334,7 @@ interface GenesisRejection {
 }
 
 /**
- * Returns why a received genesis record (cluster id and first voters) is refused, or null if it is accepted. The record
+ * Returns why a received genesis record (cluster id and first voters) is rejected, or null if it is accepted. The record
  * must match this node's cluster name and voters. It must also list the data directories of this node and of the
  * sender.
  */

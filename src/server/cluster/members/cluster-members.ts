@@ -327,7 +327,10 @@ export class ClusterMembers {
     const response = this.#decideJoin(request, core);
     const id = memberId(request.nodeId, request.incarnation);
     if (response.type === 'reject')
-      this.#effects.explain?.({ about: 'members', peer: id }, `request to join refused: ${response.message}`);
+      this.#effects.explain?.(
+        { about: 'members', peer: id },
+        `request to join rejected: ${response.message}`,
+      );
     if (response.type === 'admitted' && this.#moved.record(id, request, this.#addressOf(id)))
       this.#updateLinks(links);
     return response;

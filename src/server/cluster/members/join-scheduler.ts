@@ -69,22 +69,22 @@ const DUPLICATE_RESET_MS: Millis = 3_000;
 /** How often the nodes to ask are chosen. A member is asked if it was missing twice in a row: after 0.5 to 1 s. */
 const CHOOSE_EVERY_MS: Millis = 500;
 
-/** How long a refused certificate is reported. A peer that keeps it is refused again every second. */
-const REFUSAL_REPORT_MS: Millis = 3_000;
+/** How long a rejected certificate is reported. A peer that keeps it is rejected again every second. */
+const REJECTION_REPORT_MS: Millis = 3_000;
 
 export class JoinScheduler {
   readonly #links: PeerLinksOptions;
   readonly #options: JoinSchedulerOptions;
   readonly #effects: JoinSchedulerEffects;
   /**
-   * Each peer's latest reason for refusing this node's join request. A NO_QUORUM rejection is not stored, because it
+   * Each peer's latest reason for rejecting this node's join request. A NO_QUORUM rejection is not stored, because it
    * means only that the peer is unable to decide on the request.
    */
   readonly #rejections = new Map<string, string>();
   /** The latest answer of each peer that is empty, too. */
   readonly #empty = new Map<string, string>();
-  /** When and why this node has last refused the certificate of each peer. */
-  readonly #refusals = new Map<string, { readonly at: Millis; readonly message: string }>();
+  /** When and why this node has last rejected the certificate of each peer. */
+  readonly #certificateRejections = new Map<string, { readonly at: Millis; readonly message: string }>();
   /** The running requests, and the addresses to which they go, as text. */
   #active: { readonly requester: JoinRequester; readonly targets: string } | null = null;
   #cancelPoll: Cancel = () => {};
@@ -110,15 +110,15 @@ export class JoinScheduler {
     return [...this.#rejections.values()].at(-1) ?? null;
   }
 
-  /** Returns the latest reason that `peer` gave for refusing this node's join request; null if there is none. */
+  /** Returns the latest reason that `peer` gave for rejecting this node's join request; null if there is none. */
   lastRejectionBy(peer: string): string | null {
     return this.#rejections.get(peer) ?? this.#empty.get(peer) ?? null;
   }
 
-  /** The peers whose certificate this node has just refused. Every node asks a missing member, so every node knows. */
-  get refusedCertificates(): readonly RejectedPeer[] {
-    const since = this.#options.clock.now() - REFUSAL_REPORT_MS;
-    return [...this.#refusals].flatMap(([peer, { at, message }]) =>
+  /** The peers whose certificate this node has just rejected. Every node asks a missing member, so every node knows. */
+  get rejectedCertificates(): readonly RejectedPeer[] {
+    const since = this.#options.clock.now() - REJECTION_REPORT_MS;
+    return [...this.#certificateRejections].flatMap(([peer, { at, message }]) =>
       at < since ? [] : [{ peer, code: 'UNAUTHENTICATED', message }],
     );
   }
@@ -188,7 +188,8 @@ export class JoinScheduler {
       onHistoryReport: (peer, report) => this.#effects.reported(peer, report),
       onSuccessor: (address, genesis) => this.#effects.succeeded(formatEndpoint(address), genesis),
       onWrongServer: (peer, message, code) => {
-        if (code === 'UNAUTHENTICATED') this.#refusals.set(peer, { at: this.#options.clock.now(), message });
+        if (code === 'UNAUTHENTICATED')
+          this.#certificateRejections.set(peer, { at: this.#options.clock.now(), message });
         this.#recordRejection(peer, `cannot connect to ${peer}: ${message}`);
       },
     };

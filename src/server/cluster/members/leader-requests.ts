@@ -4,7 +4,7 @@
  * committed. A follower forwards the request over its peer connection, so a client cannot name another sender:
  *
  *   the leader                          the follower
- *   has committed it, or refuses it     passes the answer on, once its own list of members shows the change
+ *   has committed it, or rejects it     passes the answer on, once its own list of members shows the change
  *   no longer leads, and has not begun  asks the next leader
  *   disconnects, or does not answer     reports the outcome `unknown`, and never sends the request again
  *
@@ -14,7 +14,7 @@ import type { Sender } from '../../../kv/contract/principal.ts';
 import type { MemberId, Millis } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { MEMBER_REFUSALS, type MemberChange } from '../../../wire/messages/member-change.ts';
+import { MEMBER_REJECTIONS, type MemberChange } from '../../../wire/messages/member-change.ts';
 import {
   type LeaderResult,
   type PeerMessage,
@@ -249,7 +249,7 @@ export function failureOf(error: unknown): Failure {
   const { code, message, outcome, details } = QuorateError.is(error)
     ? error
     : new QuorateError('INTERNAL', String(error), { outcome: 'unknown' });
-  const reason = MEMBER_REFUSALS.find((each) => each === details.reason) ?? null;
+  const reason = MEMBER_REJECTIONS.find((each) => each === details.reason) ?? null;
   return { type: 'failed', code, message, outcome, reason, details };
 }
 

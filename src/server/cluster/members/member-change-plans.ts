@@ -1,7 +1,7 @@
 /** Calculates the next membership for a change that a client asks for. Pure functions. */
 import type { Membership, Placement, Registration } from '../../../raft/contract/membership.ts';
 import { type ErrorCode, QuorateError } from '../../../wire/errors.ts';
-import type { MemberChange, MemberRefusal } from '../../../wire/messages/member-change.ts';
+import type { MemberChange, MemberRejection } from '../../../wire/messages/member-change.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import {
   addressOfPeerUrl,
@@ -43,7 +43,10 @@ export function checkMemberChange(change: MemberChange): void {
   const { peerUrls } = change;
   const areValid = peerUrls.every((url) => isAddress(addressOfPeerUrl(url) ?? ''));
   if (!areValid || peerUrls.length === 0 || peerUrls.length > MAX_PEER_URLS)
-    throw refusal('invalidAddress', `a member needs 1 to ${MAX_PEER_URLS} peer addresses, each as HOST:PORT`);
+    throw rejection(
+      'invalidAddress',
+      `a member needs 1 to ${MAX_PEER_URLS} peer addresses, each as HOST:PORT`,
+    );
 }
 
 /**
@@ -104,7 +107,7 @@ function findMember(id: string, membership: Membership): FoundMember {
 function requireMember(id: string, membership: Membership): FoundMember {
   const found = findMember(id, membership);
   if (found.name !== null || found.registration !== null) return found;
-  throw refusal('notFound', `${id} is not a member; quorate member list shows the members`);
+  throw rejection('notFound', `${id} is not a member; quorate member list shows the members`);
 }
 
 function planChange(change: MemberChange, membership: Membership, context: MembershipContext): Membership {
@@ -200,7 +203,7 @@ function planRemoval(
       voters.length === 0
         ? 'no voter would be left'
         : `too few of ${voters.map(nodeNameOf).join(', ')} are up`;
-    throw refusal('noMajority', `without ${name} there would be no majority: ${left}`, 'NO_QUORUM');
+    throw rejection('noMajority', `without ${name} there would be no majority: ${left}`, 'NO_QUORUM');
   }
   return { ...membership, voters, learners, ...withoutInvitation(membership, name) };
 }
@@ -210,16 +213,19 @@ function planPromotion(id: string, membership: Membership, { isCaughtUp }: Membe
   if (membership.placement !== undefined) throw placementDecides();
   const replica = membership.learners.find((each) => nodeNameOf(each) === name);
   const notYet = (state: string): QuorateError =>
-    refusal('notCaughtUp', `${name ?? id} cannot vote yet: it ${state}`, 'CONFLICT');
+    rejection('notCaughtUp', `${name ?? id} cannot vote yet: it ${state}`, 'CONFLICT');
   if (replica === undefined) throw notYet('has not joined');
   if (registration?.isReplica !== true)
-    throw refusal('notReplica', `${name} was not added as a replica: it votes once it has caught up`);
+    throw rejection('notReplica', `${name} was not added as a replica: it votes once it has caught up`);
   if (!isCaughtUp(replica)) throw notYet('is not connected to the leader, or has not caught up');
   return withVoters(membership, [...membership.voters, replica]);
 }
 
 function placementDecides(): QuorateError {
-  return refusal('placed', 'the placement decides which members vote; change it with quorate placement set');
+  return rejection(
+    'placed',
+    'the placement decides which members vote; change it with quorate placement set',
+  );
 }
 
 /** The members dial the new address too. A node that still runs at the old one reports that (moved-members.ts). */
@@ -234,7 +240,7 @@ function planUpdate(
   const address = addressOfPeerUrl(peerUrls[0] ?? '') ?? '';
   checkAddressesAreFree(change, found, membership);
   if (name !== null && !isReachable(address, addressesExcept(name, context.roster)))
-    throw refusal('invalidAddress', `the other members cannot reach ${name} at ${address}`);
+    throw rejection('invalidAddress', `the other members cannot reach ${name} at ${address}`);
   const roster = context.roster.map((each) =>
     nodeNameOf(each.id) === name && !hasAddress(change, each.address) ? { ...each, address } : each,
   );
@@ -258,7 +264,7 @@ function checkAddressesAreFree(
     ...addressesExcept(own.name ?? '', roster),
     ...registered.flatMap(({ peerUrls }) => peerUrls.flatMap((url) => addressOfPeerUrl(url) ?? [])),
   ].find((address) => hasAddress(wanted, address));
-  if (taken !== undefined) throw refusal('addressInUse', `another member has the peer address ${taken}`);
+  if (taken !== undefined) throw rejection('addressInUse', `another member has the peer address ${taken}`);
 }
 
 function replaceRegistration(
@@ -270,6 +276,10 @@ function replaceRegistration(
   return withRegistrations(membership, next === null ? others : [...others, next]);
 }
 
-function refusal(reason: MemberRefusal, message: string, code: ErrorCode = 'INVALID_ARGUMENT'): QuorateError {
+function rejection(
+  reason: MemberRejection,
+  message: string,
+  code: ErrorCode = 'INVALID_ARGUMENT',
+): QuorateError {
   return new QuorateError(code, message, { details: { reason } });
 }

@@ -1,14 +1,14 @@
 /**
  * Admission control: decides which requests a node accepts. A node that accepted more than it can answer in time would
- * work on requests whose clients have already timed out. So the node refuses the excess at once, and serves the other
+ * work on requests whose clients have already timed out. So the node rejects the excess at once, and serves the other
  * requests at full speed.
  *
  * The limit of open (unanswered) requests adapts to latency. If most requests of the last 100 ms used too much of their
- * timeout, the limit is lowered. If requests were refused although the accepted ones were fast, the limit is raised.
+ * timeout, the limit is lowered. If requests were rejected although the accepted ones were fast, the limit is raised.
  *
  * The limit is divided among the principals by weight, and each principal's share equally among its
  * connections. A connection below its share may send requests even when the limit is reached. So only a client that
- * sends too much is refused.
+ * sends too much is rejected.
  */
 import type { Bytes } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
@@ -90,7 +90,7 @@ export class AdmissionControl {
     this.#limits.read.endWindow();
   }
 
-  /** Returns why a write is refused, or null if it is accepted. */
+  /** Returns why a write is rejected, or null if it is accepted. */
   checkWrite(sender: RequestOrigin, operation: Bytes): string | null {
     return (
       this.#checkCapacity(sender, operation.length, isRenewalOrSessionOpen(operation)) ??

@@ -358,7 +358,7 @@ export class ClientConnections {
     if (!this.#closeUnlessIdUnused(connection, message.id)) return;
     const full = this.#admission.checkWrite(sender, message.operation);
     if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
-    // Rules that may be outdated could refuse a right that was just granted, so the leader judges most writes. This node
+    // Rules that may be outdated could reject a right that was just granted, so the leader judges most writes. This node
     // must judge an administrative write, because its record takes room in the audit trail.
     const isJudgedHere = leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
     const access = isJudgedHere ? this.#machine.access : this.#newestAccess();
@@ -403,7 +403,7 @@ export class ClientConnections {
     this.#deadlineTimer.runBy(this.#requests.nextScanAt);
   }
 
-  /** Runs a check, which must change nothing. If the check throws, the request is refused. */
+  /** Runs a check, which must change nothing. If the check throws, the request is rejected. */
   #runCheckCatchingBugs(check: () => RequestRejection | null): RequestRejection | null {
     try {
       return check();
@@ -473,7 +473,7 @@ export class ClientConnections {
 
   fail(request: ClientRequest, ...failure: RequestFailure): void {
     if (!this.#settle(request)) return;
-    // The leader sends no details with its refusal of a forwarded write.
+    // The leader sends no details with its rejection of a forwarded write.
     const [code, message, outcome, details = code === 'PERMISSION_DENIED' ? DENIAL_DETAILS : undefined] =
       failure;
     if (request.kind === 'write') {

@@ -18,7 +18,7 @@ interface NoLeaderTimeoutParts {
 }
 
 /**
- * Decides when requests that need a leader are refused because there is no leader. Requests first wait for `afterMs`,
+ * Decides when requests that need a leader are rejected because there is no leader. Requests first wait for `afterMs`,
  * because most elections end within that time.
  */
 export class NoLeaderTimeout {
@@ -41,7 +41,7 @@ export class NoLeaderTimeout {
     return this.#parts.view.leaderlessMs(now) >= this.#parts.afterMs;
   }
 
-  /** Returns the message for refusing a request, or null if there is a leader or the wait for one is not over yet. */
+  /** Returns the message for rejecting a request, or null if there is a leader or the wait for one is not over yet. */
   rejection(now: Millis): string | null {
     if (!this.hasExpired(now)) return null;
     const leaderlessMs = this.#parts.view.leaderlessMs(now);

@@ -65,7 +65,7 @@ type AuditSubject = Pick<
 
 /**
  * The most bytes of administrative records that may wait, for their outcome or for the file. One frame can have
- * thousands of administrative writes, and their records must not be dropped, so further ones are refused.
+ * thousands of administrative writes, and their records must not be dropped, so further ones are rejected.
  */
 const MAX_ADMIN_BACKLOG_BYTES = 2 * 1_024 * 1_024;
 /** The size of a line apart from its keys. */
@@ -129,7 +129,7 @@ export class RequestAuditor {
   }
 
   /**
-   * Records a refused request if the reason is a missing right, or a session that belongs to another principal.
+   * Records a rejected request if the reason is a missing right, or a session that belongs to another principal.
    * Rejections for other reasons are not audited.
    */
   recordRejection(
@@ -152,7 +152,7 @@ export class RequestAuditor {
 
   /**
    * Starts to track a write if it must be audited. Call it before the write can enter the log. Returns false if the
-   * write must be refused, because it is administrative and the trail cannot buffer its record.
+   * write must be rejected, because it is administrative and the trail cannot buffer its record.
    */
   trackWrite(request: WriteRequest, { address, name }: AuditedSender): boolean {
     const writes = name === CONSOLE_CLIENT_NAME ? ALL_KEYS : this.#writes;
@@ -185,7 +185,7 @@ export class RequestAuditor {
     else this.#writeAuditRecord(request, { outcome, code });
   }
 
-  /** Records a write that the leader or the state machine has refused. This node's rules tell which right it lacks. */
+  /** Records a write that the leader or the state machine has rejected. This node's rules tell which right it lacks. */
   #recordDenial(request: WriteRequest, sender: AuditedSender, code: ErrorCode): void {
     if (this.#open.get(request)?.audit === 'rejected')
       return this.#writeAuditRecord(request, { outcome: 'not-applied', code });

@@ -39,7 +39,7 @@ const PINNED_RETRY_MS = 50;
  */
 const COMPACTION_CHECK_INTERVAL_MS = 10_000;
 /**
- * How long history is kept while the cluster refuses writes for lack of space. The time is short, because deleted keys
+ * How long history is kept while the cluster rejects writes for lack of space. The time is short, because deleted keys
  * take up space until their history is compacted.
  */
 const KEPT_WHEN_FULL_MS = 30_000;
@@ -54,7 +54,7 @@ const SHARE_OF_DISK = 1 / 8;
 const MIN_KEPT_BYTES = 16 * 1_024 * 1_024;
 
 export interface CompactionPolicy extends HistoryRetention {
-  /** Returns true while the cluster is short of space and refuses writes that increase the amount of data. */
+  /** Returns true while the cluster is short of space and rejects writes that increase the amount of data. */
   isFull(this: void): boolean;
   /** Returns the free disk space above the reserve; Infinity if it is unknown. */
   usableDiskBytes(this: void): number;

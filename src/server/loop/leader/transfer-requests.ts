@@ -15,7 +15,7 @@ import type { ShortageTracker } from '../../maintenance/space/shortage-tracker.t
 import type { TransferRequest } from '../../runtime/core/loop-types.ts';
 
 /**
- * A leadership transfer is refused if the target lacks more committed entries than this. A healthy follower under full
+ * A leadership transfer is rejected if the target lacks more committed entries than this. A healthy follower under full
  * load lacks a few dozen, and gets them within milliseconds.
  */
 const MAX_LAG_ENTRIES = 1_000;

@@ -22,7 +22,7 @@ const MEASURE_EVERY_MS: Millis = 250;
 export interface BoundedReadPorts {
   respond(request: ReadRequest, ageMs: Millis): void;
   rejectTooStale(request: ReadRequest, ageMs: Millis | null): void;
-  /** Returns the time after which the leader counts as unreachable, so that waiting reads are refused. */
+  /** Returns the time after which the leader counts as unreachable, so that waiting reads are rejected. */
   leaderTimeoutAt(): Millis;
 }
 
@@ -35,7 +35,7 @@ interface WaitingRead {
   readonly request: ReadRequest;
   readonly boundMs: Millis;
   /**
-   * The time at which the waiting read is refused as too stale: after it has waited for `boundMs`, or at the request's
+   * The time at which the waiting read is rejected as too stale: after it has waited for `boundMs`, or at the request's
    * deadline, whichever comes first.
    */
   readonly until: Millis;
@@ -52,7 +52,7 @@ export class BoundedReads {
   #unappliedProofs: readonly FreshnessProof[] = [];
   #waiting: WaitingRead[] = [];
   /**
-   * True if the last call of `#rejectOverdueReads` postponed refusing stale reads. This prevents two postponements in a
+   * True if the last call of `#rejectOverdueReads` postponed rejecting stale reads. This prevents two postponements in a
    * row.
    */
   #hasPostponed = false;
@@ -85,7 +85,7 @@ export class BoundedReads {
     return this.#needsReadIndex;
   }
 
-  /** When the first waiting read must be refused. */
+  /** When the first waiting read must be rejected. */
   get #rejectAt(): Millis {
     if (this.#waiting.length === 0) return NEVER;
     return this.#waiting.reduce((at, { until }) => Math.min(at, until), this.#ports.leaderTimeoutAt());
@@ -119,7 +119,7 @@ export class BoundedReads {
     this.applied(applied, now);
   }
 
-  /** Records that a read index request was refused or lost. If reads are waiting, a new request is then due. */
+  /** Records that a read index request was rejected or lost. If reads are waiting, a new request is then due. */
   onReadIndexFailed(): void {
     this.#requestedAt = Number.NEGATIVE_INFINITY;
     this.#needsReadIndex = this.#isMeasuring || this.#waiting.length > 0;
@@ -137,7 +137,7 @@ export class BoundedReads {
   }
 
   /**
-   * Refuses the reads that cannot be answered in time. If the process was paused since the last turn, the rejection is
+   * Rejects the reads that cannot be answered in time. If the process was paused since the last turn, the rejection is
    * postponed to the next call, because the leader's response may be waiting unread in the socket.
    */
   #rejectOverdueReads(now: Millis, pausedMs: Millis): void {

@@ -77,7 +77,7 @@ export class ReadPath {
   readonly #requesters = new SequenceMap<ReadIndexRequester>();
   #nextRef: RequestRef = 1;
   #nextBatch: number;
-  /** Set after a request for a read index was refused. No new request is made until it is due. */
+  /** Set after a request for a read index was rejected. No new request is made until it is due. */
   readonly #backoffTimer: Timer;
 
   constructor({ raft, view, ports, machine, responses, timers, options }: ReadPathParts) {
@@ -189,7 +189,7 @@ export class ReadPath {
     }
   }
 
-  /** Handles the leader's response to this node's request for a read index. `index` is null if the leader refused. */
+  /** Handles the leader's response to this node's request for a read index. `index` is null if the leader rejected. */
   onReadIndexResponse(peer: MemberId, batch: number, index: LogIndex | null, now: Millis): void {
     const pending = this.#pending;
     if (pending === null || pending.peer !== peer || pending.batch !== batch) return;
@@ -272,7 +272,7 @@ export class ReadPath {
     else this.#respond(request, request.level === 'local' ? UNKNOWN_AGE : 0);
   }
 
-  /** Refuses the reads that wait for a read index. Called when there has been no leader for too long. */
+  /** Rejects the reads that wait for a read index. Called when there has been no leader for too long. */
   failWithNoQuorum(reject: (request: ReadRequest) => void): void {
     this.requeuePendingReads();
     for (const request of this.#unconfirmed.takeAll()) reject(request);

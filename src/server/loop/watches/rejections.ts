@@ -1,4 +1,4 @@
-/** The reasons why a node refuses or ends a watch. */
+/** The reasons why a node rejects or ends a watch. */
 import type { ChangeLog } from '../../../kv/records/change-log.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { IMPORTING_MESSAGE } from '../../../wire/failure-to-error.ts';
@@ -10,7 +10,7 @@ import type { NodeLimits } from '../../config/settings.ts';
 export type OpenWatchRequest = Extract<ClientMessage, { type: 'watch' }>;
 
 /**
- * Returns why a new watch is refused, or null. `others` is the number of watches that the connection already has.
+ * Returns why a new watch is rejected, or null. `others` is the number of watches that the connection already has.
  * `leaderless` is the error message if the cluster is known to have no leader.
  */
 export function checkNewWatch(

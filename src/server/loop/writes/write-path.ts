@@ -177,7 +177,7 @@ export class WritePath {
   ): void {
     const inbound = batches.createInboundBatch(peer, this.#view.linkIdOf(peer), batch, requests);
     if (!this.#view.isLeader) {
-      const count = `${requests.length} writes of the peer refused`;
+      const count = `${requests.length} writes of the peer rejected`;
       this.#ports.explain?.({ about: 'writes', peer }, `${count}: this node does not lead (batch ${batch})`);
     }
     const proposals: Proposal[] = [];
@@ -326,7 +326,7 @@ export class WritePath {
   }
 
   #reject(proposal: Proposal, code: ErrorCode, message: string): void {
-    this.#ports.explain?.({ about: 'writes' }, `write refused with ${code}: ${message}`);
+    this.#ports.explain?.({ about: 'writes' }, `write rejected with ${code}: ${message}`);
     if (proposal.origin.type === 'client') {
       this.#responses.failed(proposal.origin.request, code, message, 'not-applied');
     } else if (proposal.origin.type === 'peer') {
@@ -339,7 +339,7 @@ export class WritePath {
 
   /**
    * Handles a proposal that this node cannot append, because it has lost or is transferring leadership. A write of this
-   * node's own client is retried, ahead of that client's later writes. A forwarded write is refused, so that the
+   * node's own client is retried, ahead of that client's later writes. A forwarded write is rejected, so that the
    * forwarding node retries it.
    */
   #rerouteOrReject(proposal: Proposal, now: Millis): void {

@@ -163,7 +163,7 @@ export class SnapshotFetcher {
         { about: 'snapshots', peer },
         manifest === null
           ? 'the peer has no snapshot that it trusts'
-          : `snapshot ${manifest.id} refused: ${isWrong ? 'it belongs to another cluster' : 'it is too old'}`,
+          : `snapshot ${manifest.id} rejected: ${isWrong ? 'it belongs to another cluster' : 'it is too old'}`,
       );
       return;
     }

@@ -123,7 +123,7 @@ export class SnapshotSource {
 
   onPartRequest(peer: MemberId, id: string, part: number): void {
     const transfer = this.#transfers.get(peer);
-    // Refuse the part if this node has no record of the transfer, as after a restart, or if the snapshot may contain a
+    // Reject the part if this node has no record of the transfer, as after a restart, or if the snapshot may contain a
     // wrong state. The receiver then starts again.
     if (transfer?.manifest.id !== id || !this.#options.isTrusted(transfer.manifest))
       return this.#options.send(peer, { type: 'part', id, part, bytes: null });

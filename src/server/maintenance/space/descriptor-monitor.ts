@@ -31,7 +31,7 @@ interface DescriptorMonitorParts {
   readonly maxOpenFiles: NonNullable<NodeHost['maxOpenFiles']>;
   readonly clock: Pick<HostClock, 'now' | 'schedule'>;
   readonly log: Logger;
-  /** Called after each second in which the port has refused or closed a connection. */
+  /** Called after each second in which the port has rejected or closed a connection. */
   readonly onFull?: () => void;
 }
 
@@ -104,6 +104,6 @@ export class DescriptorMonitor {
     if (count === 0 || clock.now() - this.#warnedAt < WARN_EVERY_MS) return;
     this.#overLimitLogged = connectionsOverLimit;
     this.#warnedAt = clock.now();
-    log.warn({ ...limits, count }, `the client port is full: ${count} connections were closed or refused`);
+    log.warn({ ...limits, count }, `the client port is full: ${count} connections were closed or rejected`);
   }
 }

@@ -4,7 +4,7 @@
  *   too little to start   the node waits, and starts as soon as there is enough
  *   below the reserve     the node logs a warning and notifies all other nodes (shortage-tracker.ts)
  *   nearly full           the node stops if the other nodes form a majority without it; after a restart it waits for
- *                         space. If they do not form a majority, writes that grow the store are refused
+ *                         space. If they do not form a majority, writes that grow the store are rejected
  *
  * If the first check cannot determine the free space, no further checks are made.
  */
@@ -53,7 +53,7 @@ export class DiskMonitor {
   #freeBytes: number | null = null;
   #isShort = false;
   #nearlyFullPolls = 0;
-  /** The last logged reason for refusing writes that grow the store; null while they are accepted. */
+  /** The last logged reason for rejecting writes that grow the store; null while they are accepted. */
   #rejection: string | null = null;
   #onEnoughSpace: (() => void) | null = null;
   #cancelPoll: Cancel = () => {};
@@ -150,7 +150,7 @@ export class DiskMonitor {
     if (rejection === this.#rejection) return;
     this.#rejection = rejection;
     if (rejection === null) this.#log.info({}, 'writes that grow the store are accepted again');
-    else this.#log.warn({}, `writes that grow the store are refused: ${rejection}`);
+    else this.#log.warn({}, `writes that grow the store are rejected: ${rejection}`);
   }
 
   #stopIfNearlyFull(freeBytes: number): void {

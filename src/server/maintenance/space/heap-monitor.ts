@@ -1,6 +1,6 @@
 /**
  * Watches the heap of a node. A node whose memory is nearly full of keys reports a shortage, like a node whose disk is
- * full. The leader then refuses writes that increase the amount of data, before a node runs out of memory
+ * full. The leader then rejects writes that increase the amount of data, before a node runs out of memory
  * (shortage-tracker.ts).
  *
  *   used after a collection   0 ────────────── 65 % ────── 75 % ────────── heap limit

@@ -2,7 +2,7 @@
  * Tracks which nodes are short of disk space or memory. A node that is short notifies all other nodes repeatedly, and
  * once more when the shortage ends. So a new leader knows of all shortages without asking.
  *
- *   no majority has enough space   the leader refuses writes that grow the store, before they enter the log
+ *   no majority has enough space   the leader rejects writes that grow the store, before they enter the log
  *   only the leader is short       the leader transfers leadership to a voter that has enough
  *
  * A disconnected voter's last report stays valid for `GONE_AFTER_MS`. After that, the voter counts as unable to store
@@ -31,7 +31,7 @@ import type { NodeLimits } from '../../config/settings.ts';
 import { AT_ONCE, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /**
- * How often the decision to refuse writes or transfer leadership is reviewed while a node is short of space. It matches
+ * How often the decision to reject writes or transfer leadership is reviewed while a node is short of space. It matches
  * the interval of the disk checks.
  */
 const REVIEW_EVERY_MS = 1_000;
@@ -126,7 +126,7 @@ export class ShortageTracker {
   }
 
   /**
-   * The reason why this node, as leader, would refuse writes that increase the amount of data; null if it would accept
+   * The reason why this node, as leader, would reject writes that increase the amount of data; null if it would accept
    * them.
    */
   get rejection(): string | null {
@@ -192,7 +192,7 @@ export class ShortageTracker {
   readonly #keyExists = (key: Bytes): boolean =>
     this.#machine.hasKey(key) && parseQueueKey(keyToLatin1(key)) === null;
 
-  /** Decides whether to refuse writes that grow the store, and whether to transfer leadership. */
+  /** Decides whether to reject writes that grow the store, and whether to transfer leadership. */
   #reactToShortages(now: Millis): void {
     this.#dropStaleReports();
     if (this.shortMembers.length === 0) {

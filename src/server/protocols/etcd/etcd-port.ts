@@ -56,7 +56,7 @@ export interface EtcdPortDeps {
 /** How long `close` waits for open etcd calls to finish before it destroys their connections. */
 const CLOSE_TIMEOUT_MS = 1_000;
 
-/** The codes of the calls that the client port refuses, where they are not UNAUTHENTICATED. */
+/** The codes of the calls that the client port rejects, where they are not UNAUTHENTICATED. */
 const GRPC_CODES_BY_STATUS: ReadonlyMap<number, EtcdError['code']> = new Map([
   [400, GRPC.INVALID_ARGUMENT],
   [503, GRPC.UNAVAILABLE],

@@ -102,7 +102,7 @@ export async function handleKeyRequest(
 }
 
 /**
- * Refuses requests with `If-Match`, `If-None-Match` or `Content-Range`, which are not supported. Ignoring these headers
+ * Rejects requests with `If-Match`, `If-None-Match` or `Content-Range`, which are not supported. Ignoring these headers
  * would make a conditional write unconditional, or overwrite a value with a fragment (`curl -C`).
  */
 function rejectUnsupportedHeaders({ headers }: IncomingMessage): void {

@@ -42,7 +42,7 @@ export function percentDecode(text: string): Bytes {
   if (BROKEN_ESCAPE.test(text)) {
     throw new QuorateError('INVALID_ARGUMENT', 'the URL has a % without two hexadecimal digits after it');
   }
-  // latin1 maps each character to one byte. That is safe, because Node.js refuses URLs with non-ASCII characters.
+  // latin1 maps each character to one byte. That is safe, because Node.js rejects URLs with non-ASCII characters.
   return Buffer.from(text.replaceAll(ESCAPE, decodeEscape), 'latin1');
 }
 

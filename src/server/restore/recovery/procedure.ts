@@ -47,7 +47,7 @@ export interface RecoveryPorts {
   /** Returns the time of a monotonic clock. */
   now(): Millis;
   timeOfDayMs(): number;
-  /** Called once, before anything is changed or refused. */
+  /** Called once, before anything is changed or rejected. */
   assessed(assessment: Assessment): void | Promise<void>;
   /** Called with a sentence whenever the procedure begins a step, or waits for something else than before. */
   progress(text: string): void;

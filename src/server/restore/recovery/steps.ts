@@ -37,7 +37,7 @@ const outlookSchema = v.object({
   outageMs: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_TTL_MS))),
 });
 
-/** A node refuses a step unless it belongs to the cluster `clusterId`. */
+/** A node rejects a step unless it belongs to the cluster `clusterId`. */
 const stepSchema = v.variant('step', [
   // Changes nothing. With `asksPeers` the node first asks its peers, which takes up to 2 s.
   v.object({ step: v.literal('survey'), asksPeers: v.optional(v.boolean()) }),
@@ -70,7 +70,7 @@ export type RecoveryStep = v.InferOutput<typeof stepSchema>;
 export type FoundStep = Extract<RecoveryStep, { step: 'found' }>;
 export type RecoveryRequest = v.InferOutput<typeof requestSchema>;
 
-/** Returns the error with which both the command and a node refuse to replace a cluster that works. */
+/** Returns the error with which both the command and a node reject to replace a cluster that works. */
 export function notNeededError(obstacle: string): QuorateError {
   const hint =
     'quorate doctor, with all nodes in --endpoints, shows what is wrong. A retired node joins again by itself once it ' +

@@ -3,7 +3,7 @@
  *
  *   running ── retire ──► retired ── choose ──► retired, with a founder ── found ──► running in the successor
  *
- * Before `retire` and `found` the node asks its peers, and refuses if they show a working majority.
+ * Before `retire` and `found` the node asks its peers, and rejects if they show a working majority.
  *
  * The other survivors need no further step. Like every old node, they learn of the successor from the response to a
  * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
@@ -172,19 +172,19 @@ export class Survivor {
     const { host, log } = this.#node;
     const settings = this.#node.settings();
     const interrupt = this.#stopping.signal;
-    let refusal: unknown = null;
+    let rejection: unknown = null;
     await this.#node.restart(async () => {
       try {
         await foundSuccessor({ settings, host, log, directory, predecessor, step, timeOfDayMs, interrupt });
       } catch (error) {
         if (!QuorateError.is(error) || error.code === 'IO_FAILED') throw error;
-        refusal = error;
+        rejection = error;
         // With this mark the next attempt chooses another survivor.
         if (isDataLoss(error)) await directory.markSnapshotsUntrusted(error.message);
         for (const id of directory.snapshots.unfinished) await directory.snapshots.discard(id);
       }
     });
-    if (refusal !== null) throw refusal;
+    if (rejection !== null) throw rejection;
   }
 
   #report(canvass: Canvass | null, timeOfDayMs: number): SurvivorReport {

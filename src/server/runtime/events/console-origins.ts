@@ -10,7 +10,7 @@ export class ConsoleOrigins {
   /** The origins of each member's console, as browsers send them in `Origin`. Removed members keep their entries. */
   readonly #origins = new Map<string, readonly string[]>();
 
-  /** `isSecure` is true if the cluster uses TLS. Pages that were loaded over plain HTTP are then refused. */
+  /** `isSecure` is true if the cluster uses TLS. Pages that were loaded over plain HTTP are then rejected. */
   constructor(isSecure: boolean) {
     this.#scheme = isSecure ? 'https' : 'http';
   }

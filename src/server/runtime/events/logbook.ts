@@ -9,7 +9,7 @@ export interface NewLogbookRecord {
   /** Milliseconds since 1970. */
   readonly atMs: number;
   readonly details: object;
-  /** The record is refused if another of its kind is closer than this. */
+  /** The record is rejected if another of its kind is closer than this. */
   readonly minGapMs?: number;
 }
 

@@ -5,7 +5,7 @@
  *   the old cluster                the restored cluster must
  *   issued revision 90             begin above 90
  *   granted lease 7                never grant lease 7
- *   gave the lock to token 57      refuse token 42, although its sequential key is first in the backup
+ *   gave the lock to token 57      reject token 42, although its sequential key is first in the backup
  *   renewed a lease of 3 s         keep that lease for 3 s, because its holder counts on it
  *   gave a key 3 s, of which 1 s   keep that key for 2 s, and with the same deadline
  *   had passed at the backup

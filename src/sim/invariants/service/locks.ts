@@ -20,7 +20,7 @@ export interface ObservedLockState {
 }
 
 export const TOKENS_INCREASE = 'each lock holder gets a larger token';
-export const STALE_TOKEN_REJECTED = 'a replaced token is refused';
+export const STALE_TOKEN_REJECTED = 'a replaced token is rejected';
 export const TOKEN_REQUIRED = 'writes under a fenced prefix need its token';
 export const NO_LOST_UPDATE = 'no update under a lock is lost';
 export const LOCK_RELEASED = 'a lock is free when its holders are gone';

@@ -47,7 +47,7 @@ export interface ReplayOptions {
    */
   readonly maxSessions?: number;
   /**
-   * Tells which requests were refused for the bytes that they read or return, or that their session stores. The replay
+   * Tells which requests were rejected for the bytes that they read or return, or that their session stores. The replay
    * does not model bytes. It checks that such a request had no effect, and that its client received this failure.
    * @default no request
    */

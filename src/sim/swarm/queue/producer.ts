@@ -25,7 +25,7 @@ const TYPES = [
   'yields',
   'invalid',
 ];
-/** The refusals that the producer provokes, and that of a restored cluster. */
+/** The rejections that the producer provokes, and that of a restored cluster. */
 const EXPECTED: readonly ErrorCode[] = ['CONFLICT', 'FENCED', 'WRONG_CLUSTER'];
 
 interface NewJob {
@@ -61,7 +61,7 @@ export class Producer {
     const isStale = this.#draws.chance(10);
     const fence = isStale ? { fence: { lock: 'never held', token: 1 } } : {};
     const pushed = await answerOf(db.queue(QUEUE).push(name, { ...options, ...fence }));
-    this.#invariants.onPushOutcome(name, isStale ? 'refused' : outcomeOf(pushed));
+    this.#invariants.onPushOutcome(name, isStale ? 'rejected' : outcomeOf(pushed));
     if (typeof pushed === 'string') return;
     this.#invariants.onId(name, pushed.id);
     this.#cancellable = { name, id: pushed.id };
@@ -98,7 +98,7 @@ export class Producer {
         ],
       }),
     );
-    const outcome = typeof answer === 'object' && !answer.succeeded ? 'refused' : outcomeOf(answer);
+    const outcome = typeof answer === 'object' && !answer.succeeded ? 'rejected' : outcomeOf(answer);
     for (const { name } of jobs) this.#invariants.onPushOutcome(name, outcome);
   }
 
@@ -137,14 +137,14 @@ export class Producer {
   }
 }
 
-type NoResult = 'refused' | 'unknown';
+type NoResult = 'rejected' | 'unknown';
 
 async function answerOf<T extends object | boolean>(call: Promise<T>): Promise<T | NoResult> {
   try {
     return await call;
   } catch (error) {
     if (!QuorateError.is(error) || !(EXPECTED.includes(error.code) || isTransient(error))) throw error;
-    return error.outcome === 'not-applied' ? 'refused' : 'unknown';
+    return error.outcome === 'not-applied' ? 'rejected' : 'unknown';
   }
 }
 

@@ -38,7 +38,7 @@ export interface JobEnd {
 interface TrackedJob {
   readonly origin: JobOrigin;
   /** What the producer was told. */
-  push: 'unknown' | 'acknowledged' | 'refused';
+  push: 'unknown' | 'acknowledged' | 'rejected';
   cancel: 'none' | 'unknown' | 'acknowledged';
   id: string | undefined;
   earliestMs: number;
@@ -135,7 +135,7 @@ export class QueueInvariants {
     const isDead = deadAfter !== undefined;
     const hasExisted = last !== undefined || isDead || cancel !== 'none';
     const facts = `${name}: its push is ${push}, and it has ${hasExisted ? '' : 'not '}appeared in the queue`;
-    if (hasExisted && push === 'refused') this.violated(EXISTENCE[origin], facts);
+    if (hasExisted && push === 'rejected') this.violated(EXISTENCE[origin], facts);
     if (origin === 'transaction') {
       if (hasExisted !== hasReceipt || (push === 'acknowledged' && !hasReceipt))
         this.violated(

@@ -45,7 +45,7 @@ interface Founding extends FoundingOrder {
 export class RecoveryInvariants {
   /** The invariants that a successor shares with a restored cluster: tokens and leases. */
   readonly restores: RestoreInvariants;
-  /** The orders that no node has refused. */
+  /** The orders that no node has rejected. */
   readonly orders = new Set<FoundingOrder>();
   /** The nodes that the operator has ever named with `--without`. */
   readonly givenUp = new Set<string>();

@@ -31,7 +31,7 @@ export interface HistorySink {
   record(operation: ClientOperation): void;
   nextCallId(): number;
   note(line: () => string): void;
-  /** Counts a request that was refused with OVERLOADED. */
+  /** Counts a request that was rejected with OVERLOADED. */
   rejected(): void;
   /** Fails the run, because a client has got a response or an error that a correct cluster never gives. */
   fail(error: unknown): void;

@@ -46,7 +46,7 @@ export function leaseGrantRequest(ttlMs: number): RequestPayload {
   return { kind: 'write', operation: encodeOperation({ type: 'leaseGrant', id: 0n, ttlMs }) };
 }
 
-/** Returns the lease id in the response to a grant; null if the grant was refused or had no response. */
+/** Returns the lease id in the response to a grant; null if the grant was rejected or had no response. */
 export function grantedLeaseId(response: ResponseMessage | null): bigint | null {
   return response?.type === 'writeResponse' && response.response.type === 'leaseGrant'
     ? response.response.lease

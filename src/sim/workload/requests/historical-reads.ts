@@ -1,4 +1,4 @@
-/** Generates reads of earlier revisions, and compactions. Some of these requests are invalid and must be refused. */
+/** Generates reads of earlier revisions, and compactions. Some of these requests are invalid and must be rejected. */
 import type {
   CompactOperation,
   HistoricalQuery,
@@ -31,7 +31,7 @@ export function drawCompact(
   { revision, compactRevision }: KnownState,
 ): CompactOperation {
   const kind = draws.below(100);
-  // Sometimes draw a compaction that will probably be refused: to a future revision, or to one already compacted.
+  // Sometimes draw a compaction that will probably be rejected: to a future revision, or to one already compacted.
   if (kind < 15) return { type: 'compact', revision: revision + draws.between(1, 300) };
   if (kind < 25) return { type: 'compact', revision: Math.max(1, compactRevision - draws.below(3)) };
   return { type: 'compact', revision: Math.max(1, revision - draws.below(60)) };

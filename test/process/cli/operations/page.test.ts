@@ -244,7 +244,7 @@ async function investigate(operator: Operator): Promise<void> {
   );
   expect(findings).toMatch(/^n3\t/mu);
   expect(await operator.follow('The log of a node')).toMatch(/n\d leads/u);
-  // The leader refuses a transfer while the other nodes are behind, which they can be on a busy machine.
+  // The leader rejects a transfer while the other nodes are behind, which they can be on a busy machine.
   await waitFor('a transfer', async () => await operator.follow('A disk is slow'));
 }
 
@@ -258,7 +258,7 @@ async function practice(operator: Operator): Promise<void> {
     adapt: echoScripts,
   });
   expect(output).toMatch(/^backup ran$.*^serve ran$/msu);
-  // A drill is refused while a node is behind, which it can be on a busy machine.
+  // A drill is rejected while a node is behind, which it can be on a busy machine.
   const report = await waitFor('a drill', async () => await operator.follow('Practice a failure'));
   expect(report).toContain('leader-pause');
 }

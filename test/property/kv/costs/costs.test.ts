@@ -148,7 +148,7 @@ function inOneStep<T>(machine: StateMachine, name: string, work: () => T): T {
   return result;
 }
 
-// Different sizes of sessions would make a restarted node refuse other requests than its peers.
+// Different sizes of sessions would make a restarted node reject other requests than its peers.
 const facts = (each: StateMachine) => [
   each.digest(),
   each.query({ type: 'sessionList', after: null, limit: 0 }, PAGE),

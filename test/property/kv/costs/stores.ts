@@ -14,7 +14,7 @@ import { between, bytes, compact, remove, request } from '../../../unit/kv/store
 /** An eighth of the sessions and of their bytes, so that few requests fill them. Each has the usual reserve. */
 export const LIMITS = {
   ...STATE_LIMITS,
-  // Enough to fill a response. With the real limit, each refused transaction would take seconds.
+  // Enough to fill a response. With the real limit, each rejected transaction would take seconds.
   maxTxnReadBytes: 12 << 20,
   maxSessions: STATE_LIMITS.maxSessions / 8,
   maxAllBytes: STATE_LIMITS.maxAllBytes / 8,

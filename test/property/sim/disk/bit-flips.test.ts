@@ -96,7 +96,7 @@ function range(count: number): number[] {
 }
 
 describe('every single flipped bit of a directory', () => {
-  it('in the log is refused with a specific error, except in keys of obsolete data', async () => {
+  it('in the log is rejected with a specific error, except in keys of obsolete data', async () => {
     const image = await smallDirectory();
     expect(image.records.size).toBe(5);
     for (const position of range(image.records.size)) {
@@ -111,7 +111,7 @@ describe('every single flipped bit of a directory', () => {
     }
   });
 
-  it('in the identity is refused as corrupt', async () => {
+  it('in the identity is rejected as corrupt', async () => {
     const image = await smallDirectory();
     const bits = range((image.files.get('quorate.identity')?.length ?? 0) * 8);
     const seen = await outcomes(image, bits, (copy, bit) => copy.flipFileBit('quorate.identity', bit));

@@ -68,7 +68,7 @@ const DAMAGES: readonly Damage[] = [
 ];
 
 describe('damage to a closed directory', () => {
-  it('is refused with a specific error or harmless, and a lost tail is detected if the watermark had caught up', async () => {
+  it('is rejected with a specific error or harmless, and a lost tail is detected if the watermark had caught up', async () => {
     const rejections = new Map<string, number>();
     const anyDamage = fc.constantFrom(...DAMAGES);
     await fc.assert(
@@ -192,7 +192,7 @@ describe('damage to a closed directory', () => {
 });
 
 describe('damage to a directory with snapshots', () => {
-  it('is refused with a specific error, or leaves only correct entries and chunks', async () => {
+  it('is rejected with a specific error, or leaves only correct entries and chunks', async () => {
     const rejections = new Set<string>();
     const anyDamage = fc.constantFrom(...DAMAGES);
     await fc.assert(
@@ -245,7 +245,7 @@ const SICKNESSES: readonly Sickness[] = [
 
 describe('a disk on which one operation fails', () => {
   for (const { kind, faults, health } of SICKNESSES) {
-    it(`${kind}: acknowledged writes exist after a crash, or opening is refused with a specific error`, async () => {
+    it(`${kind}: acknowledged writes exist after a crash, or opening is rejected with a specific error`, async () => {
       let happened = 0;
       await fc.assert(
         fc.asyncProperty(fc.nat(), anySteps, fc.nat(9), anySteps, async (seed, before, when, after) => {

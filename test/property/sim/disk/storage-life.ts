@@ -65,7 +65,7 @@ export class StorageLife {
 
   /**
    * Opens the directory and returns the log, or null if the process died before that. Rejects if opening is
-   * refused.
+   * rejected.
    */
   async open(): Promise<Model | null> {
     const process = this.disk.attach(this.kernel);

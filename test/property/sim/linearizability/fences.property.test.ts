@@ -33,7 +33,7 @@ it('a valid history is accepted even if adding or removing a fence has an unknow
   );
 });
 
-it('both checkers reject a refused write that is reported as successful, and the reverse', () => {
+it('both checkers reject a rejected write that is reported as successful, and the reverse', () => {
   const told = { done: 0, 'kept out': 0 };
   const seen = { done: 0, 'kept out': 0 };
   fc.assert(

@@ -4,7 +4,7 @@ import { connect } from 'quorate';
 
 const KEY_BYTES = 4_000;
 const CONNECT_MS = 30_000;
-/** The SDK retries a write that is refused with NO_SPACE for this long, so the full nodes stay under pressure. */
+/** The SDK retries a write that is rejected with NO_SPACE for this long, so the full nodes stay under pressure. */
 const WRITE_MS = 10_000;
 const KEYS_AT_ONCE = 100;
 const WRITERS = 4;
@@ -39,7 +39,7 @@ export const attack = {
     };
     await Promise.all(Array.from({ length: WRITERS }, write));
     if (signal.aborted) return;
-    if (!full.signal.aborted) throw new Error(`${next} keys were accepted, and none was refused`);
+    if (!full.signal.aborted) throw new Error(`${next} keys were accepted, and none was rejected`);
     if (size.untilTakenAgain) await takenAgain(db);
     await db.close();
   },

@@ -28,7 +28,7 @@ export const attack = {
     for (const response of slow) response.on('error', () => {});
     const backup = await ask();
     if (backup.statusCode !== 200)
-      throw new Error(`another client's backup was refused with status ${backup.statusCode}`);
+      throw new Error(`another client's backup was rejected with status ${backup.statusCode}`);
     await once(backup.resume(), 'end');
     for (const response of slow) response.destroy();
   },

@@ -55,7 +55,7 @@ test('a client that got a lock after the history was compacted is still notified
 });
 
 /**
- * Refuses the first watch permanently, as nodes do while a right is missing. `rejected` resolves when that
+ * Rejects the first watch permanently, as nodes do while a right is missing. `rejected` resolves when that
  * has happened.
  */
 function rejectingOnce(store: StoreNode): { readonly rejected: Promise<unknown> } {
@@ -77,7 +77,7 @@ function deleteUnder(store: StoreNode, start: string): void {
   store.apply({ type: 'delete', target, conditions: [], returnPrevious: false });
 }
 
-test('a lock holder whose watch was refused is still notified when its lock key is deleted', async () => {
+test('a lock holder whose watch was rejected is still notified when its lock key is deleted', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const { rejected } = rejectingOnce(store);
@@ -89,7 +89,7 @@ test('a lock holder whose watch was refused is still notified when its lock key 
   expect(held.lost.reason).toMatchObject({ code: 'LEASE_NOT_FOUND' });
 });
 
-test('a queue worker whose watch was refused is still notified when another worker takes over its item', async () => {
+test('a queue worker whose watch was rejected is still notified when another worker takes over its item', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const { rejected } = rejectingOnce(store);

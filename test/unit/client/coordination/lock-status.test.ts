@@ -72,7 +72,7 @@ test('semaphores and queue jobs record who holds them, and a client without a de
   });
 });
 
-test('campaign refuses the who option with INVALID_ARGUMENT', async () => {
+test('campaign rejects the who option with INVALID_ARGUMENT', async () => {
   await withStore(async (db) => {
     const election = db.election('primary');
     const both: unknown = Reflect.apply(Reflect.get(election, 'campaign'), election, ['a', { who: 'b' }]);

@@ -193,7 +193,7 @@ test('the holder is notified when the cluster has ended its lease', async () => 
   });
 });
 
-test('a lock request that is refused with SESSION_NOT_OWNED is repeated, and gets the lock', async () => {
+test('a lock request that is rejected with SESSION_NOT_OWNED is repeated, and gets the lock', async () => {
   await using store = await StoreNode.start();
   const { write } = store.node.script;
   let attempts = 0;
@@ -254,7 +254,7 @@ test('a lock that is released right before its client is closed is free', async 
   expect(await traces(other)).toEqual([]);
 });
 
-test('names must be text, and misspelled options are refused', async () => {
+test('names must be text, and misspelled options are rejected', async () => {
   await withStore(async (db) => {
     await expect(db.lock('')).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
     const misspelled: unknown = Reflect.apply(Reflect.get(db, 'lock'), db, ['jobs', { ttl: 5 }]);

@@ -195,7 +195,7 @@ test('a job that its worker has finished with a transaction is not tried again, 
   });
 });
 
-test('a namespace refuses to delete the key of a job, which it would not find', async () => {
+test('a namespace rejects to delete the key of a job, which it would not find', async () => {
   await withStore(async (db) => {
     const app = db.namespace('app/');
     const queue: Queue<{ to: string }> = app.withCodec(json<{ to: string }>()).queue('mails');
@@ -267,7 +267,7 @@ test('a job has a type and a typed payload, and one that cannot be decoded fails
   });
 });
 
-test('bad options are refused, and change nothing', async () => {
+test('bad options are rejected, and change nothing', async () => {
   await withStore(async (db) => {
     const queue = db.queue('mails');
     const misspelled = { delay: 5, delayMs: 5 };
@@ -292,13 +292,13 @@ test('bad options are refused, and change nothing', async () => {
   });
 });
 
-test('a full store refuses only pushes, so workers can drain it', async () => {
+test('a full store rejects only pushes, so workers can drain it', async () => {
   await withStore(async (db, store) => {
     const queue = db.queue('mails', { maxAttempts: 3, backoffMs: 1, maxBackoffMs: 1 });
-    let refused = 0;
+    let rejected = 0;
     store.beforeWrite = (operation) => {
       advanceTo(store, store.clusterTimeMs + 2);
-      if (mayGrowStore(operation, () => true)) refused += 1;
+      if (mayGrowStore(operation, () => true)) rejected += 1;
     };
     const { id } = await queue.push('a');
     await queue.push('b', { delayMs: 1e6 });
@@ -314,7 +314,7 @@ test('a full store refuses only pushes, so workers can drain it', async () => {
     };
     await expect(queue.take({ signal: stop.signal })).rejects.toMatchObject({ code: 'ABORTED' });
     await (await queue.take()).done();
-    expect(refused).toBe(2);
+    expect(rejected).toBe(2);
   });
 });
 
@@ -366,7 +366,7 @@ test('a dead job keeps its reason, whatever was thrown', async () => {
     [circle, 'an object'],
     [Object.assign(new Error('replaced'), { message: { a: 1 } }), '{"a":1}'],
     [new AggregateError([new Error('v4'), new Error('v6')], ''), 'v4; v6'],
-    [new AggregateError(['refused'], 'all failed'), 'all failed: refused'],
+    [new AggregateError(['rejected'], 'all failed'), 'all failed: rejected'],
     [Object.assign(new RangeError('replaced'), { message: '' }), 'RangeError'],
     [undefined, 'undefined'],
     ['错'.repeat(400), '错'.repeat(166)],
@@ -456,11 +456,11 @@ test('a job can be given back without an attempt, and failed for good with its c
     await (await queue.take()).giveBack({ delayMs: 5 });
     expect(await queue.get(id)).toMatchObject({ status: 'delayed', attempts: 0 });
     advanceTo(store, 6);
-    const error = new Error('not sent', { cause: new Error('refused', { cause: 550 }) });
+    const error = new Error('not sent', { cause: new Error('rejected', { cause: 550 }) });
     const beforeMs = Date.now();
     await (await queue.take()).fail(error, { retry: false });
     const dead = await queue.get(id);
-    expect(dead).toMatchObject({ status: 'dead', attempts: 1, error: 'not sent', cause: 'refused: 550' });
+    expect(dead).toMatchObject({ status: 'dead', attempts: 1, error: 'not sent', cause: 'rejected: 550' });
     expect(dead?.stack).toContain('queue.test.ts');
     expect(dead?.failedAt?.getTime()).toBeGreaterThanOrEqual(beforeMs);
   });
@@ -508,7 +508,7 @@ test('a txn pushes its jobs only if it commits, across namespaces and codecs', a
   });
 });
 
-test('transact pushes one job for each commit, and refuses queue.push only inside its function', async () => {
+test('transact pushes one job for each commit, and rejects queue.push only inside its function', async () => {
   await withStore(async (db) => {
     const [queue, counters] = [db.queue('mails'), db.namespace('n/').withCodec(json<number>())];
     const commits = Array.from({ length: 20 }, () =>

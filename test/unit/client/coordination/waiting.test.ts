@@ -14,7 +14,7 @@ async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Prom
   await use(db, store);
 }
 
-/** Refuses all requests and cuts the connections, until the returned function is called. No lease expires meanwhile. */
+/** Rejects all requests and cuts the connections, until the returned function is called. No lease expires meanwhile. */
 function beginOutage({ node }: StoreNode): () => void {
   const { script } = node;
   node.script = {
@@ -109,7 +109,7 @@ test('withLock releases the lock whether its function returns or throws, and rep
   });
 });
 
-test('lead campaigns again after a loss, also if only a refused write has shown it', async () => {
+test('lead campaigns again after a loss, also if only a rejected write has shown it', async () => {
   await withStore(async (db, store) => {
     const tokens: number[] = [];
     await db.election('e').lead('me', async (leadership, signal) => {

@@ -1,4 +1,4 @@
-/** Changes the files and the rules of a running node, and checks which connections stay open and which are refused. */
+/** Changes the files and the rules of a running node, and checks which connections stay open and which are rejected. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { chmod, mkdtemp, rm } from 'node:fs/promises';
@@ -41,7 +41,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(dir, { recursive: true }));
 
-/** Returns the reason why an upgrade is refused, which follows the status. */
+/** Returns the reason why an upgrade is rejected, which follows the status. */
 async function rejection({ host, port }: Endpoint, subprotocol: string, shown: object): Promise<string> {
   const socket = new WebSocket(`wss://${host}:${port}`, subprotocol, { ca, ...shown });
   socket.on('error', () => {});
@@ -275,7 +275,7 @@ test('300 idle connections to a node with TLS do not block health checks', { tag
   for (const socket of idle) socket.destroy();
 });
 
-test('a world-writable CA file is refused, and a world-readable private key causes a warning', async () => {
+test('a world-writable CA file is rejected, and a world-readable private key causes a warning', async () => {
   const tls = await writeKeys(path.join(dir, 'modes'), ours.keys('n1'));
   const said: string[] = [];
   const log: Logger = { ...SILENT, warn: (_data, message) => said.push(message) };

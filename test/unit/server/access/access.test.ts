@@ -121,7 +121,7 @@ test.each([
   ['a certificate of another CA', theirs.keys('n2'), /^401 .*is not signed by the trusted CA/],
   ['an expired certificate', ours.keys('n2', 'node', 41), /^401 .*has expired/],
   ['TLS 1.2', { ...ours.keys('n2'), maxVersion: 'TLSv1.2' }, /alert protocol version/],
-] as const)('the peer port refuses a connection with %s', async (_what, shown, said) => {
+] as const)('the peer port rejects a connection with %s', async (_what, shown, said) => {
   const before = peers.length;
   expect(await dialPeer({ ...shown, ca })).toMatch(said);
   expect(peers.length).toBe(before);
@@ -133,7 +133,7 @@ test('a client can connect with any certificate of the CA, also over TLS 1.2', a
   expect(await asked('/v1/kv/a', ours.keys('app', 'client'))).toBe('200 served, and stays');
 });
 
-test('without credentials, only health checks and the console files are served, and WebSockets are refused', async () => {
+test('without credentials, only health checks and the console files are served, and WebSockets are rejected', async () => {
   for (const open of ['/livez', '/readyz?maxLagMs=5', '/startupz', '/leader', '/', '/console/page.js']) {
     expect(await asked(open, {})).toBe('200 served');
   }
@@ -197,7 +197,7 @@ test('an outgoing connection that reaches the wrong node is closed before anythi
   });
 });
 
-test('the SDK reports at once why a node refuses it, and stops trying', async () => {
+test('the SDK reports at once why a node rejects it, and stops trying', async () => {
   const { host, port } = ports.client.address;
   const at = `${host}:${port}`;
   const options = { timeoutMs: 60_000 };

@@ -65,7 +65,7 @@ test.for([
   await expect(readAll()).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });
 
-test('a named pipe in place of a file is refused without blocking', async () => {
+test('a named pipe in place of a file is rejected without blocking', async () => {
   execFileSync('mkfifo', ['-m', '600', at('pipe')]);
   await rm(at('ca.crt'));
   execFileSync('mkfifo', ['-m', '600', at('ca.crt')]);

@@ -76,7 +76,7 @@ async function afterFirstLogin() {
   const logIn = async (client: LoginClient, password = 'secret', user = 'app'): Promise<string> =>
     await checks.check({ user, password, hash: user === 'app' ? key.hash : null, client }).then(
       (found) => (found === null ? 'wrong' : 'right'),
-      () => 'refused',
+      () => 'rejected',
     );
   await logIn(from('home'));
   return logIn;
@@ -87,7 +87,7 @@ test('guesses from 300 addresses get no answers from the cache, and the user sti
   const guesses = Array.from({ length: 300 }, (_, at) => logIn(impatient(`a${at}`), `guess ${at}`));
   expect(await Promise.all([logIn(impatient('home')), logIn(impatient('lucky'))])).toEqual([
     'right',
-    'refused',
+    'rejected',
   ]);
   expect((await Promise.all(guesses)).filter((each) => each === 'wrong')).toHaveLength(1);
 });
@@ -96,17 +96,17 @@ test('guesses count without being hashed, and invented names neither restore the
   const logIn = await afterFirstLogin();
   for (let at = 0; at < MAX_ATTEMPTS; at += 1) void logIn(impatient('other'), `guess ${at}`);
   for (let at = 0; at < MAX_REMEMBERED; at += 1) void logIn(impatient('home'), 'x', `user${at}`);
-  expect(await Promise.all([logIn(from('home')), logIn(from('other'))])).toEqual(['right', 'refused']);
+  expect(await Promise.all([logIn(from('home')), logIn(from('other'))])).toEqual(['right', 'rejected']);
 });
 
 test('a connection keeps its login while its address has no attempts, until it guesses itself', async () => {
   const [logIn, client] = [await afterFirstLogin(), from('home')];
   await logIn(client);
   for (let at = 0; at < MAX_ATTEMPTS; at += 1) void logIn(impatient('home'), `guess ${at}`);
-  expect(await logIn(from('home'))).toBe('refused');
+  expect(await logIn(from('home'))).toBe('rejected');
   expect(await logIn(client)).toBe('right');
-  expect(await logIn(client, 'guess')).toBe('refused');
-  expect(await logIn(client)).toBe('refused');
+  expect(await logIn(client, 'guess')).toBe('rejected');
+  expect(await logIn(client)).toBe('rejected');
 });
 
 test('clients with the same password share one hash, also if the first one leaves', async () => {

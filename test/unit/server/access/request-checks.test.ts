@@ -47,7 +47,7 @@ function renewal(length: number): Uint8Array {
   return encodeOperation({ type: 'leaseRenew', ids: Array.from({ length }, (_, id) => BigInt(id + 1)) });
 }
 
-test('a renewal of too many leases is refused, because its entry would take too long', () => {
+test('a renewal of too many leases is rejected, because its entry would take too long', () => {
   expect(check(renewal(1_024))).toBeNull();
   expect(check(renewal(1_025))).toMatchObject({ code: 'TOO_MANY_OPERATIONS' });
 });

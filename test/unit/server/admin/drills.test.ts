@@ -37,41 +37,41 @@ describe('a fault drill', () => {
   const behind = [follower('n2', { match: 10 }), follower('n3')];
   test.each<[string, Partial<Status>, readonly PeerStatus[], RegExp | null]>([
     ['is allowed in a healthy cluster', {}, others, null],
-    ['is refused by a follower', { role: 'follower', leader: 'n2' }, [], /^n1 is not the leader; n2 is$/],
-    ['is refused without a leader', { role: 'candidate', leader: null }, [], /there is none$/],
+    ['is rejected by a follower', { role: 'follower', leader: 'n2' }, [], /^n1 is not the leader; n2 is$/],
+    ['is rejected without a leader', { role: 'candidate', leader: null }, [], /there is none$/],
     [
-      'is refused in a cluster of two nodes',
+      'is rejected in a cluster of two nodes',
       { members: LEADER.members.slice(1) },
       [follower('n2')],
       /a cluster of 2 does not survive/,
     ],
     [
-      'is refused in a cluster of two voters and a learner',
+      'is rejected in a cluster of two voters and a learner',
       { members: [...LEADER.members.slice(0, 2), { id: 'n3', role: 'learner', linked: true }] },
       others,
       /a cluster of 2 does not survive/,
     ],
     [
-      'is refused while a link is down',
+      'is rejected while a link is down',
       { members: [...LEADER.members.slice(0, 2), { id: 'n3', role: 'voter', linked: false }] },
       others,
       /n3/,
     ],
     [
-      'is refused while a follower is silent',
+      'is rejected while a follower is silent',
       {},
       [follower('n2', { contactAt: NOW - 301 }), follower('n3')],
       /not connected to n2$/,
     ],
-    ['is refused while a node is behind', {}, behind, /not all nodes are caught up: n2$/],
+    ['is rejected while a node is behind', {}, behind, /not all nodes are caught up: n2$/],
     [
-      'is refused while a node fetches a snapshot',
+      'is rejected while a node fetches a snapshot',
       {},
       [follower('n2'), follower('n3', { state: 'snapshot' })],
       /up: n3$/,
     ],
-    ['is refused while a disk is full', { shortOfSpace: ['n3'] }, others, /disk space: n3$/],
-    ['is refused if two processes share an id', { duplicateIds: ['n2'] }, others, /processes run as n2$/],
+    ['is rejected while a disk is full', { shortOfSpace: ['n3'] }, others, /disk space: n3$/],
+    ['is rejected if two processes share an id', { duplicateIds: ['n2'] }, others, /processes run as n2$/],
   ])('%s', (_when, but, followers, words) => {
     const why = checkDrillPreconditions({ ...LEADER, ...but }, followers, NOW, SILENT_MS);
     if (words === null) expect(why).toBeNull();
@@ -162,7 +162,7 @@ test('a record from the future, caused by a wrong clock, neither prevents a dril
   await expect(drills.begin(ORDER)).rejects.toMatchObject(REJECTED);
 });
 
-test('a node in the middle of a drill refuses another one, whatever its role is', async () => {
+test('a node in the middle of a drill rejects another one, whatever its role is', async () => {
   const leader = new Leader();
   const drills = leader.drills();
   drills.injectFault(ORDER);
@@ -173,7 +173,7 @@ test('a node in the middle of a drill refuses another one, whatever its role is'
   await drills.check(ORDER);
 });
 
-test('drills are refused unless the node was started with --drills', async () => {
+test('drills are rejected unless the node was started with --drills', async () => {
   const leader = new Leader();
   await expect(leader.drills(false).begin(ORDER)).rejects.toMatchObject({
     ...REJECTED,

@@ -104,7 +104,7 @@ test('the loop cancels requests of clients that have disconnected', async () => 
   expect(await open).toMatchObject({ code: 'ABORTED', outcome: 'unknown' });
 });
 
-test('a route that needs a right refuses a principal without it', () => {
+test('a route that needs a right rejects a principal without it', () => {
   const { admin } = requests('serving', undefined, 'user app readwrite *\nuser ops all');
   const transferBy = (principal: `user:${string}`) => () =>
     admin.require({ principal }, { right: 'all' }, 'transfer');

@@ -224,11 +224,11 @@ test.each([
   ],
   ['has lost its data fails with UNAVAILABLE', { nodeId: 'n2', memberSince: null }, { code: 'UNAVAILABLE' }],
   [
-    'was added by an uncommitted change is refused',
+    'was added by an uncommitted change is rejected',
     { nodeId: 'n5', incarnation: incarnationOf('n5') },
     { type: 'reject' },
   ],
-  ['belongs to another cluster is refused', { clusterId: 'd'.repeat(32) }, { code: 'WRONG_CLUSTER' }],
+  ['belongs to another cluster is rejected', { clusterId: 'd'.repeat(32) }, { code: 'WRONG_CLUSTER' }],
 ] as const)('a request for admission from a node that %s', (_who, question, response) => {
   expect(responseOf(question)).toMatchObject(response);
 });
@@ -247,7 +247,7 @@ test.each([
   ['node.1:7401', 'INVALID_ARGUMENT'],
   [`${'x'.repeat(255)}:7401`, 'INVALID_ARGUMENT'],
 ])(
-  'a request for admission with the address %j is refused with %s, so that no node stores the address',
+  'a request for admission with the address %j is rejected with %s, so that no node stores the address',
   (address, code) => {
     expect(responseOf({ memberSince: null, address })).toMatchObject({ type: 'reject', code });
   },

@@ -111,7 +111,7 @@ test('a node stops asking to be admitted when its new cluster has been formed', 
   expect(n1.dials).toBe(before);
 });
 
-test('with slow heartbeats, a node that is refused as already running retries for longer before it fails', () => {
+test('with slow heartbeats, a node that is rejected as already running retries for longer before it fails', () => {
   const response: PeerMessage = { type: 'reject', code: 'MEMBER_RUNNING', message: 'n1 runs already' };
   // With a heartbeat interval of a second, a dead link is detected after 10 to 30 s (link-tuning.ts).
   const n1 = new Asking(response, { buildRequest: () => QUESTION, everyMs: 5 * 4_000 });
@@ -131,7 +131,7 @@ test('a node whose version is too old for the cluster fails at once with FORMAT_
 
 const questionOfMember = (): JoinRequest => ({ ...QUESTION, memberSince: 7 });
 
-test('a member without a leader asks its peers about its membership at the second check, or at once if refused', () => {
+test('a member without a leader asks its peers about its membership at the second check, or at once if rejected', () => {
   const response: PeerMessage = { type: 'reject', code: 'NO_QUORUM', message: 'no leader either' };
   const n1 = new Asking(response, { buildRequest: questionOfMember, everyMs: 3_000 });
   n1.search.requestNow();

@@ -72,7 +72,7 @@ describe('a requested membership change', () => {
     });
   });
 
-  test('is refused if it adds a node with an invalid id', () => {
+  test('is rejected if it adds a node with an invalid id', () => {
     expect(() => planMemberChange(add(''), situation())).toThrow('an invalid node id');
   });
 
@@ -92,7 +92,7 @@ describe('a requested membership change', () => {
     ['the remaining voters have no quorum', remove('n1'), { up: 'n1 n2' }, 'NO_QUORUM'],
     ['another change is under way', remove('n3'), { mayReconfigure: false }, 'CONFLICT'],
     ['another node leads', remove('n3'), { role: 'follower' }, 'NO_QUORUM'],
-  ] as const)('is refused if %s', (_why, wish, given, code) => {
+  ] as const)('is rejected if %s', (_why, wish, given, code) => {
     expect(() => planMemberChange(wish, situation(given))).toThrow(expect.objectContaining({ code }));
   });
 });
@@ -257,7 +257,7 @@ describe('a member that is added by its peer address', () => {
     ['notCaughtUp', promote('a1'), unclaimed],
     ['notCaughtUp', promote('n4'), { ...joined, up: 'n1 n2 n3' }],
     ['placed', promote('n4'), { ...joined, extras: { ...claimed, placement } }],
-  ])('is refused as %s: %j', (reason, change, given) => {
+  ])('is rejected as %s: %j', (reason, change, given) => {
     expect(() => planMemberChange(change, situation(given))).toThrow(
       expect.objectContaining({ details: { reason } }),
     );

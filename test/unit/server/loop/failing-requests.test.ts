@@ -53,7 +53,7 @@ test.for([
   expect(responsesTo(bench, get(3))).toMatchObject([{ type: 'readResponse' }]);
 });
 
-test('a check that throws refuses its read, write or watch, and nothing enters the log', () => {
+test('a check that throws rejects its read, write or watch, and nothing enters the log', () => {
   const bench = leader('user 1 readwrite *');
   Object.assign(bench.machine.access.rightsOf(from(1)) ?? expect.unreachable(), { check: breaks });
   const range = { start: Uint8Array.of(1), end: null };

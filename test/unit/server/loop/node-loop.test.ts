@@ -101,7 +101,7 @@ describe('a follower', () => {
 });
 
 describe('a leader that returns a wrong log position for a write', () => {
-  it('is refused by the follower, which answers the write with the outcome unknown', () => {
+  it('is rejected by the follower, which answers the write with the outcome unknown', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.follow(10);
     bench.say(increment(1), 20);
@@ -294,7 +294,7 @@ describe('a follower', () => {
     expect(handedOver).toEqual([1, 1, 2].map((key) => encodeOperation(add(key))));
   });
 
-  it('forwards a write again after one heartbeat interval if the leader refused it as not applied', () => {
+  it('forwards a write again after one heartbeat interval if the leader rejected it as not applied', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.follow(10);
     bench.say(increment(1), 10);
@@ -334,7 +334,7 @@ describe('a follower', () => {
     expect(bench.responses().at(-1)).toMatchObject({ id: 3, code: 'NO_QUORUM', outcome: 'not-applied' });
   });
 
-  it('refuses more requests than a connection may have in flight', () => {
+  it('rejects more requests than a connection may have in flight', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     const { maxInFlightPerConnection: most } = DEFAULT_LIMITS;
     for (let id = 1; id <= most; id += 1) bench.say(get(id), 0);

@@ -271,7 +271,7 @@ test('only the beginning of a list of keys that is too long is decoded', () => {
   expect(read?.type === 'read' && read.query.type === 'get' && read.query.keys.length).toBe(10_001);
 });
 
-test('a frame with an invalid part is refused before any of its messages is processed', () => {
+test('a frame with an invalid part is rejected before any of its messages is processed', () => {
   const intake = new Intake();
   const client = new Client();
   const flawed = costly.slice(0, -1);

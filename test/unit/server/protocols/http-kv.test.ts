@@ -90,7 +90,7 @@ test.each([
   ['GET', '?limit=0', 'a limit of zero'],
   ['GET', 'a%zz', 'a key that is escaped wrongly'],
   ['POST', 'a', 'sending a value with POST instead of PUT'],
-])('%s %s is refused for %s, and changes nothing', async (method, path) => {
+])('%s %s is rejected for %s, and changes nothing', async (method, path) => {
   const before = machine.digest();
   const response = await call(method, path, method === 'PUT' ? 'x' : undefined);
   expect(response.status).toBe(400);
@@ -160,7 +160,7 @@ test('paging works with keys and prefixes that are not UTF-8', async () => {
   for (const key of ['%80a', '%81+b', '%82c']) await call('DELETE', key);
 });
 
-test('a write with conditional or range headers is refused', async () => {
+test('a write with conditional or range headers is rejected', async () => {
   for (const header of ['if-match', 'if-none-match', 'content-range']) {
     expect(await sent('PUT', '/v1/kv/b', { [header]: '*' })).toMatchObject({ status: 400 });
   }
@@ -178,7 +178,7 @@ test.each([
   expect([status, headers.get('allow')]).toEqual([405, allowed]);
 });
 
-test('a value that is too large is refused, and the connection can be used for the next request', async () => {
+test('a value that is too large is rejected, and the connection can be used for the next request', async () => {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const ask = async (method: string, body: Uint8Array): Promise<unknown> => {
     const asked = request(`${base}b`, { method, agent }).end(body);
@@ -201,7 +201,7 @@ test('GET and HEAD both return the byte length of the value in Content-Length', 
   await call('DELETE', 'é');
 });
 
-test('a misspelled limit for readiness is refused, so that a delayed node does not appear ready', async () => {
+test('a misspelled limit for readiness is rejected, so that a delayed node does not appear ready', async () => {
   expect((await sent('GET', '/readyz?maxLag=500')).text).toContain('allowed: maxLagMs');
 });
 

@@ -156,7 +156,7 @@ const audit = {
   adminWaitingBytes: null,
   stop: () => Promise.resolve(),
 };
-// test/process/cli/init.test.ts shows that the route of `init` itself refuses a token.
+// test/process/cli/init.test.ts shows that the route of `init` itself rejects a token.
 const node = httpParts(nodeAdmin({ audit }));
 
 const addresses = await freeAddresses(4);
@@ -200,7 +200,7 @@ async function listening(
   return await bindPorts(settings, handlers, authenticator, certificates);
 }
 
-/** Returns the requests that were not refused because of the client's identity or because of the method. */
+/** Returns the requests that were not rejected because of the client's identity or because of the method. */
 async function given(
   isSecure: boolean,
   { headers, certified }: Principal,

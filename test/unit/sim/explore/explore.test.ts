@@ -52,7 +52,7 @@ describe('no order of events violates an invariant of Raft', LONG, () => {
     expect(report.committing).toBeGreaterThan(10_000);
   });
 
-  test('with nodes that copy the log of a peer after that peer has refused them its vote', () => {
+  test('with nodes that copy the log of a peer after that peer has rejected them its vote', () => {
     const report = explore({ ...NOTHING_ELSE, maxTerm: 3, catchUps: 1 }, { states: 60_000 });
     expect(report.finding).toBeNull();
     expect(report.committing).toBeGreaterThan(1_000);

@@ -72,7 +72,7 @@ describe('a history as JSON lines', () => {
       '{"type":"write","client":"a","callId":1,"callMs":0,"returnMs":null,"operation":{"type":"put","key":"x"},"outcome":{"type":"unknown"}}',
       'line 2: operation.value is not an object',
     ],
-  ])('%s is refused with its line and position', (line, message) => {
+  ])('%s is rejected with its line and position', (line, message) => {
     expect(() => readLines(`\n${line}`)).toThrow(MalformedHistory);
     expect(() => readLines(`\n${line}`)).toThrow(message);
   });

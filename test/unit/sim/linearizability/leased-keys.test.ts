@@ -116,7 +116,7 @@ function inSession(session: bigint): CommittedRequest {
   return { ...request(put('x', '1')), session, sequence: 1 };
 }
 
-test('a transaction that attaches keys to an ended lease is refused and does nothing', () => {
+test('a transaction that attaches keys to an ended lease is rejected and does nothing', () => {
   const steps = [
     { type: 'put', key: bytes('y'), value: bytes('1'), conditions: [], returnPrevious: false, lease: LEASE },
   ] as const;
@@ -140,7 +140,7 @@ test('a transaction that attaches keys to an ended lease is refused and does not
   expect(checkReplay([rejected], logOf(GRANT, txn)).type).toBe('illegal');
 });
 
-test('a write in a session that was refused because of the session limit counts as not applied', () => {
+test('a write in a session that was rejected because of the session limit counts as not applied', () => {
   const [long, short] = [1n << 20n, 2n << 20n];
   const told = [wrote(1, put('x', '1'), 2)];
   const opened = [open(9_000), open(1_000), open(5_000)];

@@ -141,7 +141,7 @@ describe('the validation of a recorded history', () => {
       'is of unknown outcome, so it must end at Infinity',
       [{ ...call(1, 0, 1), outcome: { type: 'unknown' } }],
     ],
-  ])('refuses it with the message: %s', (message, history) => {
+  ])('rejects it with the message: %s', (message, history) => {
     expect(() => checkBlackBox(history)).toThrow(MalformedHistory);
     expect(() => checkReplay(history, [])).toThrow(message);
   });
@@ -154,7 +154,7 @@ describe('the validation of a recorded history', () => {
     expect(checkBlackBox([call(3, 0, 5), call(2, 0, 0), call(1, 0, Infinity)])).toEqual({ type: 'legal' });
   });
 
-  it('refuses a response without a revision in the order checker', () => {
+  it('rejects a response without a revision in the order checker', () => {
     const { history } = parseDrawing('a [put x=1]');
     expect(() => checkReplay(history, [])).toThrow(/the replay needs the revision of every response/u);
   });

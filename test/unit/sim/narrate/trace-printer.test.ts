@@ -42,7 +42,7 @@ test('an election, an entry and a crash are described in readable sentences', ()
   ]);
 });
 
-test('the description of a refused vote or append includes the reason', () => {
+test('the description of a rejected vote or append includes the reason', () => {
   const rejected = new History()
     .starts('n2', { term: 2, vote: 'n2', log: '1@1 2@2' })
     .asksVote('n1', 'n2', 1)

@@ -16,7 +16,7 @@ describe('a connection', () => {
     expect(bench.heardByB).toEqual(sent);
   });
 
-  test('is refused if no process listens', async () => {
+  test('is rejected if no process listens', async () => {
     const bench = new NetworkBench();
     bench.b.isAlive = false;
     bench.dial();

@@ -11,7 +11,7 @@ const MIN_FILL_MS = 300_000;
 
 const program = new Program();
 await using db = await program.connect();
-/** A counter has at least its last result, and at most the number of increments that were not refused. */
+/** A counter has at least its last result, and at most the number of increments that were not rejected. */
 const counters = Array.from({ length: COUNTERS }, (_, at) => ({ key: `meter/${at}`, min: 0, max: 0 }));
 const fillMs = program.settings.durationMs / 4;
 const startedAtMs = performance.now();

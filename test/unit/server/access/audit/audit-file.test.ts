@@ -119,6 +119,6 @@ test('waiting records are written when the node stops', async () => {
 test.each([
   ['in a directory that does not exist', (place: string) => path.join(place, 'none', 'audit.log')],
   ['that is a device', () => '/dev/null'],
-])('a file %s is refused at the start', async (_case, fileIn) => {
+])('a file %s is rejected at the start', async (_case, fileIn) => {
   await expect(openAt(fileIn(dir))).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });

@@ -241,7 +241,7 @@ describe('a line of the audit trail', () => {
     expect(bytesOf(records)).toBeLessThan(9 * 1_024);
   });
 
-  it('is never dropped for an administrative write: the write is refused while too many lines wait', () => {
+  it('is never dropped for an administrative write: the write is rejected while too many lines wait', () => {
     const node = new Node(['*']);
     node.bench.trail.adminWaitingBytes = 3 * 1_024 * 1_024;
     expect(node.do(OPS, compact(1))).toEqual([]);

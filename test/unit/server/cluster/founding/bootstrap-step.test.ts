@@ -155,13 +155,13 @@ describe('the bootstrap of a node', () => {
       { ...genesis, voters: [...genesis.voters.slice(0, 2), { id: 'd', incarnation: 'of d' }] },
       'WRONG_CLUSTER',
     ],
-  ])('refuses a genesis record with %s', (_, record, code) => {
+  ])('rejects a genesis record with %s', (_, record, code) => {
     expect(feed('b', start, up('a'), { type: 'genesis', from: 'a', genesis: record })[2]).toEqual([
       expect.objectContaining({ type: 'reject', from: 'a', code }),
     ]);
   });
 
-  test('ignores a repeat of the genesis record that it has accepted, and refuses a different one', () => {
+  test('ignores a repeat of the genesis record that it has accepted, and rejects a different one', () => {
     const other = { ...genesis, clusterId: 'other' };
     const [, , taken, again, rejected] = feed(
       'b',

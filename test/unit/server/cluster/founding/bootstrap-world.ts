@@ -124,7 +124,7 @@ export class World {
       if (next === undefined) return;
       this.take(next);
     }
-    // Refused peers reconnect forever.
+    // Rejected peers reconnect forever.
   }
 
   /** Returns equal keys for two states in which the same events are possible. */

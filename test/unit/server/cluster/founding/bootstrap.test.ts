@@ -103,7 +103,7 @@ test.each([
   { wiped: ['c'], left: ['a', 'b'] },
   { wiped: ['a', 'b'], left: ['c'] },
   { wiped: ['b', 'c'], left: ['a'] },
-])('wiped nodes $wiped are refused by their cluster and form no new cluster', ({ wiped, left }) => {
+])('wiped nodes $wiped are rejected by their cluster and form no new cluster', ({ wiped, left }) => {
   for (const restartOthers of [false, true]) {
     const world = founded();
     const [before] = clusterIds(world);
@@ -147,7 +147,7 @@ test('if the first node crashes after the genesis record is durable, all nodes g
   expect(clusterIds(world)).toEqual([drawn, drawn, drawn]);
 });
 
-test('if the first node is wiped after a peer stored the genesis record, the others refuse it and keep the cluster', () => {
+test('if the first node is wiped after a peer stored the genesis record, the others reject it and keep the cluster', () => {
   const world = new World(VOTERS, PLACES);
   runUntilStoring(world, 'a');
   take(world, 'stored', 'a');
@@ -191,7 +191,7 @@ test('a data directory that was copied before the cluster was formed does not le
   expect(ids.size).toBe(1);
 });
 
-test('two clusters with the same name stay separate and refuse each other', () => {
+test('two clusters with the same name stay separate and reject each other', () => {
   const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c', a2: 'a', b2: 'b', c2: 'c' });
   const within = (side: readonly string[]): void => {
     for (const place of side) world.take({ type: 'start', place });

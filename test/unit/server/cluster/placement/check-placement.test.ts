@@ -41,7 +41,7 @@ test.each([
   [{ leader: '' }, 'gets no voters'],
   [{ replaceAfter: '999ms' }, 'from 1s to 24h'],
   [{ replaceAfter: 'soon' }, 'from 1s to 24h'],
-])('the placement %j is refused', (text, message) => {
+])('the placement %j is rejected', (text, message) => {
   expect(() => parsePlacement({ voters: 'a=1', leader: null, replaceAfter: null, ...text })).toThrow(
     expect.objectContaining({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(message) }),
   );
@@ -56,7 +56,7 @@ test.each([
   ['a=3', 'INVALID_ARGUMENT', 'zone "a" has too few members for 3 voters'],
   ['b=2', 'UNAVAILABLE', 'zone "b" cannot be filled: the leader is not connected to n5'],
   ['a=1,c=1', 'UNAVAILABLE', 'the new voters would have no majority: the leader is not connected to n3'],
-])('the voters %s are refused with %s', (voters, code, message) => {
+])('the voters %s are rejected with %s', (voters, code, message) => {
   expect(() => checkPlacement(placementOf(voters), MEMBERS, 'n1')).toThrow(
     expect.objectContaining({ code, message: expect.stringContaining(message) }),
   );

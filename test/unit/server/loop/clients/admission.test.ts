@@ -110,7 +110,7 @@ test('a node accepts all requests that it can serve', () => {
   expect(node.rejected).toBe(0);
 });
 
-test.each([2, 10])('at %i times its capacity, a node refuses early and serves the rest in time', (times) => {
+test.each([2, 10])('at %i times its capacity, a node rejects early and serves the rest in time', (times) => {
   const node = new BusyNode();
   expect(node.run(times * SERVED_PER_MS, 5_000)).toBeGreaterThan(95);
   expect(node.queue.length / SERVED_PER_MS).toBeLessThan(PATIENCE_MS / 2);
@@ -174,7 +174,7 @@ test('very short timeouts of one client do not cause rejections for others', () 
   expect(admission.checkRead(from(GREEDY), 0)).toBeNull();
 });
 
-test('at a limit of four open reads, the client that has all four is refused and another client is accepted', () => {
+test('at a limit of four open reads, the client that has all four is rejected and another client is accepted', () => {
   const table = new RequestTable();
   const admission = new AdmissionControl(table, Number.POSITIVE_INFINITY, {
     minOpenLimit: 1,
@@ -262,7 +262,7 @@ test('a renewal is accepted when others use the whole memory for requests', () =
   for (const renewal of [RENEWAL, many]) expect(node.offer(renewal, MODEST)).toBe(true);
 });
 
-test('a client with few requests is not refused because of one with many', () => {
+test('a client with few requests is not rejected because of one with many', () => {
   const node = new BusyNode();
   let rejected = 0;
   for (let round = 0; round < 1_000; round += 1) {
@@ -323,7 +323,7 @@ test('a few requests with short timeouts do not lower the admission limit', () =
     for (const patienceMs of [40, 40, 40, PATIENCE_MS]) {
       node.offer();
       const request = node.queue.pop();
-      if (request === undefined) throw new Error('it was refused');
+      if (request === undefined) throw new Error('it was rejected');
       node.table.settle(request);
       node.admission.recordLatency({
         ...request,

@@ -206,7 +206,7 @@ test.each([
   },
 );
 
-test('compactions by the leader go through the log, and reads below the new compact revision are refused', () => {
+test('compactions by the leader go through the log, and reads below the new compact revision are rejected', () => {
   const bench = new Bench(['n1']);
   bench.settle(600);
   for (let id = 1; id <= 10; id += 1) bench.say(increment(id), 1_000);
@@ -227,7 +227,7 @@ function readHistorical(bench: Bench, id: number, revision: number, now: number)
   bench.say({ type: 'read', id, timeoutMs: 5_000, level: 'local', minRevision: 0, query }, now);
 }
 
-test('an invalid transaction is refused before the log, and a read-only one creates no entry', () => {
+test('an invalid transaction is rejected before the log, and a read-only one creates no entry', () => {
   const bench = new Bench(['n1']);
   bench.settle(600);
   const put = { type: 'put' as const, key: KEY, value: KEY, conditions: [], returnPrevious: false };

@@ -79,7 +79,7 @@ describe('a leader that is asked to transfer its leadership', () => {
   });
 });
 
-describe('a transfer is refused, and writes continue,', () => {
+describe('a transfer is rejected, and writes continue,', () => {
   test('while the successor is disconnected or silent', () => {
     const bench = leader();
     bench.loop.step({ type: 'peerDown', peer: N3, closed: true }, 610);

@@ -63,7 +63,7 @@ describe('a read with bounded staleness on a follower', () => {
     expect(bench.sent('readIndex')).toHaveLength(2);
   });
 
-  it('is refused at once, with the age, if its bound has passed and the leader is silent', () => {
+  it('is rejected at once, with the age, if its bound has passed and the leader is silent', () => {
     const bench = informed();
     bench.say(bounded(2, 300), 309);
     expect(bench.responses().at(-1)).toMatchObject({ id: 2, type: 'readResponse', ageMs: 300 });
@@ -72,7 +72,7 @@ describe('a read with bounded staleness on a follower', () => {
     expect(bench.responses().at(-1)).toMatchObject({ id: 3, code: 'TOO_STALE', details: { ageMs: 301 } });
   });
 
-  it('is refused within 50 ms after its bound if the leader becomes silent, however short that bound is', () => {
+  it('is rejected within 50 ms after its bound if the leader becomes silent, however short that bound is', () => {
     for (const boundMs of [1, 20, 50, 60, 80, 99, 150]) {
       const bench = informed();
       const from = Math.max(41, 10 + boundMs);
@@ -85,7 +85,7 @@ describe('a read with bounded staleness on a follower', () => {
     }
   });
 
-  it('is not refused after a process pause before the follower has read the messages of the leader', () => {
+  it('is not rejected after a process pause before the follower has read the messages of the leader', () => {
     const bench = new Bench(VOTERS);
     bench.follow(10);
     bench.say(bounded(1, 1_000), 10);
@@ -97,7 +97,7 @@ describe('a read with bounded staleness on a follower', () => {
     expect(bench.responses()).toMatchObject([{ type: 'readResponse', id: 1, ageMs: late - 10 + 1 }]);
   });
 
-  it('is refused with TOO_STALE and no age if the link to the leader breaks before the first read index arrives', () => {
+  it('is rejected with TOO_STALE and no age if the link to the leader breaks before the first read index arrives', () => {
     const bench = new Bench(VOTERS);
     bench.follow(10);
     bench.say(bounded(1, 1_000), 10);

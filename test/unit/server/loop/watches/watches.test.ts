@@ -213,7 +213,7 @@ describe('a periodic progress notification for a watch without credit', () => {
 });
 
 describe('after history is compacted, a node', () => {
-  it('refuses a watch from below the compact revision, and sends a watch from the compact revision a deletion at that revision', () => {
+  it('rejects a watch from below the compact revision, and sends a watch from the compact revision a deletion at that revision', () => {
     const bench = new WatchBench();
     bench.run(put('a', '1'), remove(one('a')), put('b', '2'), compact(3));
     bench.store.machine.cleanUp(100);
@@ -239,7 +239,7 @@ describe('after history is compacted, a node', () => {
 });
 
 describe('a node', () => {
-  it('refuses a watch beyond the limit per connection, one of an empty range, and any while there is no leader', () => {
+  it('rejects a watch beyond the limit per connection, one of an empty range, and any while there is no leader', () => {
     const bench = new WatchBench({ maxWatchesPerConnection: 1 });
     bench.watch(1);
     bench.watch(2);
@@ -250,7 +250,7 @@ describe('a node', () => {
     expect(bench.heard(1, 3)).toEqual(['INVALID_ARGUMENT {}']);
   });
 
-  it('refuses a watch if its connection or the node has no room for the range, until another one ends', () => {
+  it('rejects a watch if its connection or the node has no room for the range, until another one ends', () => {
     const bench = new WatchBench({ maxWatchesPerConnection: 4, clientMemoryBytes: 3 * 17_000 });
     const rejected = ['OVERLOADED {"retryAfterMs":50}'];
     const watch = (id: number, connection: number): string[] => {

@@ -86,7 +86,7 @@ it('after the Raft core restarts, answers to writes that the previous core forwa
   expect(bench.forwarding.completeBatch(N2, now.firstBatch)).toEqual([request]);
 });
 
-it('a node whose Raft core is not running refuses forwarded writes at once with NO_QUORUM', () => {
+it('a node whose Raft core is not running rejects forwarded writes at once with NO_QUORUM', () => {
   const heard: PeerMessage[] = [];
   const operation = encodeOperation(put('k', 'v'));
   const request = { session: 0n, sequence: 0, principal: 'user:ci' as const, credential: '', operation };

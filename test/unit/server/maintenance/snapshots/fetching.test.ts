@@ -176,7 +176,7 @@ test('after a snapshot fails its digest check, the node fetches and installs the
 });
 
 describe('while the state digest of a node is disputed', () => {
-  test('the node stops sending its snapshot to peers and refuses backups', async () => {
+  test('the node stops sending its snapshot to peers and rejects backups', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     away.lacks('n1');
     await nodes.until(() => nodes.count('part', 'n1') > 5);

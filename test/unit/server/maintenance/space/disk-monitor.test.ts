@@ -107,14 +107,14 @@ describe('a node that is short of disk space', () => {
     expect(one.posted).toEqual([SHORT, SHORT]);
   });
 
-  test('logs when the cluster begins to refuse writes, and when that ends', async () => {
+  test('logs when the cluster begins to reject writes, and when that ends', async () => {
     const one = await watched(RESERVE);
     one.rejection = 'no space (short: n1, n2)';
     one.lookAt(RESERVE, RESERVE);
     one.rejection = null;
     one.lookAt(RESERVE, RESERVE);
     expect(one.said).toEqual([
-      'writes that grow the store are refused: no space (short: n1, n2)',
+      'writes that grow the store are rejected: no space (short: n1, n2)',
       'writes that grow the store are accepted again',
     ]);
   });

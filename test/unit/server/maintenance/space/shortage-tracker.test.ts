@@ -69,7 +69,7 @@ function rejectedIds(bench: Bench): readonly number[] {
 }
 
 describe('while no majority has disk space, a leader', () => {
-  test('refuses writes that add data before they enter the log, and says when to try again', () => {
+  test('rejects writes that add data before they enter the log, and says when to try again', () => {
     const bench = fullLeader();
     const writes = bench.writes.length;
     bench.say(write(1, OPERATIONS.put), 620);
@@ -136,14 +136,14 @@ describe('while no majority has disk space, a leader', () => {
     expect(bench.responses()).toHaveLength(1 + operations.length + 1);
   });
 
-  test('refuses the records of an import, which could fill the disk or the memory like any write', () => {
+  test('rejects the records of an import, which could fill the disk or the memory like any write', () => {
     const bench = fullLeader();
     bench.say(write(1, OPERATIONS.importBatch), 620);
     bench.settle(620);
     expect(bench.responses()).toMatchObject([{ type: 'failed', code: 'NO_SPACE' }]);
   });
 
-  test('also refuses forwarded writes, and the follower informs its client', () => {
+  test('also rejects forwarded writes, and the follower informs its client', () => {
     const bench = fullLeader();
     const operation = encodeOperation(OPERATIONS.put);
     bench.hear(
@@ -187,7 +187,7 @@ describe('while no majority has disk space, a leader', () => {
   });
 });
 
-test('writes are refused when two of four nodes are short of space, because the other two are no majority', () => {
+test('writes are rejected when two of four nodes are short of space, because the other two are no majority', () => {
   const bench = new Bench([...VOTERS, 'n4']);
   for (const peer of [N2, N3]) bench.loop.step({ type: 'peerUp', peer, client: '' }, 10);
   says(bench, N2, true, 10);
@@ -228,7 +228,7 @@ describe('a shortage of disk space', () => {
     expect(bench.loop.space.shortMembers).toEqual(['n2']);
   });
 
-  test('is assumed for a long disconnected node if another node is short, so that writes are refused', () => {
+  test('is assumed for a long disconnected node if another node is short, so that writes are rejected', () => {
     const bench = leader();
     says(bench, N2, true, 610);
     bench.loop.step({ type: 'peerDown', peer: N3, closed: true }, 700);
@@ -301,7 +301,7 @@ test('the cluster can do without a node only if the other connected nodes with e
 });
 
 describe('a shortage of memory', () => {
-  test('makes the leader refuse writes as a disk shortage does, and the rejection mentions memory', () => {
+  test('makes the leader reject writes as a disk shortage does, and the rejection mentions memory', () => {
     const bench = leader();
     bench.hear({ type: 'space', of: 'memory', isShort: true }, 611, N2);
     bench.hear({ type: 'space', of: 'disk', isShort: true }, 611, N2);

@@ -3,7 +3,7 @@ import { bytes, one, put, remove } from '../../../kv/store.ts';
 import { ArchivedCluster, LogOfCluster } from './archived-cluster.ts';
 
 const END = { type: 'end' } as const;
-const REFUSED = { code: 'INVALID_ARGUMENT' };
+const REJECTED = { code: 'INVALID_ARGUMENT' };
 const CORRUPT = { code: 'CORRUPT' };
 
 function at(timeMs: number): { readonly type: 'time'; readonly timeMs: number } {
@@ -16,7 +16,7 @@ test('a restore stops at its revision, even between two requests of one entry', 
   await cluster.run();
   const restored = await Promise.all([1, 2, 3, 4].map((revision) => cluster.restore(revision)));
   expect(restored).toEqual(['', 'a', 'a b', 'b']);
-  await expect(cluster.restore(5)).rejects.toMatchObject(REFUSED);
+  await expect(cluster.restore(5)).rejects.toMatchObject(REJECTED);
 });
 
 test('a restore reports how much of the log it has replayed', async () => {
@@ -55,7 +55,7 @@ test('a restore to a time has what the job had received by then, although a newe
   expect(await cluster.restore(at(cluster.nowMs - 1))).toBe('a b c');
   expect(await cluster.restore(at(cluster.nowMs))).toBe('a b c d');
   for (const outside of [0, cluster.nowMs + 1])
-    await expect(cluster.restore(at(outside))).rejects.toMatchObject(REFUSED);
+    await expect(cluster.restore(at(outside))).rejects.toMatchObject(REJECTED);
 });
 
 test('a clock that is set back neither breaks the archive nor adds later writes to a restore', async () => {
@@ -126,7 +126,7 @@ test('an older snapshot and more log take the place of a damaged snapshot', asyn
   expect(cluster.warnings).toHaveLength(2);
 });
 
-test('a revision that two clusters have is refused, unless a snapshot says which is meant', async () => {
+test('a revision that two clusters have is rejected, unless a snapshot says which is meant', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('old');
   cluster.log = new LogOfCluster('b'.repeat(32));
@@ -147,7 +147,7 @@ test('a directory with two clusters is restored only by a choice', async () => {
     await expect(cluster.restore(target)).rejects.toThrow('the histories of 2 clusters');
   const restore = (digit: string): Promise<string> => cluster.restore(END, undefined, digit.repeat(32));
   expect([await restore('a'), await restore('b')]).toEqual(['old', 'new']);
-  await expect(restore('c')).rejects.toMatchObject(REFUSED);
+  await expect(restore('c')).rejects.toMatchObject(REJECTED);
 });
 
 test('a directory with two histories of one cluster is restored only by a choice', async () => {

@@ -27,7 +27,7 @@ test('a reader above the minimum rate gets all data, and the rate check then end
   expect([all.length, paced.destroyed]).toEqual([100 * PIECE.length, true]);
 });
 
-test('a refused request leaves no timer behind', async () => {
+test('a rejected request leaves no timer behind', async () => {
   vi.useFakeTimers();
   try {
     const response = new ServerResponse(new IncomingMessage(new Socket()));

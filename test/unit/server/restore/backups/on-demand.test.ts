@@ -35,7 +35,7 @@ test('a backup gets the newest snapshot if it is recent enough, and otherwise wa
   expect(some.isAwaited).toBe(false);
 });
 
-test('a snapshot is kept until its readers release it, and too many readers are refused with OVERLOADED', async () => {
+test('a snapshot is kept until its readers release it, and too many readers are rejected with OVERLOADED', async () => {
   const some = onDemand([manifestAt(9)]);
   const held = await Promise.all(PRINCIPALS.map((principal) => some.take(1, principal)));
   expect(new Set(some.inUse())).toEqual(new Set([idAt(9)]));

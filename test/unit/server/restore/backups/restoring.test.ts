@@ -123,7 +123,7 @@ test.each([
   ['2026-01-01T00:00:00Z', undefined, "not above the snapshot's revision 4"],
   ['2400-01-01T00:00:00Z', undefined, 'which is too high'],
   ['2026-01-02T00:00:00Z', 9e15, '--bump-revision must be at most'],
-])('at %s, with --bump-revision %s, a restore is refused and leaves no files', async (time, bump, said) => {
+])('at %s, with --bump-revision %s, a restore is rejected and leaves no files', async (time, bump, said) => {
   setClock(time);
   await expect(restore(path.join(dir, 'new'), bump)).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
@@ -132,7 +132,7 @@ test.each([
   expect(await readdir(dir)).toEqual(['saved']);
 });
 
-test('a restore into a directory that is not empty is refused and adds nothing', async () => {
+test('a restore into a directory that is not empty is rejected and adds nothing', async () => {
   const output = path.join(dir, 'new');
   await mkdir(path.join(output, 'n2', 'letters'), { recursive: true });
   await expect(restore(output)).rejects.toMatchObject({
@@ -156,7 +156,7 @@ test.each([
   ['something behind it', (): Buffer => Buffer.concat([sound, Buffer.of(0)]), 'extra data at the end'],
   ['another file', (): Buffer => Buffer.from('{}'), 'is not a snapshot'],
   ['an empty file', (): Buffer => Buffer.alloc(0), 'is not a snapshot'],
-])('%s is refused with a specific error, and leaves no files behind', async (_name, spoilt, said) => {
+])('%s is rejected with a specific error, and leaves no files behind', async (_name, spoilt, said) => {
   await writeFile(backup, spoilt());
   const restoring = restore(path.join(dir, 'new'));
   await expect(restoring).rejects.toMatchObject({ code: 'CORRUPT', message: expect.stringContaining(said) });

@@ -259,7 +259,7 @@ test.for([
     `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","founder":{"id":"n1","address":"a:1"},"replaces":null}`,
   ],
   ['found', `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","invited":[{"id":"","zone":null}]}`],
-] as const)('a node refuses the step %s with %s', ([step, json]) => {
+] as const)('a node rejects the step %s with %s', ([step, json]) => {
   expect(() => parseRecoveryRequest(step, json)).toThrow('not a valid step');
 });
 

@@ -26,7 +26,7 @@ export function isWatchWithoutLogin(path: string, { message }: EtcdError): boole
 }
 
 /** Never rejects. */
-export async function refuseWatches(
+export async function rejectWatches(
   stream: ServerHttp2Stream,
   error: EtcdError,
   meter: CallMeter,

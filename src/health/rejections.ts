@@ -1,4 +1,4 @@
-/** Finds nodes that run, but that the cluster refuses: for their certificate, for their cluster name, or as a copy. */
+/** Finds nodes that run, but that the cluster rejects: for their certificate, for their cluster name, or as a copy. */
 import type { ClusterFacts } from './cluster-facts.ts';
 import type { Finding, FindingCause } from './finding-causes.ts';
 import { type NodeReport, statusesOf } from './report.ts';
@@ -6,7 +6,7 @@ import { isLinked } from '../admin/status.ts';
 import { renewalAdvice } from './suggested-commands.ts';
 
 /** Returns a finding for each node that must change before the others accept it. */
-export function checkRefusedNodes(facts: ClusterFacts): readonly Finding[] {
+export function checkRejectedNodes(facts: ClusterFacts): readonly Finding[] {
   return facts.report.nodes.flatMap(
     (node) => checkClusterName(facts, node) ?? checkCertificate(facts, node) ?? [],
   );
@@ -27,24 +27,24 @@ function checkCertificate(
   // `checkCertificates` reports a node that knows that its certificate has expired.
   if (status?.certificateValidMs === 0) return null;
   const others = statusesOf(report.nodes).filter((other) => other.id !== id);
-  const refusals = others.flatMap(({ id: by, rejectedPeers }) =>
+  const rejections = others.flatMap(({ id: by, rejectedPeers }) =>
     rejectedPeers.flatMap(({ peer, code, message }) =>
       peer === id && code === 'UNAUTHENTICATED' ? { by, message } : [],
     ),
   );
-  const reason = refusals[0]?.message ?? (isUntrusted === true ? error : null);
+  const reason = rejections[0]?.message ?? (isUntrusted === true ? error : null);
   if ((reason ?? error)?.includes('CERT_HAS_EXPIRED') === true) {
-    const what = `the certificate of ${id} has expired: clients and nodes refuse it. ${renewalAdvice([id])}`;
+    const what = `the certificate of ${id} has expired: clients and nodes reject it. ${renewalAdvice([id])}`;
     return { cause: 'certificate-ended', nodes: [id], what, command: null };
   }
-  // A node with a foreign CA refuses the certificates of all others, which are connected to each other.
+  // A node with a foreign CA rejects the certificates of all others, which are connected to each other.
   if (reason === null || others.some((other) => isLinked(other, id))) return null;
-  const by = refusals.length === 0 ? 'here' : `by ${refusals.map((each) => each.by).join(', ')}`;
-  const what = `${id} runs, but is refused ${by}: ${reason}. ${renewalAdvice([id])}`;
-  return { cause: 'certificate-refused', nodes: [id], what, command: null };
+  const by = rejections.length === 0 ? 'here' : `by ${rejections.map((each) => each.by).join(', ')}`;
+  const what = `${id} runs, but is rejected ${by}: ${reason}. ${renewalAdvice([id])}`;
+  return { cause: 'certificate-rejected', nodes: [id], what, command: null };
 }
 
-const EFFECTS_OF_REFUSAL: ReadonlySet<FindingCause> = new Set([
+const EFFECTS_OF_REJECTION: ReadonlySet<FindingCause> = new Set([
   'node-gone',
   'node-cut-off',
   'node-starting',
@@ -55,14 +55,14 @@ const EFFECTS_OF_REFUSAL: ReadonlySet<FindingCause> = new Set([
   'link-one-way',
 ]);
 
-/** Leaves out the findings that would blame the network or the process for what a refusal explains. */
+/** Leaves out the findings that would blame the network or the process for what a rejection explains. */
 export function withoutEffectsOf(
-  refused: readonly Finding[],
+  rejected: readonly Finding[],
   findings: readonly Finding[],
 ): readonly Finding[] {
-  const ids = new Set(refused.flatMap(({ nodes }) => nodes));
+  const ids = new Set(rejected.flatMap(({ nodes }) => nodes));
   return findings.filter(
-    ({ cause, nodes }) => !EFFECTS_OF_REFUSAL.has(cause) || !nodes.some((id) => ids.has(id)),
+    ({ cause, nodes }) => !EFFECTS_OF_REJECTION.has(cause) || !nodes.some((id) => ids.has(id)),
   );
 }
 
