@@ -48,4 +48,4 @@ jobs:
       - run: npm run test:full -- --strict
       # The tests have built the package.
       - run: node scripts/campaigns/bit-flips.mjs
-      - run: node scripts/campaigns/file-damage.mjs
+      - run: node scripts/campaigns/file-corruption.mjs

@@ -97,7 +97,7 @@ groups:
         expr: sum by (job, instance) (increase(quorate_logged_problems_total{code=~"CORRUPT|REPAIRING"}[1h])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} found damaged or missing data, and replaces it"
+          summary: "{{ $labels.instance }} found corrupt or missing data, and replaces it"
           runbook: docs/operate/troubleshoot.md#a-node-was-repaired
 
       - alert: QuorateLeaderChangesOften

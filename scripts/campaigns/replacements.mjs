@@ -31,7 +31,7 @@ const WRITES_BETWEEN = 200;
 const { values } = parseArgs({
   options: { tls: { type: 'boolean', default: false }, only: { type: 'string', default: '' } },
 });
-/** Takes a snapshot after some seconds, so that there is one to damage. */
+/** Takes a snapshot after some seconds, so that there is one to corrupt. */
 const cluster = await Cluster.start({ tls: values.tls, args: ['--snapshot-log-bytes', '1048576'] });
 const tls = cluster.backend.clientKeys === null ? {} : { tls: cluster.backend.clientKeys };
 /** @type {[string, string, number][]} */

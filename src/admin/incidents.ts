@@ -14,7 +14,7 @@ export const incidentsSchema = fields({
    *   restart           the starts of this node or of a peer, except for the first one
    *   crash             those of its own restarts before which it had not stopped in order
    *   reconnect         the new connections to a process that was connected before
-   *   repair            how often the node found damaged or missing data
+   *   repair            how often the node found corrupt or missing data
    *
    *   kind              counts the seconds in which
    *   pause             a pause of the process ended

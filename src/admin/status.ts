@@ -168,7 +168,7 @@ export const statusSchema = fields({
     undecided: v.nullable(v.string()),
     scrubbedMsAgo: v.number(),
     scrubbedBytes: v.number(),
-    damaged: strings,
+    corrupt: strings,
   }),
   /** The directories of old data that may have acknowledged writes that the cluster lacks. Only a person deletes them. */
   keptDirectories: list(

@@ -7,7 +7,7 @@ const logSchema = fields({
   committedIndex: v.number(),
   /** The revision of the node's state, which may be behind its log; 0 on a retired node. */
   revision: v.number(),
-  /** False if the node's state is known to be wrong or damaged. Its log still counts, but cannot be chosen. */
+  /** False if the node's state is known to be wrong or corrupt. Its log still counts, but cannot be chosen. */
   isTrusted: v.boolean(),
   /** The memberships from the last committed one on. Each has one list of voters' member ids, or two if it is joint. */
   voterLists: list(list(strings)),
@@ -26,7 +26,7 @@ const stateSchema = v.union([
   fields({ kind: v.literal('busy'), reason: v.string() }),
   // The node has no log, and joins a cluster that invites it.
   fields({ kind: v.literal('empty') }),
-  // The node has a log that must not be used, because it is damaged or has another history.
+  // The node has a log that must not be used, because it is corrupt or has another history.
   fields({ kind: v.literal('unusable'), reason: v.string() }),
   fields({
     kind: v.literal('running'),

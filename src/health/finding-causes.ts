@@ -167,10 +167,10 @@ const TABLE = {
     check: 'fails',
     meaning: 'A node has little memory left for more keys.',
   },
-  'disk-damaged': {
+  'disk-corrupt': {
     level: 'warning',
     check: 'fails',
-    meaning: 'A file of a node was damaged and is being replaced.',
+    meaning: 'A file of a node was corrupt and is being replaced.',
   },
   'snapshot-failing': {
     level: 'warning',
@@ -260,7 +260,7 @@ const TABLE = {
   'node-repaired': {
     level: 'note',
     about: 'past',
-    meaning: 'A node has found damaged or missing data, and has replaced it.',
+    meaning: 'A node has found corrupt or missing data, and has replaced it.',
   },
   'transfers-frequent': { level: 'note', about: 'past', meaning: 'The leadership was transferred often.' },
   'token-ends': {

@@ -54,7 +54,7 @@ function describeTotalLoss({ report }: ClusterFacts): Pick<Finding, 'what' | 'co
   const peers = currentMembers(report).map(({ id, peer }) => `${id}=${peer}`);
   const cluster = statusesOf(report.nodes)[0]?.cluster;
   const what =
-    'the majority is lost, so there are no writes: the data of every node is damaged or gone, and none can repair another. ' +
+    'the majority is lost, so there are no writes: the data of every node is corrupt or gone, and none can repair another. ' +
     `Make new data directories from a backup with quorate snapshot restore (--cluster ${cluster} --peers ${peers.join(',')}), ` +
     'stop all nodes, and start them on the new ones. The writes after the backup are lost. ' +
     'Without a backup, quorate snapshot save ' +

@@ -129,7 +129,7 @@ function checkRejections(select: Select): readonly Finding[] {
 }
 
 function repairFinding({ by, lastMsAgo }: Counted): Finding {
-  const what = `${by} found damaged or missing data ${formatDuration(lastMsAgo)} ago, and its log says which. Check whether the disk is failing:`;
+  const what = `${by} found corrupt or missing data ${formatDuration(lastMsAgo)} ago, and its log says which. Check whether the disk is failing:`;
   return {
     cause: 'node-repaired',
     nodes: [by],

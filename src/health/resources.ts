@@ -68,7 +68,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
     const what = `writes that grow the store are rejected: disks are full, ${listed}. Free space there, or lower --disk-reserve-bytes if it is too high. Only if the data directory itself fills the disk, delete keys and discard all history with quorate compact`;
     return [
       { cause: 'disk-full', nodes, what, command: withMachineComment(nodes.join(', '), 'df -h') },
-      ...checkDamagedFiles(facts),
+      ...checkCorruptFiles(facts),
     ];
   }
   const shortage = short.map(({ id, status }): Finding => {
@@ -83,7 +83,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
   return [
     ...shortage,
     ...checkDiskFilling(responding.filter((node) => !short.includes(node))),
-    ...checkDamagedFiles(facts),
+    ...checkCorruptFiles(facts),
   ];
 }
 
@@ -173,13 +173,13 @@ function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] 
   });
 }
 
-function checkDamagedFiles({ responding }: ClusterFacts): readonly Finding[] {
+function checkCorruptFiles({ responding }: ClusterFacts): readonly Finding[] {
   return responding.flatMap(({ id, status: { integrity } }): readonly Finding[] => {
-    if (integrity.damaged.length === 0) return [];
-    const what = `${id} is replacing damaged data: ${integrity.damaged.join(', ')}. Check whether the disk is failing:`;
+    if (integrity.corrupt.length === 0) return [];
+    const what = `${id} is replacing corrupt data: ${integrity.corrupt.join(', ')}. Check whether the disk is failing:`;
     return [
       {
-        cause: 'disk-damaged',
+        cause: 'disk-corrupt',
         nodes: [id],
         what,
         command: withMachineComment(id, 'dmesg --level err,warn | tail'),

@@ -56,7 +56,7 @@ export class BoltFile {
     const { size } = fstatSync(fd);
     this.hasChecksum = size % this.#pageBytes === SHA256_BYTES;
     const isWhole = this.hasChecksum || size % this.#pageBytes === 0;
-    if (!isWhole || size < this.#pageCount * this.#pageBytes) throw this.damaged('its end is missing');
+    if (!isWhole || size < this.#pageCount * this.#pageBytes) throw this.corrupt('its end is missing');
     if (this.hasChecksum) this.#checkSha256(size - SHA256_BYTES);
   }
 
@@ -73,7 +73,7 @@ export class BoltFile {
     const hash = createHash('sha256');
     for (let at = 0; at < bytes; at += READ_BYTES)
       hash.update(this.#read(at, Math.min(READ_BYTES, bytes - at)));
-    if (!hash.digest().equals(this.#read(bytes, SHA256_BYTES))) throw this.damaged('its checksum is wrong');
+    if (!hash.digest().equals(this.#read(bytes, SHA256_BYTES))) throw this.corrupt('its checksum is wrong');
   }
 
   /** Whether a program has written to the file since it was opened. What was read may then be inconsistent. */
@@ -96,7 +96,7 @@ export class BoltFile {
       root === 0n ? header.subarray(BUCKET_BYTES) : this.#page(root, seen),
       seen,
     )) {
-      if (later !== null && entry[0].compare(later) >= 0) throw this.damaged('its keys are not in order');
+      if (later !== null && entry[0].compare(later) >= 0) throw this.corrupt('its keys are not in order');
       [later] = entry;
       yield entry;
     }
@@ -105,7 +105,7 @@ export class BoltFile {
   *#walk(page: Buffer, seen: Set<number>): Generator<BoltEntry> {
     const header = this.#slice(page, 0, HEADER_BYTES);
     const [flags, count] = [header.readUInt16LE(8), header.readUInt16LE(10)];
-    if (flags !== BRANCH && flags !== LEAF) throw this.damaged('a page of the tree has another type');
+    if (flags !== BRANCH && flags !== LEAF) throw this.corrupt('a page of the tree has another type');
     for (let index = count - 1; index >= 0; index -= 1) {
       const at = HEADER_BYTES + index * ELEMENT_BYTES;
       const element = this.#slice(page, at, ELEMENT_BYTES);
@@ -124,17 +124,17 @@ export class BoltFile {
   #page(id: bigint, seen: Set<number>): Buffer {
     const number = Number(id);
     if (number >= this.#pageCount || seen.has(number))
-      throw this.damaged(`a reference to page ${id} is wrong`);
+      throw this.corrupt(`a reference to page ${id} is wrong`);
     seen.add(number);
     const first = this.#read(number * this.#pageBytes, this.#pageBytes);
     const pages = 1 + this.#slice(first, 12, 4).readUInt32LE();
     if (first.readBigUInt64LE(0) !== id || number + pages > this.#pageCount)
-      throw this.damaged(`page ${id} has a wrong header`);
+      throw this.corrupt(`page ${id} has a wrong header`);
     return pages === 1 ? first : this.#read(number * this.#pageBytes, pages * this.#pageBytes);
   }
 
   #slice(page: Buffer, at: number, length: number): Buffer {
-    if (at + length > page.length) throw this.damaged('an entry exceeds its page');
+    if (at + length > page.length) throw this.corrupt('an entry exceeds its page');
     return page.subarray(at, at + length);
   }
 
@@ -152,9 +152,9 @@ export class BoltFile {
     });
   }
 
-  damaged(why: string): QuorateError {
+  corrupt(why: string): QuorateError {
     const hint = 'take a new snapshot with etcdctl snapshot save';
-    return new QuorateError('CORRUPT', `${this.#name} is damaged: ${why}`, { details: { hint } });
+    return new QuorateError('CORRUPT', `${this.#name} is corrupt: ${why}`, { details: { hint } });
   }
 }
 

@@ -43,7 +43,7 @@ export class EtcdSnapshot {
   }
 
   #revisionOf(key: Buffer): Revision {
-    if (key.length < REVISION_KEY_BYTES) throw this.#file.damaged('a revision is too short');
+    if (key.length < REVISION_KEY_BYTES) throw this.#file.corrupt('a revision is too short');
     return Number(key.readBigUInt64BE(0));
   }
 
@@ -58,7 +58,7 @@ export class EtcdSnapshot {
       seen.add(text);
       if (revision.length > REVISION_KEY_BYTES) continue;
       if (record.modRevision !== this.#revisionOf(revision))
-        throw this.#file.damaged('a record has a wrong revision');
+        throw this.#file.corrupt('a record has a wrong revision');
       yield record;
     }
   }
@@ -86,7 +86,7 @@ export class EtcdSnapshot {
     try {
       return type.decode(value, Number.POSITIVE_INFINITY);
     } catch (error) {
-      throw error instanceof MalformedMessage ? this.#file.damaged('an entry is malformed') : error;
+      throw error instanceof MalformedMessage ? this.#file.corrupt('an entry is malformed') : error;
     }
   }
 }

@@ -158,7 +158,7 @@ async function openOrCreate(
   const engine = await handle.openLog({
     createIfMissing: known === null,
     ...(isAlone && {
-      onHarmlessDamage: (message) => void warnings.push(message),
+      onHarmlessCorruption: (message) => void warnings.push(message),
       verifyReplay: (replayed, wal) =>
         assertWalComplete({ engine: replayed, files: handle.files, incarnation: known.incarnation }, wal),
     }),
@@ -382,7 +382,7 @@ export class DataDirectory {
     if (!(await this.#snapshots.isIntact(snapshot)))
       throw ioError(
         `${this.#parts.handle.path} has not stored the first snapshot of the successor`,
-        new Error('it reads back damaged'),
+        new Error('it reads back corrupt'),
       );
     const first = { index: last.index, membership };
     await this.#updateIdentityFile({ genesis, membership: first, memberSince: 0, retired: null });
@@ -419,7 +419,7 @@ export class DataDirectory {
     await this.replaceWithEmpty(reason);
   }
 
-  /** Returns how the log on disk ends; null if it is damaged. The log must not be in use. */
+  /** Returns how the log on disk ends; null if it is corrupt. The log must not be in use. */
   async #readLogTail(): Promise<LogTail | null> {
     await this.#log?.close();
     try {
@@ -521,7 +521,7 @@ export class DataDirectory {
   }
 
   /**
-   * Opens the log. Rejects with CORRUPT if acknowledged data is damaged, and with REPAIRING if it is missing. May also
+   * Opens the log. Rejects with CORRUPT if acknowledged data is corrupt, and with REPAIRING if it is missing. May also
    * reject with FORMAT_UNSUPPORTED or IO_FAILED. A closed log may be opened again; it then continues from the newest
    * snapshot, as after a restart.
    */
@@ -541,7 +541,7 @@ export class DataDirectory {
     }).catch((error: unknown) => {
       throw wrapIfDiskFailure(handle.path, error);
     });
-    // If a founder's first snapshot is damaged before it has replaced the log, the log is still the predecessor's.
+    // If a founder's first snapshot is corrupt before it has replaced the log, the log is still the predecessor's.
     const { genesis, memberSince } = this.#identity;
     if (memberSince === 0 && this.#log.baseIndex <= (genesis?.succession?.lastIndex ?? -1))
       throw (

@@ -154,7 +154,7 @@ export const ERROR_MEANINGS = {
   DATA_DIR_UNUSABLE: 'The data directory cannot be written, or is not one of Quorate.',
   FORMAT_UNSUPPORTED:
     'This version of Quorate cannot read the format of the data, or of the messages of another node.',
-  CORRUPT: 'Stored data is damaged: a checksum or another check failed. It is not used.',
+  CORRUPT: 'Stored data is corrupt: a checksum or another check failed. It is not used.',
   REPAIRING:
     'The node may have lost acknowledged data. Until it has rejoined, it neither votes nor answers requests.',
   IO_FAILED: 'A disk read or write failed. If the file belongs to the log of a node, that node has exited.',

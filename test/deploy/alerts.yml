@@ -143,7 +143,7 @@ tests:
           - { labels: '{instance="n2"}', value: 1 }
       - { expr: *firing, eval_time: 30m, exp_samples: [] }
 
-  - name: a damaged chunk was replaced; the alert ends an hour later
+  - name: a corrupt chunk was replaced; the alert ends an hour later
     interval: 1m
     input_series:
       - {

@@ -171,7 +171,7 @@ test('an interrupted import rejects clients after a restart, and can be given up
   await expect(as('other')(`lease revoke ${LEASE.toString(16)}`)).rejects.toThrow('permission denied');
 });
 
-test('a snapshot keeps the revision of a deletion that was compacted, and a damaged one is rejected', async () => {
+test('a snapshot keeps the revision of a deletion that was compacted, and a corrupt one is rejected', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   const source = await fill(etcd);
@@ -179,8 +179,8 @@ test('a snapshot keeps the revision of a deletion that was compacted, and a dama
   await source('compact 13 --physical');
   await source(`snapshot save ${file}`);
   const bytes = await readFile(file);
-  for (const damaged of [bytes.subarray(0, -8_192), Buffer.from(bytes).fill(1, 20_000, 20_001)]) {
-    await writeFile(`${file}.bad`, damaged);
+  for (const corrupt of [bytes.subarray(0, -8_192), Buffer.from(bytes).fill(1, 20_000, 20_001)]) {
+    await writeFile(`${file}.bad`, corrupt);
     expect((await run(cluster, `import etcd --from-snapshot ${file}.bad`)).err).toContain('CORRUPT');
   }
   expect((await quorate(['snapshot', 'verify', file])).err).toContain('quorate import etcd --from-snapshot');

@@ -150,7 +150,7 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 2,
     load: 'light',
     found:
-      'a directory put back from before its last replacement was no damage to the simulator, and got no time',
+      'a directory put back from before its last replacement was no corruption to the simulator, and got no time',
   },
   {
     seed: 7200,
@@ -244,9 +244,9 @@ export const REGRESSIONS: readonly Regression[] = [
         'crash',
         'partition',
         'stop',
-        'damage',
+        'corruption',
       ],
-      found: 'two damages to one directory together lost batches without a trace in the watermark file',
+      found: 'two corrupts to one directory together lost batches without a trace in the watermark file',
     }),
   ),
   {
@@ -298,7 +298,7 @@ export const REGRESSIONS: readonly Regression[] = [
   ),
   ...(
     [
-      [2_912_116, 'an archive was called damaged when it had kept the files of a forked history'],
+      [2_912_116, 'an archive was called corrupt when it had kept the files of a forked history'],
       [2_912_130, 'the simulator restored from a named snapshot beyond the last mark of the log'],
       [3_012_300, 'the simulator gave the last step of a repair no time'],
       [3_012_326, 'the simulator expected service for a client that was pinned to a removed node'],

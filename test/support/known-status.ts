@@ -43,7 +43,7 @@ const HEALTHY: NodeStatus = {
   keyCount: 3,
   isImporting: false,
   digest: '',
-  integrity: { agreedIndex: 0, undecided: null, scrubbedMsAgo: -1, scrubbedBytes: 0, damaged: [] },
+  integrity: { agreedIndex: 0, undecided: null, scrubbedMsAgo: -1, scrubbedBytes: 0, corrupt: [] },
   keptDirectories: [],
   oldNodesWithLostWrites: [],
   freeBytes: null,

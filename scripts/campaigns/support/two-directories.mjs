@@ -20,7 +20,7 @@ const VALUE = 'x'.repeat(400);
  */
 export async function withTwoDirectories(use) {
   const args = ['--snapshot-log-bytes', '131072'];
-  const cluster = await Cluster.plan({ name: 'damage', nodes: 1, args });
+  const cluster = await Cluster.plan({ name: 'corruption', nodes: 1, args });
   try {
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('a cluster has a node');

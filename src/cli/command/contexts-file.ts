@@ -45,7 +45,7 @@ export function contextsPath(env: Io['env']): string | null {
   return dir === undefined ? null : path.join(dir, 'quorate', 'contexts.json');
 }
 
-/** Throws CONFIG_INVALID if the file is damaged, or if other users have access to it. */
+/** Throws CONFIG_INVALID if the file is corrupt, or if other users have access to it. */
 export function readContexts(env: Io['env']): Contexts {
   const file = contextsPath(env);
   const mode = file === null ? null : modeOf(file);

@@ -59,7 +59,7 @@ function warnOfCurrentContext({ env, stderr }: Io): void {
         `note: outside this demo, commands use the context ${name} unless they have --endpoints\n`,
       );
   } catch {
-    // Those commands report a damaged file themselves, and send nothing.
+    // Those commands report a corrupt file themselves, and send nothing.
   }
 }
 

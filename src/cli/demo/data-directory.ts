@@ -35,7 +35,7 @@ export async function readMarkerFile(dir: string): Promise<MarkerFileContent | n
   if (!names.includes(MARKER_FILE)) throw unusableDirectoryError(dir, 'it is not empty and not from a demo');
   const text = await readFile(path.join(dir, MARKER_FILE), 'utf8');
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), markerSchema), text);
-  if (!parsed.success) throw unusableDirectoryError(dir, `its ${MARKER_FILE} is damaged`);
+  if (!parsed.success) throw unusableDirectoryError(dir, `its ${MARKER_FILE} is corrupt`);
   return parsed.output;
 }
 

@@ -1,4 +1,4 @@
-/** The actions of `inspect …`. They print any damage as part of their normal output, and then fail with CORRUPT. */
+/** The actions of `inspect …`. They print any corruption as part of their normal output, and then fail with CORRUPT. */
 import type { ClientFlags } from '../command/client-flags.ts';
 import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
@@ -27,10 +27,10 @@ export async function inspectLog(
   { from = 1, to = Number.MAX_SAFE_INTEGER, keys = false }: InspectFlags,
 ): Promise<void> {
   await using directory = await openOfflineDirectory(path);
-  const damage: string[] = [];
+  const corruption: string[] = [];
   const lines = async function* (): AsyncGenerator<OutputRow> {
     for await (const line of listLog(directory, from, to)) {
-      if ('damage' in line) damage.push(describeDamage(line));
+      if ('corruption' in line) corruption.push(describeCorruption(line));
       yield toLogRow(line, { showsKeys: keys });
     }
   };
@@ -39,22 +39,22 @@ export async function inspectLog(
   if (out.format === 'json') await out.write(`${JSON.stringify(toStartCheckJson(verdict))}\n`);
   if (verdict.verdict === 'rejected') throw verdict.error;
   stderr.write(`${describeWhetherNodeCanStart(verdict)}\n`);
-  throwIfDamaged(path, damage, 'a node can still start with it, as described above');
+  throwIfCorrupt(path, corruption, 'a node can still start with it, as described above');
 }
 
-function describeDamage(line: Extract<LogListingItem, { damage: string }>): string {
+function describeCorruption(line: Extract<LogListingItem, { corruption: string }>): string {
   return 'file' in line
-    ? `${line.file}, at byte ${line.offset}: ${line.damage}`
-    : `index ${line.index}: ${line.damage}`;
+    ? `${line.file}, at byte ${line.offset}: ${line.corruption}`
+    : `index ${line.index}: ${line.corruption}`;
 }
 
 function toLogRow(line: LogListingItem, { showsKeys }: { readonly showsKeys: boolean }): OutputRow {
-  if ('damage' in line) {
+  if ('corruption' in line) {
     const where = 'file' in line ? `${line.file}:${line.offset}` : String(line.index);
     return {
       json: line,
-      raw: `${where}\t-\tDAMAGED\t-\t${line.damage}`,
-      cells: [where, '-', 'DAMAGED', '-', line.damage],
+      raw: `${where}\t-\tCORRUPT\t-\t${line.corruption}`,
+      cells: [where, '-', 'CORRUPT', '-', line.corruption],
     };
   }
   const { keys, ...withoutKeys } = line;
@@ -77,16 +77,16 @@ function describeWhetherNodeCanStart(verdict: Exclude<StartCheck, { verdict: 're
     : `a node can start with it: ${verdict.how.join('; ')}`;
 }
 
-/** Throws CORRUPT unless `damage` is empty. The default hint says how to check whether a node can still start. */
-function throwIfDamaged(
+/** Throws CORRUPT unless `corruption` is empty. The default hint says how to check whether a node can still start. */
+function throwIfCorrupt(
   path: string,
-  damage: readonly string[],
+  corruption: readonly string[],
   hint = `quorate inspect log ${path} shows whether a node can start with it`,
 ): void {
-  const [first, ...more] = damage;
+  const [first, ...more] = corruption;
   if (first === undefined) return;
   const rest = more.length === 0 ? '' : `, and ${more.length} more`;
-  throw new QuorateError('CORRUPT', `${path} is damaged: ${first}${rest}`, { details: { hint } });
+  throw new QuorateError('CORRUPT', `${path} is corrupt: ${first}${rest}`, { details: { hint } });
 }
 
 export async function inspectState(
@@ -100,7 +100,10 @@ export async function inspectState(
     return await printNamedValues(out, summarizeStateMachine(machine));
   }
   await using directory = await openOfflineDirectory(path);
-  const { machine, snapshotIndex, committedIndex, lastIndex, damage } = await replay(directory, uncommitted);
+  const { machine, snapshotIndex, committedIndex, lastIndex, corruption } = await replay(
+    directory,
+    uncommitted,
+  );
   await printNamedValues(out, {
     ...summarizeStateMachine(machine),
     snapshotIndex,
@@ -111,7 +114,7 @@ export async function inspectState(
   if (behind > 0) {
     stderr.write(`${behind} more in the log, not known to be committed; --uncommitted applies them too\n`);
   }
-  throwIfDamaged(path, damage);
+  throwIfCorrupt(path, corruption);
 }
 
 type LoadedStateMachine = Awaited<ReturnType<typeof loadBackupState>>['machine'];
@@ -149,10 +152,10 @@ export async function inspectSnapshot(out: Output, path: string): Promise<void> 
     });
   }
   await using directory = await openOfflineDirectory(path);
-  const damage: string[] = [];
+  const corruption: string[] = [];
   const lines = async function* (): AsyncGenerator<OutputRow> {
     for await (const line of listSnapshots(directory)) {
-      damage.push(...line.damage);
+      corruption.push(...line.corruption);
       yield toSnapshotRow(line);
     }
   };
@@ -160,19 +163,24 @@ export async function inspectSnapshot(out: Output, path: string): Promise<void> 
     ['ID', 'INDEX', 'TERM', 'REVISION', 'COMPACT_REVISION', 'BYTES', 'CHUNKS', 'STATE'],
     lines(),
   );
-  throwIfDamaged(path, damage);
+  throwIfCorrupt(path, corruption);
 }
 
-function toSnapshotRow({ id, manifest, damage }: SnapshotSummary): OutputRow {
-  const isSound = manifest !== null && damage.length === 0;
-  const state = isSound ? 'sound' : damage.length === 0 ? 'unfinished' : damage.join('; ');
+function toSnapshotRow({ id, manifest, corruption }: SnapshotSummary): OutputRow {
+  const isSound = manifest !== null && corruption.length === 0;
+  const state = isSound ? 'sound' : corruption.length === 0 ? 'unfinished' : corruption.join('; ');
   const facts = manifest === null ? {} : manifestFields(manifest);
   const shown = ['index', 'term', 'revision', 'compactRevision', 'bytes', 'chunks'].map((name) =>
     String(facts[name] ?? '-'),
   );
   const cells = [id, ...shown, state];
   return {
-    json: { id, ...facts, state: isSound ? 'sound' : damage.length === 0 ? 'unfinished' : 'damaged', damage },
+    json: {
+      id,
+      ...facts,
+      state: isSound ? 'sound' : corruption.length === 0 ? 'unfinished' : 'corrupt',
+      corruption,
+    },
     raw: cells.join('\t'),
     cells,
   };

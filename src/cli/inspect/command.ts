@@ -25,8 +25,8 @@ export function addInspectCommands(parent: Command, io: Io): void {
     .command('inspect')
     .summary('show the data of a stopped node: log, state, identity, snapshots')
     .description(
-      'Show the data directory of a stopped node, damaged or not, without changing it. ' +
-        'Fails with DATA_LOCKED while a node uses it. Damage is reported with its location and exit code 7.',
+      'Show the data directory of a stopped node, corrupt or not, without changing it. ' +
+        'Fails with DATA_LOCKED while a node uses it. Corruption is reported with its location and exit code 7.',
     )
     .addHelpText('after', EXAMPLES);
   const add = (

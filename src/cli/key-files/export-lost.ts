@@ -70,7 +70,7 @@ export async function exportLostKeys(
       raw: String(applicable),
       cells: [sentence],
     });
-  if (state.damage.length > 0) throw damageError(dir, state.damage);
+  if (state.corruption.length > 0) throw corruptionError(dir, state.corruption);
   requireNoConflicts(counts, report);
 }
 
@@ -106,7 +106,7 @@ function linesOf(
       writes: [write],
     }));
   const line = { group, conflict, writes, ifUnchanged: { sinceRevision, keys: expected } };
-  if (state.damage.length > 0)
+  if (state.corruption.length > 0)
     return [{ ...line, conflict: 'the directory is corrupt, so the group may be incomplete' }];
   return [
     selected.length < keys.length ? { ...line, conflict: 'the group has keys outside --prefix' } : line,
@@ -163,8 +163,8 @@ async function rethrowWithDirectoryHint(dir: string, error: unknown): Promise<ne
   throw new QuorateError(error.code, error.message, { details: { hint }, cause: error });
 }
 
-function damageError(dir: string, damage: readonly string[]): QuorateError {
+function corruptionError(dir: string, corruption: readonly string[]): QuorateError {
   const hint =
     'the export has what could be read, and may be incomplete or wrong; prefer the directory of another old node';
-  return new QuorateError('CORRUPT', `${dir} is damaged: ${damage.join('; ')}`, { details: { hint } });
+  return new QuorateError('CORRUPT', `${dir} is corrupt: ${corruption.join('; ')}`, { details: { hint } });
 }

@@ -5,7 +5,7 @@ import type { Io } from '../terminal/io.ts';
 import type { NoticePrinter } from './actions.ts';
 
 const ABOUT = `
-A member is identified by its name (--id). A node whose data is lost, damaged or an older copy, or that has moved to
+A member is identified by its name (--id). A node whose data is lost, corrupt or an older copy, or that has moved to
 another machine, rejoins automatically: start it as usual. Only a new or previously removed name needs member add.
 When you add or remove a member, you need not change --peers on the other nodes.
 

@@ -73,7 +73,7 @@ function describeState({ member, clusterId, state }: Answer, assessment: Assessm
   if (state.kind === 'empty') return 'no data';
   if (!('log' in state)) return `${state.kind}: ${state.reason}`;
   if (!hasData(state.log)) return `${state.kind}; has not fetched the data yet`;
-  if (!state.log.isTrusted) return `${state.kind}; its state is wrong or damaged`;
+  if (!state.log.isTrusted) return `${state.kind}; its state is wrong or corrupt`;
   return member === assessment.chosen?.member ? `${state.kind}; has the newest log` : state.kind;
 }
 

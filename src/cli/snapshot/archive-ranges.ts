@@ -6,7 +6,7 @@ import type { Writable } from 'node:stream';
 import { filesOfKind } from '../../server/restore/archive/archive-directory.ts';
 import {
   type ArchiveRange,
-  damageError,
+  corruptionError,
   findRanges,
   readCatalog,
 } from '../../server/restore/archive/catalog.ts';
@@ -21,7 +21,7 @@ import { rejectOtherDataDirectory } from '../../wire/snapshots/file-kinds.ts';
 /** A restored state that is older than its target by more than this gets a warning. */
 const USUAL_LAG_MS = 5_000;
 
-/** Prints the ranges that can be restored. Then rejects if a file is damaged or missing. */
+/** Prints the ranges that can be restored. Then rejects if a file is corrupt or missing. */
 export async function verifyArchive(out: Output, dir: string, interrupt: AbortSignal): Promise<void> {
   const catalog = await readCatalog(new LocalArchiveDirectory(dir), { check: 'every byte', interrupt });
   const ranges = findRanges(catalog);
@@ -29,8 +29,8 @@ export async function verifyArchive(out: Output, dir: string, interrupt: AbortSi
   await out.printMany(columns, ranges.map(toRow), Number.POSITIVE_INFINITY);
   const hint =
     ranges.length === 0 ? 'nothing can be restored from it' : 'the printed ranges can still be restored';
-  const damage = damageError(catalog.damage, hint);
-  if (damage !== null) throw damage;
+  const corruption = corruptionError(catalog.corruption, hint);
+  if (corruption !== null) throw corruption;
   if (ranges.length > 0) return;
   rejectOtherDataDirectory(dir, existsSync);
   throw new QuorateError('INVALID_ARGUMENT', `${dir} has no snapshot`, {

@@ -175,10 +175,10 @@ function addVerifyCommand(parent: Command, io: Io, interruptible: RunInterruptib
     .command('verify')
     .summary('check a snapshot file, or list what can be restored from a directory')
     .description(
-      'Check every byte of a snapshot file, and that its state matches its digest. If the file is damaged, list ' +
-        'the damaged chunks and exit with code 7. Needs memory for all keys, but not for their values.\n\n' +
+      'Check every byte of a snapshot file, and that its state matches its digest. If the file is corrupt, list ' +
+        'the corrupt chunks and exit with code 7. Needs memory for all keys, but not for their values.\n\n' +
         'For a directory, check the checksums of all its snapshots and log files, and print the ranges of revisions and ' +
-        'times that can be restored. Between two ranges is a gap. If a file is damaged or missing, exit with code 7.',
+        'times that can be restored. Between two ranges is a gap. If a file is corrupt or missing, exit with code 7.',
     )
     .argument('<FILE>', SOURCE_HELP);
   addOutputFlag(verify).action(async (file: string) => {
@@ -195,7 +195,7 @@ function addRestoreCommand(parent: Command, io: Io, interruptible: RunInterrupti
     .summary('make the data directories of a new cluster from a snapshot file')
     .description(
       'Create the data directories of a new cluster from a snapshot file, one per member, and print their paths. ' +
-        'Copy each to its machine and run quorate start there. A damaged snapshot is rejected, and existing files ' +
+        'Copy each to its machine and run quorate start there. A corrupt snapshot is rejected, and existing files ' +
         'are never overwritten.',
     )
     .argument('[FILE]', SOURCE_HELP)

@@ -4,8 +4,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import { isError } from '../../wire/thrown.ts';
 import { withHint } from '../terminal/format-error.ts';
 
-export function describeLosses({ ignoredDamage, losses }: SalvagedState): string[] {
-  return [...ignoredDamage.map((damage) => `skipped damaged data: ${damage}`), ...losses];
+export function describeLosses({ ignoredCorruption, losses }: SalvagedState): string[] {
+  return [...ignoredCorruption.map((corruption) => `skipped corrupt data: ${corruption}`), ...losses];
 }
 
 /** Closes the state and throws CORRUPT if it may lack acknowledged writes. `consent` says how to accept that. */

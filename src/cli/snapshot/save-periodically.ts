@@ -66,8 +66,8 @@ export async function savePeriodically(
 
 /** If the job added its files to those of another format, neither version could verify the directory. */
 async function rejectOtherFormats(dir: LocalArchiveDirectory): Promise<void> {
-  const { damage } = await readCatalog(dir, { check: 'summaries' });
-  const other = damage.find(({ error }) => error.code === 'FORMAT_UNSUPPORTED');
+  const { corruption } = await readCatalog(dir, { check: 'summaries' });
+  const other = corruption.find(({ error }) => error.code === 'FORMAT_UNSUPPORTED');
   if (other === undefined) return;
   throw withHint(
     other.error,

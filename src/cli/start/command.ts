@@ -142,14 +142,14 @@ const START_HELP = `
 Every setting can also be given as an environment variable or in the configuration file. Flags
 override variables, and variables override the file. Exit codes: 0 stopped, 1 failed
 (ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_CLUSTER, …), 2 invalid settings, 4 another
-process runs as this node (MEMBER_RUNNING), 7 disk failure or damaged data (IO_FAILED, CORRUPT).
+process runs as this node (MEMBER_RUNNING), 7 disk failure or corrupt data (IO_FAILED, CORRUPT).
 
 If the node's address, a host name, its certificates or another file is not there yet, it tries
 again for a minute (not on a terminal), and then exits with 1 (RESOURCE_UNAVAILABLE).
 
 A node with an empty data directory waits. For a new cluster, start all its nodes and run quorate
 init once. Only with --standalone does it found a cluster by itself, of which it stays the only
-member. A node whose data is lost or damaged rejoins by itself while the others are a majority:
+member. A node whose data is lost or corrupt rejoins by itself while the others are a majority:
 start it as usual, without init. Never start a node on an older copy of its data; use an empty
 directory.
 

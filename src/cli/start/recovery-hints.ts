@@ -40,7 +40,7 @@ function certsCommandHint({ id, peers, tls = null }: NodeSettings): string {
 
 function dataRecoveryHint(settings: NodeSettings, commandLine: string): string {
   const { id, clusterName, dataDir, peers, standalone } = settings;
-  // A damaged directory may not show that it has belonged to a member.
+  // A corrupt directory may not show that it has belonged to a member.
   const ifMember =
     standalone === true
       ? 'if this directory belongs to a cluster with other members, start it with its --peers instead: it then repairs itself.\nOtherwise '

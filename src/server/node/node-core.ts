@@ -40,7 +40,7 @@ import { traceReceived } from '../loop/debug-log.ts';
 import { NodeLoop } from '../loop/node-loop.ts';
 import { TransferPacer } from '../scheduling/transfer-pacer.ts';
 
-/** With more open client requests than this, the scrubber (the background check for damaged files) slows down. */
+/** With more open client requests than this, the scrubber (the background check for corrupt files) slows down. */
 const BUSY_REQUESTS = 64;
 
 interface NodeCoreParts {

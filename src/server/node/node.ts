@@ -12,7 +12,7 @@ import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { logIdOf, type Run } from '../../storage/index.ts';
-import { DAMAGED_RULES, NodeAccess } from '../access/authentication/node-access.ts';
+import { CORRUPT_RULES, NodeAccess } from '../access/authentication/node-access.ts';
 import { StoredAccess } from '../access/authentication/stored-access.ts';
 import { encodeFirstRules } from '../access/authorization/first-rules.ts';
 import { leaderTasksOf, reportToPeer } from '../admin/call-route.ts';
@@ -253,7 +253,7 @@ export class RunningNode {
       isOriginAllowed: (origin) => this.#recentEvents.consoleOrigins.isAllowed(origin),
     };
     this.#storedAccess.load(await this.#host.readAccessFile(this.#settings.dataDir));
-    const hasUnreadableRules = this.#access.source === 'damaged file';
+    const hasUnreadableRules = this.#access.source === 'corrupt file';
     this.#listeners = await this.#host.bind(this.#settings, handlers, this.#protocols.authenticator);
     this.#settings = withBoundPorts(this.#settings, this);
     this.#watchDescriptors(this.#listeners.client);
@@ -262,8 +262,8 @@ export class RunningNode {
         () => void this.#start().catch((error) => this.#fail(error)),
       );
       if (hasSpace) await this.#start();
-      // Rules of another format are not damaged. The start has rejected those.
-      if (hasUnreadableRules) this.#log.warn({ code: 'CORRUPT' }, DAMAGED_RULES);
+      // Rules of another format are not corrupt. The start has rejected those.
+      if (hasUnreadableRules) this.#log.warn({ code: 'CORRUPT' }, CORRUPT_RULES);
       this.#heap?.start();
     } catch (error) {
       this.#descriptors?.stop();

@@ -25,7 +25,7 @@ import { CONSOLE_PATHS } from './http/console-files.ts';
 import { CHECK_PATHS } from './http/probes.ts';
 import { HttpTarget } from './http/request-target.ts';
 import { anonymous, UNKNOWN_RENEWAL } from '../access/authentication/authenticator.ts';
-import { DAMAGED_RULES } from '../access/authentication/node-access.ts';
+import { CORRUPT_RULES } from '../access/authentication/node-access.ts';
 import { TrustedProxies } from './proxies.ts';
 import { extractToken, parsePasswordToken } from '../access/authentication/tokens.ts';
 
@@ -112,7 +112,7 @@ export class ClientGate {
     const { source } = this.#authenticator.access;
     if (source === 'core' || source === 'none' || isOpen(request, wants))
       return this.#checkLogin(request, wants);
-    const rejection = source === 'file' ? this.#checkLogin(request, wants) : unauthenticated(DAMAGED_RULES);
+    const rejection = source === 'file' ? this.#checkLogin(request, wants) : unauthenticated(CORRUPT_RULES);
     if (rejection === null || !asksForData(request, wants)) return rejection;
     // The credential may be newer than the file. The client must try another node instead of giving up.
     return {

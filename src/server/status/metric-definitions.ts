@@ -275,9 +275,9 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     ({ forks }) => forks.length,
   ),
   gauge(
-    'quorate_scrub_damaged',
-    'Damaged files that the last check of the disk found and replaced.',
-    ({ integrity }) => integrity.damaged.length,
+    'quorate_scrub_corrupt',
+    'Corrupt files that the last check of the disk found and replaced.',
+    ({ integrity }) => integrity.corrupt.length,
   ),
   gauge(
     'quorate_duplicate_members',

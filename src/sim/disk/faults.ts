@@ -120,7 +120,7 @@ export class DiskRandomStreams {
   readonly misdirected: RandomStream;
   readonly target: RandomStream;
   readonly crash: RandomStream;
-  readonly damage: RandomStream;
+  readonly corruption: RandomStream;
 
   constructor(random: RandomSource, disk: string) {
     const stream = (concern: string): RandomStream => random.stream(`disk ${disk} ${concern}`);
@@ -132,7 +132,7 @@ export class DiskRandomStreams {
     this.misdirected = stream('misdirected');
     this.target = stream('target');
     this.crash = stream('crash');
-    this.damage = stream('damage');
+    this.corruption = stream('corruption');
   }
 }
 

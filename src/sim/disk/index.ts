@@ -1,5 +1,5 @@
 export type { ProcessEnd } from './crash.ts';
-export type { Damage } from './damage.ts';
+export type { Corruption } from './corruption.ts';
 export {
   type DiskFaults,
   DISK_FAULT_KINDS,

@@ -18,7 +18,7 @@ export class MemoryArchiveDirectory implements ArchiveDirectory {
   readonly files: Map<string, Uint8Array>;
   readonly snapshots: Map<string, MemorySnapshot>;
   /** The names of the snapshots whose check fails. */
-  readonly damagedSnapshots = new Set<string>();
+  readonly corruptSnapshots = new Set<string>();
   /** Is called before each change. It returns null, or how much of the change is done before it fails, from 0 to 1. */
   drawFailure: () => number | null = () => null;
 
@@ -37,7 +37,7 @@ export class MemoryArchiveDirectory implements ArchiveDirectory {
 
   async stamp(name: string): Promise<FileStamp | null> {
     const bytes = this.files.get(name)?.length ?? this.snapshots.get(name)?.manifest.bytes;
-    return bytes === undefined ? null : { bytes, modifiedAtMs: Number(this.damagedSnapshots.has(name)) };
+    return bytes === undefined ? null : { bytes, modifiedAtMs: Number(this.corruptSnapshots.has(name)) };
   }
 
   async append(name: string, bytes: Uint8Array): Promise<void> {
@@ -74,7 +74,7 @@ export class MemoryArchiveDirectory implements ArchiveDirectory {
     return {
       manifest: snapshot.manifest,
       check: async (onChunk) => {
-        if (this.damagedSnapshots.has(name)) throw new QuorateError('CORRUPT', `${name} is damaged`);
+        if (this.corruptSnapshots.has(name)) throw new QuorateError('CORRUPT', `${name} is corrupt`);
         for (const chunk of snapshot.chunks) onChunk?.(chunk);
       },
       [Symbol.asyncDispose]: async () => {},

@@ -227,7 +227,7 @@ class SimulatedDirectory implements DirectoryHandle {
   }
 
   /**
-   * Simulates moving a damaged directory's data into its `lost` subdirectory. The simulation keeps only the identity file
+   * Simulates moving a corrupt directory's data into its `lost` subdirectory. The simulation keeps only the identity file
    * in that subdirectory, and deletes all other data. A file with the name of the subdirectory stands for the subdirectory.
    */
   async quarantineData(): Promise<void> {

@@ -4,7 +4,7 @@
  *   disk = new SimulatedDisk('n1', random)
  *   process = disk.attach(kernel)       // a process starts and passes this to openDataDirectory
  *   process.detach('power cut')         // the process crashes
- *   disk.damage(…)                      // or disk.restore(…)
+ *   disk.corruption(…)                      // or disk.restore(…)
  *   process = disk.attach(kernel)       // the next process starts
  */
 import type { Kernel } from '../kernel/kernel.ts';
@@ -13,7 +13,7 @@ import type { MemberId } from '../../raft/index.ts';
 import { lostDirectoriesAmong } from '../../storage/directory/directory-inspection.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import { decodeIdentity, type IdentityRecord, IDENTITY_FILE } from '../../storage/directory/identity.ts';
-import { type Damage, endsInHardState, endsInUnrecordedEntries, injectDamage } from './damage.ts';
+import { type Corruption, endsInHardState, endsInUnrecordedEntries, injectCorruption } from './corruption.ts';
 import { DiskDevice } from './device.ts';
 import type { DiskFaults, DiskFaultCounts } from './faults.ts';
 import type { DiskImage } from './image.ts';
@@ -56,9 +56,9 @@ export class SimulatedDisk {
     return IO_ERROR_KINDS.some((kind) => this.injectedFaultCounts.of(kind) > 0);
   }
 
-  /** Damages stored bytes. Returns false if there was nothing to damage. */
-  damage(damage: Damage): boolean {
-    return injectDamage(this.#device, damage);
+  /** Corrupts stored bytes. Returns false if there was nothing to corrupt. */
+  corruption(corruption: Corruption): boolean {
+    return injectCorruption(this.#device, corruption);
   }
 
   /**
@@ -85,7 +85,7 @@ export class SimulatedDisk {
     return (this.identity?.genesis ?? null) !== null;
   }
 
-  /** The content of the identity file; null if that file is missing or damaged. */
+  /** The content of the identity file; null if that file is missing or corrupt. */
   get identity(): IdentityRecord | null {
     return readIdentity(this.#device.image);
   }
@@ -121,7 +121,7 @@ export class SimulatedDisk {
   }
 }
 
-/** Returns the content of the image's identity file; null if that file is missing or damaged. */
+/** Returns the content of the image's identity file; null if that file is missing or corrupt. */
 export function readIdentity({ files }: DiskImage, name = IDENTITY_FILE): IdentityRecord | null {
   const file = files.get(name);
   try {

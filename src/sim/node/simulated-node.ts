@@ -184,7 +184,7 @@ export class SimulatedNode {
   /** Wipes the data directory, as an operator does when the node cannot use it. */
   emptyDirectory(): void {
     this.#world.note(() => `${this.id} gets an empty directory`);
-    this.disk.damage({ kind: 'wiped' });
+    this.disk.corruption({ kind: 'wiped' });
   }
 
   /** Returns the id for the node's next new data directory. */

@@ -32,7 +32,7 @@ export const LIFECYCLE_EVENTS = [
   'clusters that grew',
   'clusters that lost their majority',
   'runs beyond what Raft tolerates',
-  'directories emptied or damaged',
+  'directories emptied or corrupt',
   'older copies put back',
   'backups restored',
   'restored clusters that served',

@@ -41,7 +41,7 @@ import { AvailabilityAudit } from './checks/availability-audit.ts';
 import type { CommittedArchive } from './checks/committed-archive.ts';
 import { HealthAudit } from './checks/health-audit.ts';
 import { failOnUnhandledRejection } from './checks/unhandled-rejections.ts';
-import { DamagedNodes } from './faults/damaged-nodes.ts';
+import { CorruptNodes } from './faults/corrupt-nodes.ts';
 import { RolledBackNodes } from './faults/directory-copies.ts';
 import { InitOperator } from './faults/init-operator.ts';
 import { MixedVersions } from './faults/mixed-versions.ts';
@@ -87,7 +87,7 @@ class Simulation {
   readonly #availability: AvailabilityAudit;
   readonly #health: HealthAudit;
   readonly #inits: InitOperator;
-  readonly #damaged: DamagedNodes;
+  readonly #corrupt: CorruptNodes;
   readonly #rolledBack: RolledBackNodes;
   readonly #restores: BackupRestorer;
   readonly #versions: MixedVersions;
@@ -139,12 +139,12 @@ class Simulation {
     );
     this.#forkTolerant = new ForkTolerantChecks(this.nodes, {
       isInitRunning: () => this.#inits.isRunning,
-      isLost: (member) => this.#damaged.isLost(member),
+      isLost: (member) => this.#corrupt.isLost(member),
     });
     this.#inits = new InitOperator(this.kernel, founders, (cluster) =>
       this.#runCheck(() => this.#forkTolerant.creation.onInitResponse(cluster, this.kernel.now())),
     );
-    this.#damaged = new DamagedNodes(this.nodes, () => this.#currentArchives);
+    this.#corrupt = new CorruptNodes(this.nodes, () => this.#currentArchives);
     this.#rolledBack = new RolledBackNodes(this.nodes);
     this.#versions = new MixedVersions(this.nodes, () => this.#members);
     this.#forks = new ForkAudit(
@@ -168,7 +168,7 @@ class Simulation {
       plan.spares > 0 ||
       this.#singleHistory.tolerance !== 'intact majority' ||
       !this.#forkTolerant.creation.haveJoined(founders.length) ||
-      this.#damaged.isRepairing(node) ||
+      this.#corrupt.isRepairing(node) ||
       this.#injector.isImpaired(node);
     this.#availability = new AvailabilityAudit(
       {
@@ -199,7 +199,7 @@ class Simulation {
       nodes: this.nodes,
       conditions: this.network.conditions,
       members: () => this.#members,
-      isIntact: ({ member }) => !this.#damaged.isLost(member) && archive.settledMembers.includes(member),
+      isIntact: ({ member }) => !this.#corrupt.isLost(member) && archive.settledMembers.includes(member),
       clockLossMs: (fromMs, toMs) => maxClockLossMs(this.#plan, fromMs, toMs),
     });
   }
@@ -256,7 +256,7 @@ class Simulation {
       nodes: this.nodes,
       hosts: hostsOf(this.#plan),
       linkQuality: this.#plan.linkQuality,
-      damaged: this.#damaged,
+      corrupt: this.#corrupt,
       inits: this.#inits,
       restores: this.#restores,
       recover: (spec, active) => this.#recoveries?.operator.begin(spec, active),
@@ -375,8 +375,8 @@ class Simulation {
   }
 
   #onDataLost(node: SimulatedNode): void {
-    this.#countLifecycleEvent('directories emptied or damaged');
-    this.#damaged.add(node);
+    this.#countLifecycleEvent('directories emptied or corrupt');
+    this.#corrupt.add(node);
     this.#recoveries?.copies.onDataLost(node);
     this.#forkTolerant.committedEntries.onDataLost(node.id);
   }
@@ -409,7 +409,7 @@ class Simulation {
     }
     if (this.#versions.upgradeIfTooOld(node, error.code)) return this.#scheduleRestart(node);
     if (error.code === 'IO_FAILED' && node.hasHadDiskFault) return this.#scheduleRestart(node);
-    if (this.#damaged.isExpectedExit(node, error.code)) {
+    if (this.#corrupt.isExpectedExit(node, error.code)) {
       node.emptyDirectory();
       return this.#scheduleRestart(node);
     }
@@ -430,7 +430,7 @@ class Simulation {
     // A repaired node already counts as a voter while the membership is still joint.
     const isJoint = (this.#singleHistory.archive.membership?.outgoing.length ?? 0) > 0;
     const settlesMs =
-      this.#injector.healAll() + maxMemberChangeMs(this.#plan, this.#damaged.isAnyRepairing || isJoint);
+      this.#injector.healAll() + maxMemberChangeMs(this.#plan, this.#corrupt.isAnyRepairing || isJoint);
     const phase = this.#faultPhases;
     this.#settledAtMs = this.kernel.now() + settlesMs;
     const { leaderWithinMs } = livenessOptions(this.#plan.timing.maxElectionTimeoutMs);
@@ -457,7 +457,7 @@ class Simulation {
   /** Returns whether the cluster has one history and an intact majority, and notes when it has lost that majority. */
   #recheckIntactMajority(): boolean {
     if (this.#singleHistory.tolerance !== 'intact majority') return false;
-    if (this.#forkTolerant.creation.foundedClusterCount === 0 || this.#damaged.hasIntactMajority) return true;
+    if (this.#forkTolerant.creation.foundedClusterCount === 0 || this.#corrupt.hasIntactMajority) return true;
     this.note(() => 'a majority of the voters has lost its data: the cluster need not serve any more');
     this.#countLifecycleEvent('clusters that lost their majority');
     this.#singleHistory.onMajorityLost(this.kernel.now());
@@ -502,7 +502,7 @@ class Simulation {
     await this.kernel.run(this.kernel.now() + 4 * this.#plan.timing.maxElectionTimeoutMs);
     if (!this.#recheckIntactMajority()) return false;
     this.#rolledBack.checkAllDetected(this.#members, this.kernel.now());
-    this.#damaged.checkRepaired(this.#members, this.kernel.now());
+    this.#corrupt.checkRepaired(this.#members, this.kernel.now());
     this.#availability.checkAllServed();
     this.#singleHistory.liveness.check(this.kernel.now());
     checkNothingPending(this.#members, restFromMs, this.kernel.now());

@@ -1,6 +1,6 @@
 /**
  * Every stored record begins with a checksum and a format version. This header lets a reader
- * tell damage from an unknown version before parsing the body. The header is the same in every version:
+ * tell corruption from an unknown version before parsing the body. The header is the same in every version:
  *
  *   offset 0   CRC-32   4 bytes, of all that follows
  *          4   version  1 byte
@@ -13,7 +13,7 @@ export const CHECKSUM_HEADER_BYTES = 5;
 export type ChecksumStatus =
   | { readonly kind: 'valid' }
   /** The checksum does not match, so nothing in the record can be trusted. */
-  | { readonly kind: 'damaged' }
+  | { readonly kind: 'corrupt' }
   /** The record is intact, but was written by another version of Quorate. */
   | { readonly kind: 'unsupported'; readonly version: number };
 
@@ -28,9 +28,9 @@ export function writeChecksumHeader(record: Uint8Array, version: number): void {
 }
 
 export function verifyChecksumHeader(record: Uint8Array, version: number): ChecksumStatus {
-  if (record.length < CHECKSUM_HEADER_BYTES) return { kind: 'damaged' };
+  if (record.length < CHECKSUM_HEADER_BYTES) return { kind: 'corrupt' };
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
-  if (view.getUint32(0) !== crc32(record.subarray(4))) return { kind: 'damaged' };
+  if (view.getUint32(0) !== crc32(record.subarray(4))) return { kind: 'corrupt' };
   const found = view.getUint8(4);
   return found === version ? { kind: 'valid' } : { kind: 'unsupported', version: found };
 }

@@ -9,7 +9,7 @@ import {
 } from '../../wire/versions.ts';
 
 /**
- * The advice shown to the operator when data is lost or damaged. It assumes a single-node cluster, because a node with
+ * The advice shown to the operator when data is lost or corrupt. It assumes a single-node cluster, because a node with
  * peers fetches its data again automatically (data-loss.ts).
  */
 const DATA_LOSS_HINT =

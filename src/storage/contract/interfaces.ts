@@ -18,7 +18,7 @@ export interface KeyValueEngine {
   write(batch: EngineBatch, done: (error: Error | null) => void): void;
   /**
    * Returns up to `limit` records with keys in [gte, lte], in key order (descending if `reverse` is set). Rejects with
-   * IO_FAILED, or with CORRUPT for damaged data.
+   * IO_FAILED, or with CORRUPT for corrupt data.
    */
   range(gte: Uint8Array, lte: Uint8Array, limit: number, reverse: boolean): Promise<readonly EngineRecord[]>;
   /**
@@ -110,11 +110,11 @@ export interface OpenEngineOptions {
    */
   readonly createIfMissing: boolean;
   /**
-   * Receives a warning about harmless damage, such as a damaged Bloom filter. If this callback is absent, such damage
-   * makes opening the log fail. Pass it only in a single-node cluster: a node with peers should discard the damaged log
+   * Receives a warning about harmless corruption, such as a corrupt Bloom filter. If this callback is absent, such corruption
+   * makes opening the log fail. Pass it only in a single-node cluster: a node with peers should discard the corrupt log
    * and fetch an intact copy from them.
    */
-  readonly onHarmlessDamage?: (message: string) => void;
+  readonly onHarmlessCorruption?: (message: string) => void;
   /**
    * Checks the database after its write-ahead log was replayed, and before the result replaces the original files. If
    * it rejects, opening fails and those files are unchanged. Only the local disk has a write-ahead log.
@@ -136,10 +136,10 @@ export interface LogCheckCursor {
 
 export interface LogCheck {
   readonly bytes: number;
-  /** Where the next check continues. Null if this check reached the end of the log or found damage. */
+  /** Where the next check continues. Null if this check reached the end of the log or found corruption. */
   readonly next: LogCheckCursor | null;
-  /** The first index at which the log is damaged; null if no damage was found. */
-  readonly damagedAt: LogIndex | null;
+  /** The first index at which the log is corrupt; null if no corruption was found. */
+  readonly corruptAt: LogIndex | null;
 }
 
 /** The durable Raft log, as seen by the node's event loop. */

@@ -38,7 +38,7 @@ export function encodeAccessRecord({ pages, ...version }: AccessRecord): Uint8Ar
   return file;
 }
 
-/** Returns null if the file is damaged or has another format version. */
+/** Returns null if the file is corrupt or has another format version. */
 export function decodeAccessRecord(file: Uint8Array): AccessRecord | null {
   if (verifyChecksumHeader(file, ACCESS_FILE_VERSION).kind !== 'valid' || file.at(-1) !== NEWLINE)
     return null;

@@ -28,7 +28,7 @@ export const REPLAY_DIRECTORY = 'quorate.replay';
 export const LOST_DIRECTORY = 'lost';
 /** Collects the files that are given up. It gets the name of a lost directory when it has all of them. */
 export const UNFINISHED_LOST_DIRECTORY = 'lost.partial';
-/** The name of a lost directory while it is deleted, so that a crash leaves no part that looks like damaged data. */
+/** The name of a lost directory while it is deleted, so that a crash leaves no part that looks like corrupt data. */
 export const DELETED_DIRECTORY = 'quorate.deleted';
 /** Holds the new files of an in-place restore until all are installed (server/restore/backups/in-place.ts). */
 export const PENDING_RESTORE_DIRECTORY = 'restore.pending';

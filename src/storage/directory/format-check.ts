@@ -11,7 +11,7 @@ import { PEER_WRITE_COUNTS_FILE, PEER_WRITE_COUNTS_VERSION } from './peer-write-
 
 /**
  * Rejects with FORMAT_UNSUPPORTED if an intact file among `names` has another format. One such file is enough, so that a
- * node does not repair the damaged directory of another version.
+ * node does not repair the corrupt directory of another version.
  */
 export async function assertKnownFormats(
   { files, path }: DirectoryHandle,

@@ -59,7 +59,7 @@ export type Retirement =
       readonly kind: 'succeeded';
       readonly successor: Genesis;
       readonly roster: readonly MemberRecord[];
-      /** How its log ends; null if the log is damaged. */
+      /** How its log ends; null if the log is corrupt. */
       readonly log: LogTail | null;
     };
 

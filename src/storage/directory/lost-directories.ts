@@ -17,7 +17,7 @@ import { decodeIdentity, IDENTITY_FILE, type IdentityRecord } from './identity.t
 
 export interface LostDirectory {
   readonly name: string;
-  /** The identity file in the directory; null if it is missing or damaged. */
+  /** The identity file in the directory; null if it is missing or corrupt. */
   readonly former: IdentityRecord | null;
 }
 

@@ -19,7 +19,7 @@ export function encodePeerWriteCounts(counts: PeerWriteCounts): Uint8Array {
 }
 
 /**
- * Decodes the number of durable writes that each peer has reported. Returns an empty object if the file is damaged or
+ * Decodes the number of durable writes that each peer has reported. Returns an empty object if the file is corrupt or
  * has another format version. This node can start without the numbers, because they only detect faults of peers.
  */
 export function decodePeerWriteCounts(record: Uint8Array): PeerWriteCounts {

@@ -8,12 +8,12 @@ import path from 'node:path';
 import { corruptError, dataLossError, unusableDirectoryError } from '../contract/errors.ts';
 import type { DirectoryHandle } from '../contract/interfaces.ts';
 import { errorCodeOf, LOG_DIRECTORY } from '../directory/directory-inspection.ts';
-import { findDamageWhileOpen } from '../level-files/read-database.ts';
+import { findCorruptionWhileOpen } from '../level-files/read-database.ts';
 import { decodeWatermarkFile, WATERMARK_FILE } from '../log/watermark-slots.ts';
 import type { SnapshotStore } from '../snapshots/interfaces.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
 import { listDirectory } from './local-disk.ts';
-import { logDatabaseFiles, throwOrWarnOnDamage } from './log-files.ts';
+import { logDatabaseFiles, throwOrWarnOnCorruption } from './log-files.ts';
 
 const { R_OK, W_OK, X_OK } = constants;
 /** The files and directories that a node must be able to write. It only reads or replaces the others. */
@@ -45,16 +45,16 @@ export async function checkPermissions(handle: DirectoryHandle): Promise<void> {
 
 /** Rejects with CORRUPT or REPAIRING. It reads a few megabytes, and leaves the rest to the scrubber. */
 export async function checkContents(handle: DirectoryHandle, snapshots: SnapshotStore): Promise<void> {
-  const damage = await findDamageWhileOpen(logDatabaseFiles(await listLog(handle), handle.files));
-  if (damage !== null) throwOrWarnOnDamage(handle.path, damage, () => {});
+  const corruption = await findCorruptionWhileOpen(logDatabaseFiles(await listLog(handle), handle.files));
+  if (corruption !== null) throwOrWarnOnCorruption(handle.path, corruption, () => {});
   const slots = await handle.files.read(WATERMARK_FILE);
   const watermark = slots === null ? null : decodeWatermarkFile(slots).newest;
-  if (watermark === null) throw dataLossError(`${handle.path}/${WATERMARK_FILE} is missing or damaged`);
+  if (watermark === null) throw dataLossError(`${handle.path}/${WATERMARK_FILE} is missing or corrupt`);
   if (watermark.writes > 0 && (await handle.inspectLog()).kind === 'empty')
     throw dataLossError(`the log of ${handle.path} was emptied`);
   for (const manifest of snapshots.manifests) {
     if (!(await snapshots.isManifestIntact(manifest)))
-      throw corruptError(`snapshot ${manifest.id} of ${handle.path} is missing or damaged`);
+      throw corruptError(`snapshot ${manifest.id} of ${handle.path} is missing or corrupt`);
     for (const chunk of new Set([0, manifest.chunks.length - 1])) await snapshots.read(manifest.id, chunk);
   }
 }

@@ -245,7 +245,7 @@ function isLogFileOpenFailure(error: unknown): boolean {
 /** Matches LevelDB's error messages for a missing file and for a truncated file (util/env_posix.cc). */
 const BROKEN_FILE_PATTERN = /No such file|Invalid argument/u;
 
-/** Maps a read error to CORRUPT if data is damaged or gone, and to IO_FAILED if it may be readable after a restart. */
+/** Maps a read error to CORRUPT if data is corrupt or gone, and to IO_FAILED if it may be readable after a restart. */
 function readingError(location: string, error: unknown): Error {
   const { code, cause } = unwrapLevelError(error);
   if (code === 'LEVEL_IO_ERROR' && !BROKEN_FILE_PATTERN.test(cause.message)) {

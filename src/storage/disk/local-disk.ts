@@ -24,8 +24,8 @@ import type {
   DirectoryHandle,
 } from '../contract/interfaces.ts';
 import { assertNotOpen, openLevelEngine } from './level-engine.ts';
-import { findDatabaseDamage, readWal } from '../level-files/read-database.ts';
-import { logDatabaseFiles, throwOrWarnOnDamage } from './log-files.ts';
+import { findDatabaseCorruption, readWal } from '../level-files/read-database.ts';
+import { logDatabaseFiles, throwOrWarnOnCorruption } from './log-files.ts';
 import { replayWal } from './wal-replay.ts';
 import { corruptError, lockedError } from '../contract/errors.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshots/manifest.ts';
@@ -149,8 +149,8 @@ class LocalDirectory implements DirectoryHandle {
     try {
       const files = logDatabaseFiles((await listDirectory(this.#log)) ?? [], this.files);
       // Confirm corruption with a second read, because a node with peers gives up its data on this evidence.
-      const damage = (await findDatabaseDamage(files)) && (await findDatabaseDamage(files));
-      if (damage !== null) throwOrWarnOnDamage(this.path, damage, options.onHarmlessDamage);
+      const corruption = (await findDatabaseCorruption(files)) && (await findDatabaseCorruption(files));
+      if (corruption !== null) throwOrWarnOnCorruption(this.path, corruption, options.onHarmlessCorruption);
       const staging = path.join(this.#replayDirectory, LOG_DIRECTORY);
       await replayWal(await readWal(files), { ...options, log: this.#log, staging });
     } finally {

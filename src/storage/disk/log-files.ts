@@ -1,7 +1,11 @@
-/** Helpers for reading the log's LevelDB files directly, without LevelDB, and for reporting damage in those files. */
+/** Helpers for reading the log's LevelDB files directly, without LevelDB, and for reporting corruption in those files. */
 import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';
 import type { FileEngine, OpenEngineOptions } from '../contract/interfaces.ts';
-import { type DatabaseFiles, type FileDamage, isBloomFilterDamage } from '../level-files/read-database.ts';
+import {
+  type DatabaseFiles,
+  type FileCorruption,
+  isBloomFilterCorruption,
+} from '../level-files/read-database.ts';
 import { corruptError } from '../contract/errors.ts';
 
 /** Gives access to the database files of the log. `names` lists all files in the log's directory. */
@@ -10,16 +14,16 @@ export function logDatabaseFiles(names: readonly string[], files: Pick<FileEngin
 }
 
 /**
- * Reports damage in the log's LevelDB files. If the damage lost no data and the `onHarmlessDamage` callback is given,
+ * Reports corruption in the log's LevelDB files. If the corruption lost no data and the `onHarmlessCorruption` callback is given,
  * passes a warning to the callback. Otherwise throws CORRUPT.
  */
-export function throwOrWarnOnDamage(
+export function throwOrWarnOnCorruption(
   dir: string,
-  damage: FileDamage,
-  onHarmlessDamage: OpenEngineOptions['onHarmlessDamage'],
+  corruption: FileCorruption,
+  onHarmlessCorruption: OpenEngineOptions['onHarmlessCorruption'],
 ): void {
-  const where = `${LOG_DIRECTORY}/${damage.file}, at byte ${damage.offset}: ${damage.what}`;
-  if (onHarmlessDamage === undefined || !isBloomFilterDamage(damage))
+  const where = `${LOG_DIRECTORY}/${corruption.file}, at byte ${corruption.offset}: ${corruption.what}`;
+  if (onHarmlessCorruption === undefined || !isBloomFilterCorruption(corruption))
     throw corruptError(`the log of ${dir} cannot be used: ${where}`);
-  onHarmlessDamage(`${where}; Quorate still uses the file, because it does not read filters`);
+  onHarmlessCorruption(`${where}; Quorate still uses the file, because it does not read filters`);
 }

@@ -18,9 +18,9 @@ const LAST = 4;
 
 export type LogFileItem =
   | { readonly kind: 'record'; readonly offset: number; readonly data: Uint8Array }
-  /** A damaged record. After a bad checksum or length the rest of its 32 KiB block is skipped, as LevelDB does. */
-  | { readonly kind: 'damaged'; readonly offset: number; readonly what: string }
-  /** The file ends within a record. Either the process crashed while writing it, or a length field is damaged. */
+  /** A corrupt record. After a bad checksum or length the rest of its 32 KiB block is skipped, as LevelDB does. */
+  | { readonly kind: 'corrupt'; readonly offset: number; readonly what: string }
+  /** The file ends within a record. Either the process crashed while writing it, or a length field is corrupt. */
   | { readonly kind: 'torn'; readonly offset: number };
 
 export function* readLogFile(file: Uint8Array): Generator<LogFileItem> {
@@ -34,7 +34,7 @@ export function* readLogFile(file: Uint8Array): Generator<LogFileItem> {
     const { offset, type, data } = fragment;
     if (type === WHOLE || type === FIRST) begun = { offset, fragments: [] };
     if (begun === null) {
-      yield { kind: 'damaged', offset, what: 'the beginning of a record is missing' };
+      yield { kind: 'corrupt', offset, what: 'the beginning of a record is missing' };
       continue;
     }
     begun.fragments.push(data);
@@ -73,10 +73,10 @@ function readFragmentAt(block: Uint8Array, at: number, start: number, isLast: bo
   if (type === 0 && length === 0) return { kind: 'zeroed' };
   const end = at + HEADER_BYTES + length;
   if (end > block.length) {
-    return isLast ? { kind: 'torn', offset } : { kind: 'damaged', offset, what: 'a record is too long' };
+    return isLast ? { kind: 'torn', offset } : { kind: 'corrupt', offset, what: 'a record is too long' };
   }
   if (maskedCrc(block.subarray(at + HEADER_BYTES - 1, end)) !== crc) {
-    return { kind: 'damaged', offset, what: 'a record fails its check' };
+    return { kind: 'corrupt', offset, what: 'a record fails its check' };
   }
   return { kind: 'fragment', offset, type, data: block.subarray(at + HEADER_BYTES, end) };
 }

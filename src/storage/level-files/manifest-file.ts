@@ -17,8 +17,8 @@ export interface LiveFiles {
 
 export type ManifestResult =
   | { readonly kind: 'valid'; readonly live: LiveFiles }
-  /** The manifest is damaged, so LevelDB would reject to open the database. */
-  | { readonly kind: 'damaged'; readonly offset: number; readonly what: string };
+  /** The manifest is corrupt, so LevelDB would reject to open the database. */
+  | { readonly kind: 'corrupt'; readonly offset: number; readonly what: string };
 
 interface ManifestState {
   readonly tables: Set<number>;
@@ -32,16 +32,16 @@ export function readManifest(file: Uint8Array): ManifestResult {
   const found: ManifestState = { tables: new Set(), tags: new Set(), firstLog: 0, previousLog: 0 };
   for (const part of readLogFile(file)) {
     if (part.kind === 'torn') break;
-    if (part.kind === 'damaged') return part;
+    if (part.kind === 'corrupt') return part;
     try {
       applyVersionEdit(new ByteCursor(part.data), found);
     } catch (error) {
       if (!(error instanceof MalformedBytesError)) throw error;
-      return { kind: 'damaged', offset: part.offset, what: 'a record is invalid' };
+      return { kind: 'corrupt', offset: part.offset, what: 'a record is invalid' };
     }
   }
   if (NEEDED_TAGS.every((tag) => found.tags.has(tag))) return { kind: 'valid', live: found };
-  return { kind: 'damaged', offset: file.length, what: 'it ends too early' };
+  return { kind: 'corrupt', offset: file.length, what: 'it ends too early' };
 }
 
 /** Tags of the fields that every manifest must have: the first log file, the next file number, the last sequence. */

@@ -1,6 +1,6 @@
 /**
  * Reads a LevelDB database directly from its files. LevelDB itself is unsuitable for inspection: it writes whenever it
- * opens a database, stops at the first missing file, and does not say where it found damage. This reader keeps only the
+ * opens a database, stops at the first missing file, and does not say where it found corruption. This reader keeps only the
  * keys in memory. To get a value, it reads the value's whole file (a few megabytes) again.
  */
 import { corruptError } from '../contract/errors.ts';
@@ -9,8 +9,8 @@ import { ByteCursor, MalformedBytesError } from './byte-cursor.ts';
 import { readLogFile } from './log-file.ts';
 import { type LiveFiles, readManifest } from './manifest-file.ts';
 import {
-  FILTERS_DAMAGED,
-  findTableDamage,
+  FILTERS_CORRUPT,
+  findTableCorruption,
   type KeyVersion,
   readTable,
   type TablePart,
@@ -20,10 +20,10 @@ const TABLE_NAME = /^\d+\.(?:ldb|sst)$/u;
 const LOG_NAME = /^\d+\.log$/u;
 const MISSING = 'it is missing';
 
-/** Damage in a database file, and where it is. */
-export interface FileDamage {
+/** Corruption in a database file, and where it is. */
+export interface FileCorruption {
   readonly file: string;
-  /** The offset of the first damaged byte; 0 for a missing file. */
+  /** The offset of the first corrupt byte; 0 for a missing file. */
   readonly offset: number;
   readonly what: string;
 }
@@ -33,12 +33,12 @@ export interface DatabaseContents {
   readonly keys: readonly string[];
   /** Reads the value of a key from its file. Rejects if the value can no longer be read. */
   read(key: string): Promise<Uint8Array>;
-  readonly damages: readonly FileDamage[];
+  readonly corruptions: readonly FileCorruption[];
   /**
-   * The most serious damage in a table, the MANIFEST or the file CURRENT; null if they are all intact. Even if there is
-   * damage, `keys` lists the keys that are still readable.
+   * The most serious corruption in a table, the MANIFEST or the file CURRENT; null if they are all intact. Even if there is
+   * corruption, `keys` lists the keys that are still readable.
    */
-  readonly unusable: FileDamage | null;
+  readonly unusable: FileCorruption | null;
 }
 
 export interface DatabaseFiles {
@@ -49,10 +49,10 @@ export interface DatabaseFiles {
 
 export async function readDatabase(files: DatabaseFiles): Promise<DatabaseContents> {
   const { live, unusable } = await findLiveFiles(files);
-  const damages = live === null ? [unusable] : missingFiles(files, live);
+  const corruptions = live === null ? [unusable] : missingFiles(files, live);
   // If the MANIFEST cannot be trusted, any file may hold live data. Sequence numbers identify the newest versions.
-  const isLive = live === null || damages.length > 0 ? (): boolean => true : createLiveFileFilter(live);
-  const found = new KeyIndexBuilder(files, damages);
+  const isLive = live === null || corruptions.length > 0 ? (): boolean => true : createLiveFileFilter(live);
+  const found = new KeyIndexBuilder(files, corruptions);
   for (const file of files.names.toSorted()) {
     const [, digits = '', kind = ''] = /^(\d+)\.(log|ldb|sst)$/u.exec(file) ?? [];
     const content = kind !== '' && isLive(Number(digits), kind) ? await files.read(file) : null;
@@ -63,23 +63,23 @@ export async function readDatabase(files: DatabaseFiles): Promise<DatabaseConten
 }
 
 /**
- * Checks the database's files before LevelDB opens them. Returns the most serious damage, or null if there is none.
+ * Checks the database's files before LevelDB opens them. Returns the most serious corruption, or null if there is none.
  *
  * Verifies the checksums of all tables, because LevelDB skips that check and may abort the process when it reads a
- * damaged record. Ignores damage in write-ahead logs: LevelDB skips damaged records there, and recovery-checks.ts then
+ * corrupt record. Ignores corruption in write-ahead logs: LevelDB skips corrupt records there, and recovery-checks.ts then
  * detects the missing data.
  */
-export async function findDatabaseDamage(files: DatabaseFiles): Promise<FileDamage | null> {
+export async function findDatabaseCorruption(files: DatabaseFiles): Promise<FileCorruption | null> {
   const { live, unusable } = await findLiveFiles(files);
   if (live === null) return unusable;
-  return missingFiles(files, live)[0] ?? (await findDamagedTable(files, liveTables(files, live)));
+  return missingFiles(files, live)[0] ?? (await findCorruptTable(files, liveTables(files, live)));
 }
 
 /**
  * Returns the files that the MANIFEST lists but that do not exist. A truncated MANIFEST still parses, but names files
  * that later ones have replaced. LevelDB would delete the tables that the lost part of the MANIFEST listed.
  */
-function missingFiles(files: DatabaseFiles, live: LiveFiles): readonly FileDamage[] {
+function missingFiles(files: DatabaseFiles, live: LiveFiles): readonly FileCorruption[] {
   const missing = missingTables(files, live).map((file) => ({ file, offset: 0, what: MISSING }));
   const logs = liveLogs(files, live);
   if (logs.length > 0 && !logs.includes(firstLogName(live)))
@@ -92,10 +92,10 @@ function missingFiles(files: DatabaseFiles, live: LiveFiles): readonly FileDamag
 }
 
 /**
- * Like `findDatabaseDamage`, with bounded work, for a database that is open. It verifies only the newest table. It also
+ * Like `findDatabaseCorruption`, with bounded work, for a database that is open. It verifies only the newest table. It also
  * verifies the write-ahead log, which an open database never reads.
  */
-export async function findDamageWhileOpen(files: DatabaseFiles): Promise<FileDamage | null> {
+export async function findCorruptionWhileOpen(files: DatabaseFiles): Promise<FileCorruption | null> {
   const { live, unusable } = await findLiveFiles(files);
   if (live === null) return unusable;
   const [missing] = missingTables(files, live);
@@ -104,28 +104,32 @@ export async function findDamageWhileOpen(files: DatabaseFiles): Promise<FileDam
   const content = await files.read(file);
   if (content === null) return { file, offset: 0, what: MISSING };
   for (const part of readLogFile(content))
-    if (part.kind === 'damaged' || (part.kind === 'torn' && part.offset === 0))
+    if (part.kind === 'corrupt' || (part.kind === 'torn' && part.offset === 0))
       return { file, offset: part.offset, what: part.kind === 'torn' ? 'it ends too early' : part.what };
   const newest = Math.max(...live.tables);
   const isNewest = (name: string): boolean => TABLE_NAME.test(name) && Number.parseInt(name, 10) === newest;
-  return await findDamagedTable(files, files.names.filter(isNewest));
+  return await findCorruptTable(files, files.names.filter(isNewest));
 }
 
 /**
- * Verifies the tables, and returns the first damage that affects data. If only Bloom filters are damaged, returns the
- * first such damage. Returns null if all tables are intact. Reads the next tables while it verifies the current one.
+ * Verifies the tables, and returns the first corruption that affects data. If only Bloom filters are corrupt, returns the
+ * first such corruption. Returns null if all tables are intact. Reads the next tables while it verifies the current one.
  */
-async function findDamagedTable(files: DatabaseFiles, tables: readonly string[]): Promise<FileDamage | null> {
+async function findCorruptTable(
+  files: DatabaseFiles,
+  tables: readonly string[],
+): Promise<FileCorruption | null> {
   const contents = readAhead(FILE_READS_AHEAD, async (at) => {
     const file = tables[at];
     return file === undefined ? null : { file, content: await files.read(file) };
   });
-  let harmless: FileDamage | null = null;
+  let harmless: FileCorruption | null = null;
   for await (const { file, content } of contents) {
-    const damage = content === null ? { offset: 0, what: MISSING } : findTableDamage(content);
-    const fileDamage = damage === null ? null : { file, offset: damage.offset, what: damage.what };
-    if (fileDamage !== null && !isBloomFilterDamage(fileDamage)) return fileDamage;
-    harmless ??= fileDamage;
+    const corruption = content === null ? { offset: 0, what: MISSING } : findTableCorruption(content);
+    const fileCorruption =
+      corruption === null ? null : { file, offset: corruption.offset, what: corruption.what };
+    if (fileCorruption !== null && !isBloomFilterCorruption(fileCorruption)) return fileCorruption;
+    harmless ??= fileCorruption;
   }
   return harmless;
 }
@@ -150,7 +154,7 @@ export async function readWal(files: DatabaseFiles): Promise<Wal> {
   let hasCorruptRecord = false;
   for (const file of logs) {
     for (const part of readFileParts(file, (await files.read(file)) ?? new Uint8Array(0))) {
-      if (part.kind === 'damaged') hasCorruptRecord = true;
+      if (part.kind === 'corrupt') hasCorruptRecord = true;
       else for (const version of part.versions) changes.set(toLatin1(version.key), version);
     }
   }
@@ -174,9 +178,9 @@ function firstLogName({ firstLog }: LiveFiles): string {
   return `${String(firstLog).padStart(6, '0')}.log`;
 }
 
-/** Whether the damage affects only a table's Bloom filters, so that LevelDB can safely read the table. */
-export function isBloomFilterDamage({ what }: FileDamage): boolean {
-  return what === FILTERS_DAMAGED;
+/** Whether the corruption affects only a table's Bloom filters, so that LevelDB can safely read the table. */
+export function isBloomFilterCorruption({ what }: FileCorruption): boolean {
+  return what === FILTERS_CORRUPT;
 }
 
 function missingTables({ names }: DatabaseFiles, live: LiveFiles): readonly string[] {
@@ -199,22 +203,22 @@ function createLiveFileFilter({
 
 type LiveFilesResult =
   | { readonly live: LiveFiles; readonly unusable: null; readonly manifestName: string }
-  | { readonly live: null; readonly unusable: FileDamage };
+  | { readonly live: null; readonly unusable: FileCorruption };
 
 /** Returns the files that LevelDB is using. They are listed in the MANIFEST, whose name is in the file CURRENT. */
 async function findLiveFiles(files: DatabaseFiles): Promise<LiveFilesResult> {
   const current = await files.read('CURRENT');
-  if (current === null) return damagedManifestResult('CURRENT', 0, MISSING);
+  if (current === null) return corruptManifestResult('CURRENT', 0, MISSING);
   const name = /^(MANIFEST-\d+)\n$/u.exec(Buffer.from(current).toString('latin1'))?.[1];
-  if (name === undefined) return damagedManifestResult('CURRENT', 0, 'it does not name a manifest file');
+  if (name === undefined) return corruptManifestResult('CURRENT', 0, 'it does not name a manifest file');
   const content = await files.read(name);
-  if (content === null) return damagedManifestResult(name, 0, MISSING);
+  if (content === null) return corruptManifestResult(name, 0, MISSING);
   const manifest = readManifest(content);
-  if (manifest.kind === 'damaged') return damagedManifestResult(name, manifest.offset, manifest.what);
+  if (manifest.kind === 'corrupt') return corruptManifestResult(name, manifest.offset, manifest.what);
   return { live: manifest.live, unusable: null, manifestName: name };
 }
 
-function damagedManifestResult(file: string, offset: number, what: string): LiveFilesResult {
+function corruptManifestResult(file: string, offset: number, what: string): LiveFilesResult {
   return { live: null, unusable: { file, offset, what } };
 }
 
@@ -230,32 +234,33 @@ class KeyIndexBuilder {
   readonly #newest = new Map<string, NewestVersion>();
   /** Cache of the values of the file that was read last, because consecutive keys are usually in the same file. */
   #lastRead: { readonly file: string; readonly values: ReadonlyMap<string, Uint8Array> } | null = null;
-  readonly #damages: FileDamage[];
-  #unusable: FileDamage | null;
+  readonly #corruptions: FileCorruption[];
+  #unusable: FileCorruption | null;
 
-  constructor(files: DatabaseFiles, unusable: readonly FileDamage[]) {
+  constructor(files: DatabaseFiles, unusable: readonly FileCorruption[]) {
     this.#files = files;
     this.#unusable = unusable[0] ?? null;
-    this.#damages = [...unusable];
+    this.#corruptions = [...unusable];
   }
 
   /**
-   * Indexes the keys of one file and records any damage. A damaged table makes the database unusable; a damaged
+   * Indexes the keys of one file and records any corruption. A corrupt table makes the database unusable; a corrupt
    * write-ahead log does not.
    */
   addFile(file: string, content: Uint8Array): void {
     for (const part of readFileParts(file, content)) {
       if (part.kind === 'versions') part.versions.forEach((version) => this.#addVersion(file, version));
-      else if (LOG_NAME.test(file)) this.#damages.push({ file, offset: part.offset, what: part.what });
+      else if (LOG_NAME.test(file)) this.#corruptions.push({ file, offset: part.offset, what: part.what });
       else this.#markUnusable({ file, offset: part.offset, what: part.what });
     }
   }
 
-  #markUnusable(fileDamage: FileDamage): void {
-    this.#damages.push(fileDamage);
+  #markUnusable(fileCorruption: FileCorruption): void {
+    this.#corruptions.push(fileCorruption);
     const isWorse =
-      this.#unusable === null || (isBloomFilterDamage(this.#unusable) && !isBloomFilterDamage(fileDamage));
-    if (isWorse) this.#unusable = fileDamage;
+      this.#unusable === null ||
+      (isBloomFilterCorruption(this.#unusable) && !isBloomFilterCorruption(fileCorruption));
+    if (isWorse) this.#unusable = fileCorruption;
   }
 
   #addVersion(file: string, { key, sequence, value }: KeyVersion): void {
@@ -270,7 +275,7 @@ class KeyIndexBuilder {
     return {
       keys: [...this.#newest.keys()],
       read: (key) => this.#readValue(key),
-      damages: this.#damages,
+      corruptions: this.#corruptions,
       unusable: this.#unusable,
     };
   }
@@ -289,7 +294,7 @@ class KeyIndexBuilder {
   async #readNewestValues(file: string): Promise<ReadonlyMap<string, Uint8Array>> {
     const values = new Map<string, Uint8Array>();
     for (const part of readFileParts(file, (await this.#files.read(file)) ?? new Uint8Array(0))) {
-      if (part.kind === 'damaged') continue;
+      if (part.kind === 'corrupt') continue;
       for (const { key, sequence, value } of part.versions) {
         const text = toLatin1(key);
         if (value !== null && this.#newest.get(text)?.sequence === sequence) values.set(text, value);
@@ -300,13 +305,13 @@ class KeyIndexBuilder {
 }
 
 /**
- * Yields the key versions and the damage in a table or write-ahead log. An incomplete last record in a log is ignored,
+ * Yields the key versions and the corruption in a table or write-ahead log. An incomplete last record in a log is ignored,
  * because that is normal after a crash.
  */
 function* readFileParts(file: string, content: Uint8Array): Generator<TablePart> {
   if (!LOG_NAME.test(file)) return yield* readTable(content);
   for (const part of readLogFile(content)) {
-    if (part.kind === 'damaged') yield part;
+    if (part.kind === 'corrupt') yield part;
     if (part.kind === 'record') yield parseWriteBatch(part.data, part.offset);
   }
 }
@@ -316,7 +321,7 @@ function parseWriteBatch(record: Uint8Array, offset: number): TablePart {
     return { kind: 'versions', versions: readWriteBatch(record) };
   } catch (error) {
     if (!(error instanceof MalformedBytesError)) throw error;
-    return { kind: 'damaged', offset, what: 'a record is invalid' };
+    return { kind: 'corrupt', offset, what: 'a record is invalid' };
   }
 }
 

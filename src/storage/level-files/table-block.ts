@@ -23,9 +23,9 @@ export interface BlockHandle {
 }
 
 export interface TableBlock {
-  /** The block's records, up to the first damaged record. */
+  /** The block's records, up to the first corrupt record. */
   readonly records: readonly (readonly [key: Uint8Array, value: Uint8Array])[];
-  readonly damage: string | null;
+  readonly corruption: string | null;
 }
 
 /** Reads the offset and length of a block. Throws `MalformedBytesError`. */
@@ -42,17 +42,17 @@ export function hasValidChecksum(file: Uint8Array, { offset, bytes }: BlockHandl
 export function readBlock(file: Uint8Array, handle: BlockHandle): TableBlock {
   const { offset, bytes } = handle;
   const isValid = tryParse(() => hasValidChecksum(file, handle));
-  if (isValid === null) return { records: [], damage: 'lies beyond the end of the file' };
+  if (isValid === null) return { records: [], corruption: 'lies beyond the end of the file' };
   const stored = file.subarray(offset, offset + bytes);
   const content = tryParse(() => (file[offset + bytes] === SNAPPY ? decompressSnappy(stored) : stored));
   const records: TableBlock['records'][number][] = [];
   const isParsed = content !== null && tryParse(() => parseRecords(content, records)) !== null;
-  if (!isValid) return { records, damage: 'fails its check' };
-  return { records, damage: isParsed ? null : 'is invalid' };
+  if (!isValid) return { records, corruption: 'fails its check' };
+  return { records, corruption: isParsed ? null : 'is invalid' };
 }
 
 /**
- * Parses a block's content into `records` and returns their number. Throws `MalformedBytesError` at a damaged record.
+ * Parses a block's content into `records` and returns their number. Throws `MalformedBytesError` at a corrupt record.
  */
 function parseRecords(content: Uint8Array, records: TableBlock['records'][number][]): number {
   const restartCount = new ByteCursor(content, Math.max(0, content.length - 4)).littleEndianUint(4);

@@ -17,8 +17,8 @@ const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);
 const SUFFIX_BYTES = 8;
 /** The type byte of a put. A deletion has type 0, and higher types are invalid. */
 const PUT = 1;
-/** The message for damaged Bloom filters. This is the only harmless damage in a table: Quorate never reads filters. */
-export const FILTERS_DAMAGED = 'its filters are damaged';
+/** The message for corrupt Bloom filters. This is the only harmless corruption in a table: Quorate never reads filters. */
+export const FILTERS_CORRUPT = 'its filters are corrupt';
 
 /** One put or deletion of a key. The version with the highest `sequence` number is the current one. */
 export interface KeyVersion {
@@ -28,56 +28,58 @@ export interface KeyVersion {
   readonly value: Uint8Array | null;
 }
 
-export interface TableDamage {
-  readonly kind: 'damaged';
+export interface TableCorruption {
+  readonly kind: 'corrupt';
   readonly offset: number;
   readonly what: string;
 }
 
-export type TablePart = { readonly kind: 'versions'; readonly versions: readonly KeyVersion[] } | TableDamage;
+export type TablePart =
+  | { readonly kind: 'versions'; readonly versions: readonly KeyVersion[] }
+  | TableCorruption;
 
-/** Yields all readable key versions in a table, and a report for each damaged part. Continues past damage. */
+/** Yields all readable key versions in a table, and a report for each corrupt part. Continues past corruption. */
 export function* readTable(file: Uint8Array): Generator<TablePart> {
   for (const part of readBlockHandles(file)) {
-    if (part.kind === 'damaged') yield part;
+    if (part.kind === 'corrupt') yield part;
     else yield* readBlockKeyVersions(file, part.handle);
   }
 }
 
 /**
- * Verifies a table's checksums without parsing its records. Returns the first damage found, or null. The Bloom filters
- * are checked last, so that their harmless damage does not hide serious damage.
+ * Verifies a table's checksums without parsing its records. Returns the first corruption found, or null. The Bloom filters
+ * are checked last, so that their harmless corruption does not hide serious corruption.
  */
-export function findTableDamage(file: Uint8Array): TableDamage | null {
+export function findTableCorruption(file: Uint8Array): TableCorruption | null {
   for (const part of readBlockHandles(file)) {
-    if (part.kind === 'damaged') return part;
+    if (part.kind === 'corrupt') return part;
     if (tryParse(() => hasValidChecksum(file, part.handle)) !== true) {
-      return tableDamage(part.handle.offset, 'a block fails its check');
+      return tableCorruption(part.handle.offset, 'a block fails its check');
     }
   }
   return null;
 }
 
-/** Yields the location of each data block without reading it, and any damage of the footer, index or filters. */
+/** Yields the location of each data block without reading it, and any corruption of the footer, index or filters. */
 function* readBlockHandles(
   file: Uint8Array,
-): Generator<TableDamage | { readonly kind: 'block'; readonly handle: BlockHandle }> {
+): Generator<TableCorruption | { readonly kind: 'block'; readonly handle: BlockHandle }> {
   const offset = Math.max(0, file.length - FOOTER_BYTES);
   const footer = readFooter(file.subarray(offset));
-  if (footer === null) return yield tableDamage(offset, 'its end is missing or damaged');
-  const { records, damage } = readBlock(file, footer.index);
-  if (damage !== null) yield tableDamage(footer.index.offset, `its index ${damage}`);
+  if (footer === null) return yield tableCorruption(offset, 'its end is missing or corrupt');
+  const { records, corruption } = readBlock(file, footer.index);
+  if (corruption !== null) yield tableCorruption(footer.index.offset, `its index ${corruption}`);
   for (const [, value] of records) {
     const handle = tryParse(() => readHandle(new ByteCursor(value)));
     if (handle !== null) yield { kind: 'block', handle };
   }
   if (!footer.isClean || !hasValidFilters(file, footer.filters)) {
-    yield tableDamage(footer.filters.offset, FILTERS_DAMAGED);
+    yield tableCorruption(footer.filters.offset, FILTERS_CORRUPT);
   }
 }
 
-function tableDamage(offset: number, what: string): TableDamage {
-  return { kind: 'damaged', offset, what };
+function tableCorruption(offset: number, what: string): TableCorruption {
+  return { kind: 'corrupt', offset, what };
 }
 
 interface TableFooter {
@@ -99,18 +101,18 @@ function readFooter(footer: Uint8Array): TableFooter | null {
 }
 
 function hasValidFilters(file: Uint8Array, list: BlockHandle): boolean {
-  const { records, damage } = readBlock(file, list);
+  const { records, corruption } = readBlock(file, list);
   const areValid = records.map(([, value]) =>
     tryParse(() => hasValidChecksum(file, readHandle(new ByteCursor(value)))),
   );
-  return damage === null && areValid.every((isValid) => isValid === true);
+  return corruption === null && areValid.every((isValid) => isValid === true);
 }
 
 function* readBlockKeyVersions(file: Uint8Array, handle: BlockHandle): Generator<TablePart> {
-  const { records, damage } = readBlock(file, handle);
+  const { records, corruption } = readBlock(file, handle);
   const versions = records.map(([key, value]) => parseKeyVersion(key, value));
-  if (damage !== null || versions.includes(null)) {
-    yield tableDamage(handle.offset, `a block ${damage ?? 'is invalid'}`);
+  if (corruption !== null || versions.includes(null)) {
+    yield tableCorruption(handle.offset, `a block ${corruption ?? 'is invalid'}`);
   }
   yield { kind: 'versions', versions: versions.filter((version) => version !== null) };
 }

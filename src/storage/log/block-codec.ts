@@ -51,7 +51,7 @@ export interface LogBlock {
 
 export type DecodedBlock =
   | { readonly kind: 'valid'; readonly block: LogBlock }
-  | { readonly kind: 'damaged' }
+  | { readonly kind: 'corrupt' }
   | { readonly kind: 'unsupported'; readonly version: number };
 
 /** Encodes `entries` as one block. `entries` must not be empty, and must start at index `previous.index + 1`. */
@@ -96,7 +96,7 @@ export function decodeBlock(value: Uint8Array): DecodedBlock {
   const state = verifyChecksumHeader(value, BLOCK_VERSION);
   if (state.kind !== 'valid') return state;
   const block = decodeBody(value);
-  return block === null ? { kind: 'damaged' } : { kind: 'valid', block };
+  return block === null ? { kind: 'corrupt' } : { kind: 'valid', block };
 }
 
 function decodeBody(value: Uint8Array): LogBlock | null {

@@ -1,6 +1,6 @@
 /**
  * Verifies the log on disk in the background, a few records at a time. Checks each record's checksum and its link in
- * the hash chain. Without this check, damage would be found only when a follower or a restart needs the data.
+ * the hash chain. Without this check, corruption would be found only when a follower or a restart needs the data.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -22,13 +22,13 @@ export interface BlockCheckResult {
   readonly verifiedTo: ChainPoint;
   /** Whether there is more to check. */
   readonly hasMore: boolean;
-  /** The first index that cannot be read; null if no damage was found. */
-  readonly damagedAt: LogIndex | null;
+  /** The first index that cannot be read; null if no corruption was found. */
+  readonly corruptAt: LogIndex | null;
 }
 
 /**
  * Verifies up to `PAGE_RECORDS` records that follow the log position `after`. `end` is the log's last position. Also
- * reports damage if the log does not end with a state record (term, vote and log bounds), as every write does.
+ * reports corruption if the log does not end with a state record (term, vote and log bounds), as every write does.
  */
 export async function checkBlocks(
   engine: KeyValueEngine,
@@ -41,13 +41,13 @@ export async function checkBlocks(
   for (const record of records ?? []) {
     bytes += record.value.length;
     const next = verifyRecord(record, verifiedTo);
-    if (next === null) return { bytes, verifiedTo, hasMore: false, damagedAt: verifiedTo.index + 1 };
+    if (next === null) return { bytes, verifiedTo, hasMore: false, corruptAt: verifiedTo.index + 1 };
     verifiedTo = next;
   }
   const hasMore = records?.length === PAGE_RECORDS;
   const last = records?.at(-1);
   const isComplete = last !== undefined && firstIndexOf(last.key) < 0 && isSameChainPoint(verifiedTo, end);
-  return { bytes, verifiedTo, hasMore, damagedAt: hasMore || isComplete ? null : verifiedTo.index + 1 };
+  return { bytes, verifiedTo, hasMore, corruptAt: hasMore || isComplete ? null : verifiedTo.index + 1 };
 }
 
 /** Returns the next page of records to check; null if they are corrupt or unreadable. */
@@ -66,7 +66,7 @@ async function readPage(
 
 /**
  * Verifies one record against `before`, the point up to which the log is already verified. Returns the new verified
- * point, which is unchanged for a record without entries. Returns null if the record is damaged or breaks the hash
+ * point, which is unchanged for a record without entries. Returns null if the record is corrupt or breaks the hash
  * chain.
  */
 function verifyRecord(record: EngineRecord, before: ChainPoint): ChainPoint | null {

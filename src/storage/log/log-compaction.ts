@@ -125,11 +125,11 @@ async function findDeletableBlocks(
   // record still exists if the previous compaction emptied the log, because the newest state record is always kept.
   const keys = await engine.keys(stateKey(base.index), blockKey(through), MAX_DELETES_PER_WRITE);
   // If this step removes all remaining entries, the last compacted entry is simply the log's last entry, `end`. Its
-  // term and hash are known without reading a block, so this step succeeds even if blocks are damaged.
+  // term and hash are known without reading a block, so this step succeeds even if blocks are corrupt.
   if (end !== null && keys.length < MAX_DELETES_PER_WRITE) {
     return { base: end, deletes: [...keys, stateKey(end.index)] };
   }
-  // Search backwards for the last readable block that ends at or below `through`. Damaged blocks before it are removed
+  // Search backwards for the last readable block that ends at or below `through`. Corrupt blocks before it are removed
   // too, because a snapshot has their content.
   for (let count = keys.length; count > 0; count -= 1) {
     const key = keys[count - 1] ?? blockKey(0);
@@ -141,7 +141,7 @@ async function findDeletableBlocks(
   return null;
 }
 
-/** Returns the last index, last term and hash of the block stored under `key`; null if it is missing or damaged. */
+/** Returns the last index, last term and hash of the block stored under `key`; null if it is missing or corrupt. */
 async function endOfBlock(engine: KeyValueEngine, key: Uint8Array): Promise<ChainPoint | null> {
   const [record] = await engine.range(key, key, 1, false);
   const decoded = record === undefined ? null : decodeBlock(record.value);

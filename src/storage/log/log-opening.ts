@@ -2,7 +2,7 @@
  * Opens the log in these steps. Nothing is written until step 2 has accepted the log.
  *
  * 1. Read the two records of how far the log was durable: the state record in LevelDB and the watermark file.
- * 2. Scan the log, and reject it if anything is damaged or missing (recovery-checks.ts).
+ * 2. Scan the log, and reject it if anything is corrupt or missing (recovery-checks.ts).
  * 3. Reset the log if it does not continue from the newest snapshot (`findSnapshotAheadOfLog`).
  * 4. Record the log's current end in the watermark file.
  */
@@ -39,7 +39,7 @@ export interface OpenLogOptions {
   readonly incarnation: string;
   readonly genesisMembership: Membership;
   readonly schedule: Schedule;
-  /** Called with a warning about each damaged file that does not prevent the log from opening. */
+  /** Called with a warning about each corrupt file that does not prevent the log from opening. */
   readonly warn: (message: string) => void;
   /** @default MAX_BLOCK_BYTES */
   readonly maxBlockBytes?: number;
@@ -186,7 +186,7 @@ function toDurableState({ base, end, terms, memberships }: LogScan, state: State
  *   it is before the last compacted entry   ignore the snapshot, which is too old
  *
  * Returns the snapshot that must replace the log, or null if the log already continues from the newest snapshot. Drops
- * snapshots that are too old or damaged. Rejects with REPAIRING if the log is compacted and no snapshot covers the
+ * snapshots that are too old or corrupt. Rejects with REPAIRING if the log is compacted and no snapshot covers the
  * removed entries.
  */
 async function findSnapshotAheadOfLog(
@@ -202,8 +202,8 @@ async function findSnapshotAheadOfLog(
     if (last.index <= commitHint) throw corruptError(`snapshot ${id} does not match the committed log`);
     // Verify every chunk of the snapshot first, because the caller will delete the log and rely on the snapshot.
     if (await snapshots.isIntact(manifest)) return manifest;
-    warn(`snapshot ${id} is damaged`);
-    snapshots.markDamaged(manifest);
+    warn(`snapshot ${id} is corrupt`);
+    snapshots.markCorrupt(manifest);
   }
   if (log.base.index > 0)
     throw snapshots.readError ?? dataLossError('the snapshot that precedes the log is missing');

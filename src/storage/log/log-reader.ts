@@ -103,8 +103,8 @@ export class LogReader {
     if (record === undefined || firstIndexOf(record.key) !== first) return null;
     const block = decodeBlockOrThrow(record, first);
     if (this.#truncations !== truncations) return block;
-    // Cache the blocks that were read ahead, and then the requested block, so that it is evicted last. Skip damaged
-    // blocks; the damage is reported when a read needs such a block.
+    // Cache the blocks that were read ahead, and then the requested block, so that it is evicted last. Skip corrupt
+    // blocks; the corruption is reported when a read needs such a block.
     for (const each of behind) {
       const decoded = decodeBlock(each.value);
       if (decoded.kind === 'valid' && matchesKey(decoded.block, each)) this.#addToCache(decoded.block);
@@ -172,7 +172,7 @@ function decodeBlockOrThrow(record: EngineRecord, index: LogIndex): LogBlock {
   const decoded = decodeBlock(record.value);
   if (decoded.kind === 'unsupported')
     throw unsupportedFormatError('a block of the log', decoded.version, BLOCK_VERSION);
-  if (decoded.kind === 'damaged' || !matchesKey(decoded.block, record)) {
+  if (decoded.kind === 'corrupt' || !matchesKey(decoded.block, record)) {
     throw corruptError(`the block of the log that should hold index ${index} fails its checks`);
   }
   return decoded.block;

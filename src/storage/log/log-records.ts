@@ -71,13 +71,13 @@ export async function readState(engine: KeyValueEngine): Promise<DecodedState> {
 }
 
 /**
- * Decodes a state record (term, vote and log bounds). The record counts as damaged if the index in its key differs from
+ * Decodes a state record (term, vote and log bounds). The record counts as corrupt if the index in its key differs from
  * the log end that it stores.
  */
 export function decodeStateRecord({ key, value }: EngineRecord): DecodedState {
   const found = decodeState(value);
   const isInPlace = found.kind !== 'valid' || Buffer.compare(key, stateKey(found.state.end.index)) === 0;
-  return isInPlace ? found : { kind: 'damaged' };
+  return isInPlace ? found : { kind: 'corrupt' };
 }
 
 function isBlock({ key }: EngineRecord): boolean {

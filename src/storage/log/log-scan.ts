@@ -23,7 +23,7 @@ export type ScanStopReason =
   | { readonly kind: 'end' }
   /** Some entries are missing, but later records exist. */
   | { readonly kind: 'gap'; readonly detail: string }
-  | { readonly kind: 'damaged'; readonly detail: string };
+  | { readonly kind: 'corrupt'; readonly detail: string };
 
 export interface LogScan {
   /** Where the scan began: the last compacted entry. */
@@ -98,12 +98,14 @@ class LogScanner {
     if (found.kind === 'unsupported')
       throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
     if (found.kind !== 'valid') {
-      return damageStopReason(`the record of term and vote behind index ${this.end.index} fails its checks`);
+      return corruptionStopReason(
+        `the record of term and vote behind index ${this.end.index} fails its checks`,
+      );
     }
     const { writes, end } = found.state;
     if (end.index > this.end.index) return this.#missingEntriesReason(end.index);
     if (!isSameChainPoint(end, this.end))
-      return damageStopReason(`the log up to index ${end.index} differs from what was written`);
+      return corruptionStopReason(`the log up to index ${end.index} differs from what was written`);
     if (writes <= this.#writes) {
       return {
         kind: 'gap',
@@ -118,13 +120,14 @@ class LogScanner {
     const decoded = decodeBlock(value);
     if (decoded.kind === 'unsupported')
       throw unsupportedFormatError('a block of the log', decoded.version, BLOCK_VERSION);
-    if (decoded.kind === 'damaged') return damageStopReason(`the block at index ${first} fails its checks`);
+    if (decoded.kind === 'corrupt')
+      return corruptionStopReason(`the block at index ${first} fails its checks`);
     const { block } = decoded;
     if (block.previous.index + 1 !== first)
-      return damageStopReason(`the block at index ${first} is out of place`);
+      return corruptionStopReason(`the block at index ${first} is out of place`);
     if (first > this.end.index + 1) return this.#missingEntriesReason(first - 1);
     if (!isSameChainPoint(block.previous, this.end)) {
-      return damageStopReason(`the block at index ${first} does not continue the log before it`);
+      return corruptionStopReason(`the block at index ${first} does not continue the log before it`);
     }
     this.#recordVerifiedBlock(block);
     return null;
@@ -169,8 +172,8 @@ class LogScanner {
   }
 }
 
-function damageStopReason(detail: string): ScanStopReason {
-  return { kind: 'damaged', detail };
+function corruptionStopReason(detail: string): ScanStopReason {
+  return { kind: 'corrupt', detail };
 }
 
 /** Offset of the cluster time, the leader's timestamp, in each command's header (wire/log/envelope.ts). */

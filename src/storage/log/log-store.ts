@@ -211,16 +211,16 @@ export class DurableLog implements LogStore {
     const deleteEpoch = this.#deleteEpoch;
     const { base, end, writes } = this.#state;
     // A log that was never written to has no records to check.
-    if (writes === 0) return queueMicrotask(() => done(null, { bytes: 0, next: null, damagedAt: null }));
+    if (writes === 0) return queueMicrotask(() => done(null, { bytes: 0, next: null, corruptAt: null }));
     const after = cursor?.deleteEpoch === deleteEpoch ? cursor.after : base;
     callbackify(() => checkBlocks(this.#engine, after, end))((error: Error | null, checked) => {
-      if (error !== null) return done(error, { bytes: 0, next: null, damagedAt: null });
-      const { bytes, verifiedTo, hasMore, damagedAt } = checked;
+      if (error !== null) return done(error, { bytes: 0, next: null, corruptAt: null });
+      const { bytes, verifiedTo, hasMore, corruptAt } = checked;
       const next = { after: verifiedTo, deleteEpoch };
-      // Report no damage if a batch deleted blocks during the check: those blocks would look as if they were lost.
+      // Report no corruption if a batch deleted blocks during the check: those blocks would look as if they were lost.
       if (deleteEpoch % 2 === 1 || this.#deleteEpoch !== deleteEpoch)
-        return done(null, { bytes, next, damagedAt: null });
-      done(null, { bytes, next: hasMore ? next : null, damagedAt });
+        return done(null, { bytes, next, corruptAt: null });
+      done(null, { bytes, next: hasMore ? next : null, corruptAt });
     });
   }
 
@@ -272,7 +272,7 @@ export class DurableLog implements LogStore {
     ];
     const deletes = [...(compacted?.deletes ?? []), ...(truncation?.deletes ?? [])];
     // Tell the `LogReader` which entries this batch deletes, before the batch is written. A concurrent read may find
-    // the entries missing before the write's callback runs, and would otherwise report damage.
+    // the entries missing before the write's callback runs, and would otherwise report corruption.
     this.#reader.setBaseIndex(state.base.index);
     if (truncation !== null) this.#reader.beginTruncation();
     const isSmall =

@@ -10,8 +10,8 @@
  * Neither record is ever ahead of the durable log. So if either record shows more than the log has, data was lost. The
  * node must not start with such a log, because it could vote twice or contradict an acknowledgement.
  *
- * The node also rejects a log with damage beyond the end that the state record names. Batches are atomic, so such
- * damage cannot be a torn write. It means that a later batch was lost, perhaps with a vote.
+ * The node also rejects a log with corruption beyond the end that the state record names. Batches are atomic, so such
+ * corruption cannot be a torn write. It means that a later batch was lost, perhaps with a vote.
  *
  * If the watermark points to an entry that was compacted since, only its batch count is compared. The same applies
  * after the log was reset to a snapshot.
@@ -53,7 +53,7 @@ const RULES: readonly RecoveryRule[] = [
       ),
   },
   {
-    matches: ({ state }) => state.kind === 'damaged',
+    matches: ({ state }) => state.kind === 'corrupt',
     rejection: () => corruptError('the record of term and vote fails its checks'),
   },
   {
@@ -72,8 +72,8 @@ const RULES: readonly RecoveryRule[] = [
       ),
   },
   {
-    matches: ({ scan }) => scan.stop.kind === 'damaged',
-    rejection: ({ scan }) => corruptError(`the log is damaged: ${describeScanStop(scan)}`),
+    matches: ({ scan }) => scan.stop.kind === 'corrupt',
+    rejection: ({ scan }) => corruptError(`the log is corrupt: ${describeScanStop(scan)}`),
   },
   {
     matches: ({ scan, requiredIndex }) => scan.end.index < requiredIndex || scan.stop.kind === 'gap',

@@ -32,7 +32,7 @@ import {
 /**
  * The format version of state records (term, vote and log bounds). It deliberately equals the format version of entry
  * blocks. Otherwise a block that a fault has put under a state record's key would be reported as an unsupported format,
- * although it is damage.
+ * although it is corruption.
  */
 export const STATE_VERSION = BLOCK_VERSION;
 
@@ -61,7 +61,7 @@ export type DecodedState =
   | { readonly kind: 'valid'; readonly state: StateRecord }
   /** There is no state record. */
   | { readonly kind: 'absent' }
-  | { readonly kind: 'damaged' }
+  | { readonly kind: 'corrupt' }
   | { readonly kind: 'unsupported'; readonly version: number };
 
 export function encodeState(state: StateRecord): Uint8Array {
@@ -83,7 +83,7 @@ export function decodeState(record: Uint8Array): DecodedState {
   const header = verifyChecksumHeader(record, STATE_VERSION);
   if (header.kind !== 'valid') return header;
   const state = decodeBody(record);
-  return state === null ? { kind: 'damaged' } : { kind: 'valid', state };
+  return state === null ? { kind: 'corrupt' } : { kind: 'valid', state };
 }
 
 function decodeBody(record: Uint8Array): StateRecord | null {

@@ -32,7 +32,7 @@ export interface Watermark {
 }
 
 export interface WatermarkSlots {
-  /** The content of the newer of the file's two slots, ignoring a damaged slot; null if both are damaged. */
+  /** The content of the newer of the file's two slots, ignoring a corrupt slot; null if both are corrupt. */
   readonly newest: Watermark | null;
   readonly unreadable: number;
   /** The format version of a slot that is intact but has an unknown format; null if there is no such slot. */

@@ -1,5 +1,5 @@
 /**
- * Reads as much of a log as possible, continuing past damage. This file does not decide whether a node could start with
+ * Reads as much of a log as possible, continuing past corruption. This file does not decide whether a node could start with
  * the log; recovery-checks.ts does.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
@@ -14,8 +14,8 @@ const PAGE_BYTES = 1024 * 1024;
 
 export type LogWalkItem =
   | { readonly kind: 'entry'; readonly entry: Entry }
-  /** Damage in the log. `index` is the first entry that the damage affects. */
-  | { readonly kind: 'damage'; readonly index: LogIndex; readonly what: string };
+  /** Corruption in the log. `index` is the first entry that the corruption affects. */
+  | { readonly kind: 'corruption'; readonly index: LogIndex; readonly what: string };
 
 export async function* walkLog(
   engine: KeyValueEngine,
@@ -34,7 +34,7 @@ export async function* walkLog(
       for (const piece of pieces) {
         const index = piece.kind === 'entry' ? piece.entry.index : piece.index;
         if (index > to) return;
-        if (index >= from || piece.kind === 'damage') yield piece;
+        if (index >= from || piece.kind === 'corruption') yield piece;
       }
       end = after;
       next = firstIndexOf(record.key) + 1;
@@ -42,12 +42,12 @@ export async function* walkLog(
   }
 }
 
-function damageItem(index: LogIndex, what: string): LogWalkItem {
-  return { kind: 'damage', index, what };
+function corruptionItem(index: LogIndex, what: string): LogWalkItem {
+  return { kind: 'corruption', index, what };
 }
 
 /**
- * Decodes a stored block of log entries into entries and damage reports. `before` is where the previous block ended, or
+ * Decodes a stored block of log entries into entries and corruption reports. `before` is where the previous block ended, or
  * null if that is unknown.
  */
 function decodeBlockToItems(
@@ -57,19 +57,19 @@ function decodeBlockToItems(
   const first = firstIndexOf(key);
   const gap = before !== null && first > before.index + 1;
   const pieces = gap
-    ? [damageItem(before.index + 1, `entries ${before.index + 1} to ${first - 1} are missing`)]
+    ? [corruptionItem(before.index + 1, `entries ${before.index + 1} to ${first - 1} are missing`)]
     : [];
   const decoded = decodeBlock(value);
   if (decoded.kind === 'unsupported') {
-    return { pieces: [...pieces, damageItem(first, `a block of format ${decoded.version}`)], end: null };
+    return { pieces: [...pieces, corruptionItem(first, `a block of format ${decoded.version}`)], end: null };
   }
-  if (decoded.kind === 'damaged' || decoded.block.previous.index + 1 !== first) {
+  if (decoded.kind === 'corrupt' || decoded.block.previous.index + 1 !== first) {
     const what = `the block of ${value.length} bytes that begins here fails its checks`;
-    return { pieces: [...pieces, damageItem(first, what)], end: null };
+    return { pieces: [...pieces, corruptionItem(first, what)], end: null };
   }
   const { previous, entries, end } = decoded.block;
   if (before !== null && !gap && !isSameChainPoint(before, previous)) {
-    pieces.push(damageItem(first, 'the block that begins here does not continue the one before it'));
+    pieces.push(corruptionItem(first, 'the block that begins here does not continue the one before it'));
   }
   return { pieces: [...pieces, ...entries.map((entry) => ({ kind: 'entry', entry }) as const)], end };
 }

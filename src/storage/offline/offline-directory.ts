@@ -15,8 +15,8 @@ import { LOG_DIRECTORY } from '../directory/directory-inspection.ts';
 import { NodeFileEngine } from '../disk/file-engine.ts';
 import { listDataDirectory, listDirectory } from '../disk/local-disk.ts';
 import { takeLock } from '../disk/lock.ts';
-import { logDatabaseFiles, throwOrWarnOnDamage } from '../disk/log-files.ts';
-import { type DatabaseContents, type FileDamage, readDatabase } from '../level-files/read-database.ts';
+import { logDatabaseFiles, throwOrWarnOnCorruption } from '../disk/log-files.ts';
+import { type DatabaseContents, type FileCorruption, readDatabase } from '../level-files/read-database.ts';
 import { OfflineEngine } from './offline-engine.ts';
 
 export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
@@ -43,7 +43,7 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
 
   /**
    * Always reports that the log has records, even if it is empty. If the directory's identity file is missing, the
-   * caller then reports damage instead of treating the directory as new.
+   * caller then reports corruption instead of treating the directory as new.
    */
   inspectLog(): Promise<LogDirectoryStatus> {
     return Promise.resolve({ kind: 'records' });
@@ -56,21 +56,21 @@ export class OfflineDirectory implements DirectoryHandle, AsyncDisposable {
   }
 
   /** Rejects with CORRUPT if a node could not start with this log. */
-  async openLog({ onHarmlessDamage }: OpenEngineOptions): Promise<KeyValueEngine> {
+  async openLog({ onHarmlessCorruption }: OpenEngineOptions): Promise<KeyValueEngine> {
     const { unusable } = await this.#loadDatabaseContents();
-    if (unusable !== null) throwOrWarnOnDamage(this.path, unusable, onHarmlessDamage);
-    return await this.openDamagedLog();
+    if (unusable !== null) throwOrWarnOnCorruption(this.path, unusable, onHarmlessCorruption);
+    return await this.openCorruptLog();
   }
 
-  /** Opens whatever can still be read of the log, even if it is damaged. */
-  async openDamagedLog(): Promise<KeyValueEngine> {
+  /** Opens whatever can still be read of the log, even if it is corrupt. */
+  async openCorruptLog(): Promise<KeyValueEngine> {
     return new OfflineEngine(await this.#loadDatabaseContents());
   }
 
-  /** Returns all damage found in the log's LevelDB files. File names are relative to the data directory. */
-  async findLogDamage(): Promise<readonly FileDamage[]> {
-    const { damages } = await this.#loadDatabaseContents();
-    return damages.map((damage) => ({ ...damage, file: `${LOG_DIRECTORY}/${damage.file}` }));
+  /** Returns all corruption found in the log's LevelDB files. File names are relative to the data directory. */
+  async findLogCorruption(): Promise<readonly FileCorruption[]> {
+    const { corruptions } = await this.#loadDatabaseContents();
+    return corruptions.map((corruption) => ({ ...corruption, file: `${LOG_DIRECTORY}/${corruption.file}` }));
   }
 
   async #loadDatabaseContents(): Promise<DatabaseContents> {

@@ -19,7 +19,7 @@ export interface SnapshotStore {
   readonly manifests: readonly SnapshotManifest[];
   /** The ids of snapshots that have data but no manifest yet. */
   readonly unfinished: readonly string[];
-  /** True if a snapshot was found to be damaged, and no new snapshot has been finished since. */
+  /** True if a snapshot was found to be corrupt, and no new snapshot has been finished since. */
   readonly hasLostSnapshot: boolean;
   /**
    * The last failed read (IO_FAILED) since a snapshot was finished; otherwise null. The store treats an unreadable
@@ -41,14 +41,14 @@ export interface SnapshotStore {
    */
   receive(manifest: SnapshotManifest): Promise<IncomingSnapshot>;
   /**
-   * Returns false if the snapshot's manifest file on disk is missing or damaged. Exception: returns true if the
+   * Returns false if the snapshot's manifest file on disk is missing or corrupt. Exception: returns true if the
    * snapshot has been removed from `manifests`, because its files may then have been deleted on purpose.
    */
   isManifestIntact(manifest: SnapshotManifest): Promise<boolean>;
   /** Reads the whole snapshot and returns whether its manifest and all its chunks are intact. */
   isIntact(manifest: SnapshotManifest): Promise<boolean>;
-  /** Removes a damaged snapshot from `manifests`. Its files stay on disk until `deleteAllExcept` deletes them. */
-  markDamaged(manifest: SnapshotManifest): void;
+  /** Removes a corrupt snapshot from `manifests`. Its files stay on disk until `deleteAllExcept` deletes them. */
+  markCorrupt(manifest: SnapshotManifest): void;
   /** Deletes all snapshots, finished or unfinished, except those in `ids` and those that are still being written. */
   deleteAllExcept(ids: ReadonlySet<string>): Promise<void>;
   /** Abandons an unfinished snapshot and deletes its files, once all disk operations in progress are done. */
@@ -73,7 +73,7 @@ export interface IncomingSnapshot {
   /** The number of the first missing chunk; `manifest.chunks.length` once all chunks are stored. */
   readonly next: number;
   /**
-   * Returns the chunk at position `next` if an earlier attempt left it on disk undamaged, and advances `next`. Returns
+   * Returns the chunk at position `next` if an earlier attempt left it on disk intact, and advances `next`. Returns
    * null if the chunk must be fetched and written.
    */
   readStoredChunk(): Promise<Uint8Array | null>;

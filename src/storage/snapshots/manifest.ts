@@ -69,7 +69,7 @@ export function encodeManifest(manifest: SnapshotManifest): Uint8Array {
   return encodeChecksummedJson(manifest, SNAPSHOT_VERSION);
 }
 
-/** Decodes a manifest; null if it is damaged. Throws FORMAT_UNSUPPORTED for an unknown format version. */
+/** Decodes a manifest; null if it is corrupt. Throws FORMAT_UNSUPPORTED for an unknown format version. */
 export function decodeManifest(
   record: Uint8Array,
   chunkBytes: number,

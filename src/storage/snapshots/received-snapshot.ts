@@ -7,7 +7,7 @@ import { isValidChunk } from './manifest.ts';
 
 export interface ReceivedSnapshotOptions {
   readonly manifest: SnapshotManifest;
-  /** Returns the chunk that is already on disk, or null if it is missing or damaged. */
+  /** Returns the chunk that is already on disk, or null if it is missing or corrupt. */
   readonly readStoredChunk: (chunk: number) => Promise<Uint8Array | null>;
   readonly chunkBytes: number;
   readonly file: ChunkFile;

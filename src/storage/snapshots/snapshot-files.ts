@@ -108,10 +108,10 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Removes a damaged snapshot from `manifests`. Its files stay on disk, so that this node can reuse the intact chunks
+   * Removes a corrupt snapshot from `manifests`. Its files stay on disk, so that this node can reuse the intact chunks
    * if it fetches the same snapshot from a peer.
    */
-  markDamaged(manifest: SnapshotManifest): void {
+  markCorrupt(manifest: SnapshotManifest): void {
     this.#hasLostSnapshot = true;
     this.#manifests = this.#manifests.filter((each) => each !== manifest);
   }
@@ -155,7 +155,7 @@ export class SnapshotFiles implements SnapshotStore {
     const manifest = this.#manifests.find((each) => each.id === id);
     if (manifest === undefined || chunk >= manifest.chunks.length) return null;
     const found = await this.#readValidChunk(manifest, chunk);
-    // A failed read is not damage if the snapshot was deleted during the read.
+    // A failed read is not corrupt if the snapshot was deleted during the read.
     if (found !== null || !this.#manifests.includes(manifest)) return found;
     const reason = this.#readError === null ? '' : ` (${this.#readError.message})`;
     throw corruptError(`chunk ${chunk} of snapshot ${id} fails its check${reason}`);
@@ -199,7 +199,7 @@ export class SnapshotFiles implements SnapshotStore {
     const manifest = record === null ? null : decodeManifest(record, this.chunkBytes);
     const isValid = manifest !== null && manifest.id === id;
     if (!isValid || !hasData) this.#hasLostSnapshot = true;
-    if (!isValid) warn(`the manifest of snapshot ${id} is damaged`);
+    if (!isValid) warn(`the manifest of snapshot ${id} is corrupt`);
     else if (!hasData) warn(`the data of snapshot ${id} is missing`);
     else if (manifest.clusterId !== (clusterId() ?? manifest.clusterId))
       warn(`snapshot ${id} belongs to another cluster`);
@@ -262,7 +262,7 @@ export class SnapshotFiles implements SnapshotStore {
     this.#manifests = [manifest, ...others].toSorted((a, b) => b.last.index - a.last.index);
   }
 
-  /** Counts the chunks before the first one that is missing or damaged. */
+  /** Counts the chunks before the first one that is missing or corrupt. */
   async #countValidChunks(manifest: SnapshotManifest): Promise<number> {
     let count = 0;
     while (count < manifest.chunks.length && (await this.#readValidChunk(manifest, count)) !== null)

@@ -80,8 +80,8 @@ test('a backup schedule continues after an outage, keeps other files, and its ne
   const dir = path.join(old.backend.dir, 'backups');
   await mkdir(dir);
   await writeFile(path.join(dir, 'monday.snapshot'), 'made by hand');
-  const damaged = 'quorate-2026-01-01T00-00-00-000Z.snapshot';
-  await writeFile(path.join(dir, damaged), 'made by something else');
+  const corrupt = 'quorate-2026-01-01T00-00-00-000Z.snapshot';
+  await writeFile(path.join(dir, corrupt), 'made by something else');
   const db = await old.connect();
   const flags = ['--every', '1s', '--keep', '2', '--endpoints', old.endpoints, '-o', 'json'];
   await using schedule = new Running(['snapshot', 'save', dir, ...flags]);
@@ -101,7 +101,7 @@ test('a backup schedule continues after an outage, keeps other files, and its ne
   expect(ended.err.match(/"code":"UNAVAILABLE"/gu), 'it says so once').toHaveLength(1);
 
   const [byHand, unreadable, ...made] = (await readdir(dir)).toSorted();
-  expect([byHand, unreadable]).toEqual(['monday.snapshot', damaged]);
+  expect([byHand, unreadable]).toEqual(['monday.snapshot', corrupt]);
   expect(made).toHaveLength(2);
   const { restore, ...planned } = await planRestored(path.join(dir, made.at(-1) ?? ''), old);
   await using fresh = planned.fresh;
@@ -163,7 +163,7 @@ test('each flipped bit of a backup is rejected with the number of the chunk, and
     await writeFile(spoilt, bytes);
     const place = (bit >> 3) - data;
     const isInChunk = place >= 0 && place < backup.manifest.bytes;
-    return isInChunk ? `chunk ${Math.floor(place / SNAPSHOT_CHUNK_BYTES)} fails its check` : 'damaged';
+    return isInChunk ? `chunk ${Math.floor(place / SNAPSHOT_CHUNK_BYTES)} fails its check` : 'corrupt';
   };
   // The first flips are in the part before the chunks, which is a small part of the file.
   const drawn = Array.from({ length: FLIPS }, (_, flip) =>

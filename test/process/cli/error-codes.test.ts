@@ -129,22 +129,22 @@ test('if a node hangs, sent requests are unknown and unsent ones are not, and bo
   await expectCode('TOO_MANY_UNACKNOWLEDGED', db.resolve(`${session}/100000`));
 });
 
-test('a node that ends because of a damaged or failing disk reports that', async () => {
+test('a node that ends because of a corrupt or failing disk reports that', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await db.put('a', 'b');
   const [node] = cluster.nodes;
   if (node === undefined) throw new Error('a cluster of one has a node');
   await node.stop();
-  const damages = {
+  const corruptions = {
     FORMAT_UNSUPPORTED: async (dir: string) =>
       await rewrite(path.join(dir, IDENTITY_FILE), (record) => writeChecksumHeader(record, 99)),
     REPAIRING: async (dir: string) => await rewrite(path.join(dir, WATERMARK_FILE), (slots) => slots.fill(0)),
     CORRUPT: async (dir: string) => await rm(path.join(dir, 'log', 'CURRENT')),
   };
-  for (const [code, damage] of Object.entries(damages)) {
+  for (const [code, corruption] of Object.entries(corruptions)) {
     await using copy = await copyOf(node.dataDir);
-    await damage(copy.dir);
+    await corruption(copy.dir);
     const args = node.args.map((each) => (each === node.dataDir ? copy.dir : each));
     const { err } = await quorate(['start', ...args]);
     expect(err).toContain(`error[${code}]`);
@@ -191,7 +191,7 @@ async function failureOf(call: Promise<unknown>): Promise<QuorateError> {
 }
 
 async function copyOf(dir: string): Promise<AsyncDisposable & { readonly dir: string }> {
-  const copy = await mkdtemp(path.join(tmpdir(), 'quorate-damaged-'));
+  const copy = await mkdtemp(path.join(tmpdir(), 'quorate-corrupt-'));
   await cp(dir, copy, { recursive: true });
   return { dir: copy, [Symbol.asyncDispose]: () => rm(copy, { recursive: true }) };
 }

@@ -36,20 +36,20 @@ test('the data of a running node cannot be inspected, and that of a stopped one 
   const log = await quorate(['inspect', 'log', dataDir, '-o', 'json']);
   expect(log.out.trimEnd().split('\n').at(-1)).toBe('{"verdict":"sound"}');
 
-  // Damages a chunk of the newest snapshot, and the database of the log.
+  // Corrupts a chunk of the newest snapshot, and the database of the log.
   const snapshots = await quorate(['inspect', 'snapshot', dataDir, '-o', 'json']);
   const [, newest = ''] = /"id":"([^"]+)"[^\n]*\n$/u.exec(snapshots.out) ?? [];
   const file = path.join(dataDir, 'snapshots', newest);
   const bytes = await readFile(file);
   bytes[100] = (bytes[100] ?? 0) ^ 1;
   await writeFile(file, bytes);
-  const damaged = await quorate(['inspect', 'snapshot', dataDir]);
-  expect(damaged).toMatchObject({
+  const corrupt = await quorate(['inspect', 'snapshot', dataDir]);
+  expect(corrupt).toMatchObject({
     code: 7,
     err: expect.stringContaining(`snapshots/${newest}: chunk 0 fails its check (at byte 0)`),
   });
   // Operators should not delete data because of a snapshot that the log may be able to replace.
-  expect(damaged.err).toContain(
+  expect(corrupt.err).toContain(
     `hint: quorate inspect log ${dataDir} shows whether a node can start with it`,
   );
   await truncate(path.join(dataDir, 'log', 'CURRENT'), 3);

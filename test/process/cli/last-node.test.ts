@@ -70,7 +70,7 @@ test('if two of three disks are lost, the third one becomes a cluster with every
   await expect(other.put('jobs/state', 'no token')).rejects.toMatchObject({ code: 'FENCED' });
 });
 
-test('a directory that is in use, damaged or invalid is rejected with a specific error, and so is a file in it, and no files are left behind', async () => {
+test('a directory that is in use, corrupt or invalid is rejected with a specific error, and so is a file in it, and no files are left behind', async () => {
   await using cluster = await startCluster();
   const { dir } = cluster.backend;
   await loadRecords(await cluster.connect(), SOME_RECORDS, LOAD);

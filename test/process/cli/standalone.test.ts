@@ -151,14 +151,14 @@ test('without the flag the node takes members, and from then on the flag is reje
   expect(await failedStart()).toMatchObject(rejection('belongs to a cluster with n2'));
 });
 
-test('a directory that waits to rejoin, or whose identity is damaged or gone, makes no new cluster', async () => {
+test('a directory that waits to rejoin, or whose identity is corrupt or gone, makes no new cluster', async () => {
   await createEmptyDirectory();
-  await changeIdentity({ replaces: { reason: 'damaged', incarnation: null, clusterId: null, roster: [] } });
+  await changeIdentity({ replaces: { reason: 'corrupt', incarnation: null, clusterId: null, roster: [] } });
   expect(await failedStart()).toMatchObject(rejection('waits to rejoin its cluster'));
 
   await rm(data, { recursive: true });
   await countOnce();
-  await writeFile(path.join(data, IDENTITY_FILE), 'damaged');
+  await writeFile(path.join(data, IDENTITY_FILE), 'corrupt');
   expect(await failedStart()).toMatchObject({
     code: 7,
     out: '',

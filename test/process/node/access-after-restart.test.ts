@@ -119,10 +119,10 @@ test('without TLS, only an administrator recovers a survivor that was retired an
   await succeeds(node, ['recover', '--accept-loss', '--user', admin.auth]);
   await succeeds(node, ['put', 'a', '1', '--user', admin.auth]);
 
-  // A damaged file admits no client, and is repaired from the log.
+  // A corrupt file admits no client, and is repaired from the log.
   await node.stop();
   const args = [...node.args];
-  await writeFile(fileOf(node, 'quorate.access'), 'damaged');
+  await writeFile(fileOf(node, 'quorate.access'), 'corrupt');
   node.launch([...args, ...NO_SPACE]);
   expect(await step(node, 'survey', {})).toBe(401);
   await cluster.kill9(node);

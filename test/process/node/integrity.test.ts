@@ -46,11 +46,11 @@ test('a node detects a flipped bit in a LevelDB table by itself, and its log is 
   await nodes.all.find(({ id }) => id === 'n1')?.stop();
   const node = await nodes.start('n1');
   await flipBitOf(value, nodes.plan.nodes[0]?.dataDir ?? '');
-  await until('the damage found', () => node.status().integrity.damaged.length > 0);
-  expect(node.status().integrity.damaged.join()).toMatch(/^the log at index \d+$/);
+  await until('the corruption found', () => node.status().integrity.corrupt.length > 0);
+  expect(node.status().integrity.corrupt.join()).toMatch(/^the log at index \d+$/);
   await until('the log replaced', async () => {
     await put();
-    return node.status().integrity.damaged.length === 0;
+    return node.status().integrity.corrupt.length === 0;
   });
   expect(node.status().phase).toBe('serving');
 });

@@ -11,7 +11,7 @@ import { differences, loadRecords, MIME_RECORDS } from '../../support/record-loa
 
 const LOAD = { inFlight: 64, milestones: [] };
 
-const DAMAGES: readonly { readonly name: string; readonly inflict: (log: string) => Promise<void> }[] = [
+const CORRUPTIONS: readonly { readonly name: string; readonly inflict: (log: string) => Promise<void> }[] = [
   { name: 'a few bytes in the middle of the log are wrong', inflict: spoil },
   { name: 'the database cannot be opened', inflict: (log) => rm(path.join(log, 'CURRENT')) },
   { name: 'the log is gone', inflict: (log) => rm(log, { recursive: true }) },
@@ -23,27 +23,27 @@ const DAMAGES: readonly { readonly name: string; readonly inflict: (log: string)
   { name: 'its whole directory is gone', inflict: (log) => rm(path.dirname(log), { recursive: true }) },
 ];
 
-test.each(DAMAGES)(
+test.each(CORRUPTIONS)(
   'a node recovers by itself with every acknowledged record when $name',
   async ({ name, inflict }) => {
     await using cluster = await startCluster();
     const db = await cluster.connect();
     const load = await loadRecords(db, MIME_RECORDS, LOAD);
-    const [damaged] = await cluster.followers();
-    if (damaged === undefined) expect.unreachable('there are followers');
-    await damaged.kill9();
-    await inflict(path.join(damaged.dataDir, 'log'));
+    const [corrupt] = await cluster.followers();
+    if (corrupt === undefined) expect.unreachable('there are followers');
+    await corrupt.kill9();
+    await inflict(path.join(corrupt.dataDir, 'log'));
 
-    await damaged.start();
+    await corrupt.start();
     const states = (await caughtUp(cluster)).map(stateOf);
     expect(new Set(states).size, states.join('\n')).toBe(1);
-    const own = await cluster.connect({ only: [damaged] });
+    const own = await cluster.connect({ only: [corrupt] });
     expect(await differences(own, load)).toEqual([]);
     // Without its identity, the node cannot tell to which cluster the old data belongs.
-    expect((await readdir(damaged.dataDir)).includes('lost')).toBe(name.includes('identity'));
+    expect((await readdir(corrupt.dataDir)).includes('lost')).toBe(name.includes('identity'));
 
     // The recovered node counts for the quorum again: with another node down, every write needs it.
-    const other = (await cluster.followers()).find((node) => node !== damaged);
+    const other = (await cluster.followers()).find((node) => node !== corrupt);
     await other?.kill9();
     await db.put('after', 'recovery');
   },
@@ -52,14 +52,14 @@ test.each(DAMAGES)(
 test('of two nodes, one that lost its log waits, and the other explains how to continue with its own data', async () => {
   await using cluster = await startCluster({ nodes: 2 });
   const db = await cluster.connect();
-  await db.put('before', 'damage');
-  const [damaged] = await cluster.followers();
-  if (damaged === undefined) expect.unreachable('two nodes have a follower');
-  await damaged.kill9();
-  await rm(path.join(damaged.dataDir, 'log'), { recursive: true });
-  damaged.launch();
+  await db.put('before', 'corruption');
+  const [corrupt] = await cluster.followers();
+  if (corrupt === undefined) expect.unreachable('two nodes have a follower');
+  await corrupt.kill9();
+  await rm(path.join(corrupt.dataDir, 'log'), { recursive: true });
+  corrupt.launch();
   await waitFor('the way out', async () => {
-    const status = await damaged.status().catch(() => null);
+    const status = await corrupt.status().catch(() => null);
     return status?.waitingFor.includes('quorate recover ') === true ? true : undefined;
   });
 });
@@ -67,27 +67,27 @@ test('of two nodes, one that lost its log waits, and the other explains how to c
 test('while another node is down, a node that lost data waits to be admitted, also after restarts, and serves nothing', async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect();
-  await db.put('before', 'damage');
+  await db.put('before', 'corruption');
   await caughtUp(cluster);
-  const [damaged, away] = await cluster.followers();
-  if (damaged === undefined || away === undefined) expect.unreachable('three nodes have two followers');
+  const [corrupt, away] = await cluster.followers();
+  if (corrupt === undefined || away === undefined) expect.unreachable('three nodes have two followers');
   // A graceful stop records all writes in the watermark file. After a kill, that file can lack the last few writes,
   // which are half of this short log, and the node would not notice their loss.
-  await Promise.all([damaged.stop(), away.kill9()]);
-  await spoil(path.join(damaged.dataDir, 'log'));
+  await Promise.all([corrupt.stop(), away.kill9()]);
+  await spoil(path.join(corrupt.dataDir, 'log'));
 
   for (const life of ['first', 'second']) {
-    damaged.launch();
-    await waitFor(`${damaged.id} waits in its ${life} life`, () => waits(damaged));
-    const response = await fetch(`http://${damaged.client}/v1/kv/before?level=local`);
+    corrupt.launch();
+    await waitFor(`${corrupt.id} waits in its ${life} life`, () => waits(corrupt));
+    const response = await fetch(`http://${corrupt.client}/v1/kv/before?level=local`);
     expect(response.ok).toBe(false);
     expect(await response.json()).toMatchObject({ code: 'REPAIRING' });
-    if (life === 'first') await damaged.kill9();
+    if (life === 'first') await corrupt.kill9();
   }
 
   await away.start();
-  await damaged.ready();
-  expect((await db.get('before'))?.text()).toBe('damage');
+  await corrupt.ready();
+  expect((await db.get('before'))?.text()).toBe('corruption');
   expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
 });
 
@@ -140,8 +140,8 @@ test.each(COPIES)(
   },
 );
 
-async function waits(damaged: LocalNode): Promise<true | undefined> {
-  const status = await damaged.status().catch(() => null);
+async function waits(corrupt: LocalNode): Promise<true | undefined> {
+  const status = await corrupt.status().catch(() => null);
   return status?.phase === 'repairing' && status.waitingFor.includes('to let it join again')
     ? true
     : undefined;
@@ -154,7 +154,7 @@ async function flip(name: string): Promise<void> {
   await writeFile(name, bytes);
 }
 
-/** Damages LevelDB's newest log files. They contain the data until LevelDB is opened again. */
+/** Corrupts LevelDB's newest log files. They contain the data until LevelDB is opened again. */
 async function spoil(log: string): Promise<void> {
   const names = (await readdir(log)).filter((name) => name.endsWith('.log'));
   for (const name of names) {

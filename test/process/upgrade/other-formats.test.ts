@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 
 import { writeChecksumHeader } from '../../../src/storage/contract/checksum-header.ts';
 import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
-import { fingerprint } from '../../property/storage/damaged-files.ts';
+import { fingerprint } from '../../property/storage/corrupt-files.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { freePorts } from '../../support/harness/free-ports.mjs';
 import { RECORDINGS, recordedVersions, unpack } from '../../support/versions/recordings.mjs';
@@ -50,7 +50,7 @@ async function expectRejection(
   }
 }
 
-/** The node has peers, so it would replace a directory that it takes for damaged. */
+/** The node has peers, so it would replace a directory that it takes for corrupt. */
 async function startOn(data: string): Promise<Command> {
   const [client = '', peer = '', other = ''] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const addresses = ['--client', client, '--peer', peer, '--peers', `n1=${peer},n2=${other}`];
@@ -133,7 +133,7 @@ test.each([
   ['page', '.log', (file: Buffer) => file.subarray(0, 66)],
   ['summary', '.log', (file: Buffer) => file.subarray(-4 - file.readUInt32BE(file.length - 4), -4)],
 ])(
-  'in an archive, a %s with another version is damaged unless its checksum agrees',
+  'in an archive, a %s with another version is corrupt unless its checksum agrees',
   LONG,
   async (_, end, recordOf) => {
     const archive = await unpacked(SUPPORTED, 'archive');

@@ -129,7 +129,7 @@ describe.each(VERSIONS.filter((version) => version === LEVEL))(
     test('the pages of the recorded archive get the same bytes', async () => {
       const dir = new LocalArchiveDirectory(await unpack(at('archive.tar.gz'), await temporaryDirectory()));
       const file = await readLogFile(dir, (await dir.list()).find((name) => name.endsWith('.log')) ?? '');
-      expect(file?.damage).toBeNull();
+      expect(file?.corruption).toBeNull();
       expect(Buffer.concat(file?.pages.map(encodeLogPage) ?? [])).toEqual(Buffer.from(file?.pageBytes ?? []));
     });
 

@@ -7,7 +7,7 @@ import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
 import { LeaseTimeToLiveResponse } from '../../../src/etcd/schema/lease.ts';
 import { WatchRequest, WatchResponse } from '../../../src/etcd/schema/watch.ts';
 import { anyRequests } from '../../support/etcd/any-question.ts';
-import { damaged, damages } from '../../support/damage.ts';
+import { corrupt, corruptions } from '../../support/corruption.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -43,13 +43,13 @@ test('any bytes are decoded to a message or rejected as malformed', () => {
   expect(messages).toBeGreaterThan(0);
 });
 
-test('a transaction is unchanged by encoding and decoding, and a damaged one is decoded or rejected', () => {
+test('a transaction is unchanged by encoding and decoding, and a corrupt one is decoded or rejected', () => {
   fc.assert(
-    fc.property(anyRequests(100).txn, damages, (txn, list) => {
+    fc.property(anyRequests(100).txn, corruptions, (txn, list) => {
       const data = TxnRequest.encode(txn);
       expect(isMessage(TxnRequest, data)).toBe(true);
       expect(TxnRequest.encode(TxnRequest.fromJson(TxnRequest.toJson(txn)))).toEqual(data);
-      isMessage(TxnRequest, damaged(data, list));
+      isMessage(TxnRequest, corrupt(data, list));
     }),
     { numRuns: runs(3_000) },
   );

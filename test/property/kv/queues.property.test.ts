@@ -70,7 +70,7 @@ const anyKey = fc.oneof(
   fc.constantFrom('dedup/x', 'waiting/!').map((key) => () => key),
 );
 
-const anyDamage = fc
+const anyCorruption = fc
   .tuple(
     anyKey,
     anySettings,
@@ -151,7 +151,7 @@ test('each job has one status, and while it waits beside an idle worker, a worke
 
 test('a queue whose keys are changed by hand behaves like the reference model', { tags: ['long'] }, () => {
   fc.assert(
-    fc.property(anyHistory(fc.oneof(anyPush, anyDamage)), (draws) => compareWithModel(draws, () => {})),
+    fc.property(anyHistory(fc.oneof(anyPush, anyCorruption)), (draws) => compareWithModel(draws, () => {})),
     { numRuns: runs(1_200) },
   );
 });

@@ -1,6 +1,6 @@
 /** Bits flip on the disks of running nodes. Only the nodes' own periodic check reads the affected data. */
 import { describe, expect, test } from 'vitest';
-import type { Damage } from '../../../src/sim/disk/damage.ts';
+import type { Corruption } from '../../../src/sim/disk/corruption.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 import type { ScrubSchedule } from '../../../src/server/runtime/host/node-host.ts';
@@ -25,33 +25,37 @@ async function until(cluster: LinkedCluster, withinMs: number, done: () => boole
   }
 }
 
-function damaged({ running }: SimulatedNode): readonly string[] {
-  return running?.status().integrity.damaged ?? [];
+function corrupt({ running }: SimulatedNode): readonly string[] {
+  return running?.status().integrity.corrupt ?? [];
 }
 
-const DAMAGES: readonly { readonly what: string; readonly damage: Damage; readonly said: RegExp }[] = [
+const CORRUPTIONS: readonly {
+  readonly what: string;
+  readonly corruption: Corruption;
+  readonly said: RegExp;
+}[] = [
   {
     what: 'newest block of the log',
-    damage: { kind: 'bit flip', of: 'newest block' },
+    corruption: { kind: 'bit flip', of: 'newest block' },
     said: /^the log at index \d+$/,
   },
-  { what: 'snapshot', damage: { kind: 'bit flip', of: 'snapshot' }, said: /^snapshot \d+-[0-9a-f]{8}$/ },
+  { what: 'snapshot', corruption: { kind: 'bit flip', of: 'snapshot' }, said: /^snapshot \d+-[0-9a-f]{8}$/ },
 ];
 
 describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
-  test.each(DAMAGES)(
+  test.each(CORRUPTIONS)(
     'a flipped bit in the $what is detected and repaired while the node continues',
-    async ({ damage, said }) => {
+    async ({ corruption, said }) => {
       const cluster = new LinkedCluster(seed, 3, { scrubPace: SCRUB_PACE });
       await cluster.run(WORKING_MS);
       const [node] = cluster.nodes;
       if (node === undefined) throw new Error('there are three');
       const { term } = node;
-      expect(damaged(node), cluster.story).toEqual([]);
-      expect(node.disk.damage(damage)).toBe(true);
-      await until(cluster, FOUND_WITHIN_MS, () => damaged(node).length > 0);
-      expect(damaged(node)[0]).toMatch(said);
-      await until(cluster, REPLACED_WITHIN_MS, () => damaged(node).length === 0);
+      expect(corrupt(node), cluster.story).toEqual([]);
+      expect(node.disk.corruption(corruption)).toBe(true);
+      await until(cluster, FOUND_WITHIN_MS, () => corrupt(node).length > 0);
+      expect(corrupt(node)[0]).toMatch(said);
+      await until(cluster, REPLACED_WITHIN_MS, () => corrupt(node).length === 0);
       // The node was never down, and a restart finds a correct disk.
       expect(node.term).toBe(term);
       node.crash('kill');
@@ -69,16 +73,16 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
     const node = cluster.nodes[0] ?? expect.unreachable();
     const { running } = node;
     node.disk.setFaults({ readErrorPercent: 100 });
-    await until(cluster, FOUND_WITHIN_MS, () => damaged(node).some((what) => what.startsWith('snapshot')));
+    await until(cluster, FOUND_WITHIN_MS, () => corrupt(node).some((what) => what.startsWith('snapshot')));
     node.disk.setFaults({ readErrorPercent: 0 });
-    await until(cluster, REPLACED_WITHIN_MS, () => damaged(node).length === 0);
+    await until(cluster, REPLACED_WITHIN_MS, () => corrupt(node).length === 0);
     expect(node.running === running, cluster.story).toBe(true);
     node.crash('power cut');
     node.start();
     await until(cluster, REPLACED_WITHIN_MS, () => node.running?.status().phase === 'serving');
   });
 
-  test('data that is truncated, compacted or written during the check is not reported as damaged', {
+  test('data that is truncated, compacted or written during the check is not reported as corrupt', {
     tags: ['long'],
   }, async () => {
     const cluster = new LinkedCluster(seed, 3, { scrubPace: SCRUB_PACE });
@@ -88,7 +92,7 @@ describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
       leader?.crash(elections % 2 === 0 ? 'kill' : 'power cut');
       await cluster.run(WORKING_MS / 4);
       leader?.start();
-      expect(cluster.nodes.flatMap(damaged), cluster.story).toEqual([]);
+      expect(cluster.nodes.flatMap(corrupt), cluster.story).toEqual([]);
     }
     await cluster.run(WORKING_MS);
     expect(cluster.nodes.every(({ running }) => (running?.status().integrity.scrubbedBytes ?? 0) > 0)).toBe(

@@ -7,7 +7,7 @@ import { offlineStateOptions } from '../../../src/server/restore/inspection/offl
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { applyEntry } from '../../../src/server/maintenance/snapshots/restore.ts';
 import { LAST, putAt, survivor } from '../../unit/server/restore/inspection/survivor.ts';
-import { DAMAGES, damagedCopies, fingerprint } from './damaged-files.ts';
+import { CORRUPTIONS, corruptCopies, fingerprint } from './corrupt-files.ts';
 
 function digestAt(index: number): unknown {
   const machine = createStateMachine();
@@ -15,9 +15,9 @@ function digestAt(index: number): unknown {
   return machine.digest();
 }
 
-for (const [name, damages] of Object.entries(DAMAGES)) {
+for (const [name, corruptions] of Object.entries(CORRUPTIONS)) {
   test(`${name}: salvage returns a prefix of the history, reports any loss, and changes no byte`, async () => {
-    for await (const { copy, file } of damagedCopies(await survivor(), damages)) {
+    for await (const { copy, file } of corruptCopies(await survivor(), corruptions)) {
       const before = await fingerprint(copy);
       await using directory = await openOfflineDirectory(copy);
       const { machine, losses } = await salvageState(

@@ -44,7 +44,7 @@ test('reading the files of a database directly returns the same as LevelDB', asy
               names: await readdir(dir),
               read: (name) => readFile(path.join(dir, name)).catch(() => null),
             });
-            expect(read).toMatchObject({ damages: [], unusable: null });
+            expect(read).toMatchObject({ corruptions: [], unusable: null });
             const found: [string, string][] = [];
             for (const text of read.keys.toSorted()) found.push([text, latin1(await read.read(text))]);
             expect(found).toEqual(told.map((record) => [latin1(record.key), latin1(record.value)]));

@@ -8,7 +8,7 @@ import {
 import { listLog } from '../../../src/server/restore/inspection/log-listing.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
-import { closedDirectory, DAMAGES, damagedCopies, fingerprint } from './damaged-files.ts';
+import { closedDirectory, CORRUPTIONS, corruptCopies, fingerprint } from './corrupt-files.ts';
 
 /** The message of a node that starts with this directory. */
 async function started(dir: string): Promise<string> {
@@ -23,23 +23,23 @@ async function started(dir: string): Promise<string> {
   }
 }
 
-async function inspected(dir: string): Promise<{ readonly verdict: string; readonly damage: number }> {
+async function inspected(dir: string): Promise<{ readonly verdict: string; readonly corruption: number }> {
   await using place = await openOfflineDirectory(dir);
-  let damage = 0;
-  for await (const line of listLog(place, 1, 1_000)) if ('damage' in line) damage += 1;
+  let corruption = 0;
+  for await (const line of listLog(place, 1, 1_000)) if ('corruption' in line) corruption += 1;
   const found = await checkNodeCanStart(place);
-  return { verdict: found.verdict === 'rejected' ? found.error.code : found.verdict, damage };
+  return { verdict: found.verdict === 'rejected' ? found.error.code : found.verdict, corruption };
 }
 
-for (const [name, damages] of Object.entries(DAMAGES)) {
-  test(`${name}: inspecting a damaged directory gives the same verdict as opening it, and changes no byte`, async () => {
+for (const [name, corruptions] of Object.entries(CORRUPTIONS)) {
+  test(`${name}: inspecting a corrupt directory gives the same verdict as opening it, and changes no byte`, async () => {
     const differences: string[] = [];
-    for await (const { copy, file } of damagedCopies(await closedDirectory(), damages)) {
+    for await (const { copy, file } of corruptCopies(await closedDirectory(), corruptions)) {
       const before = await fingerprint(copy);
-      const { verdict, damage } = await inspected(copy);
+      const { verdict, corruption } = await inspected(copy);
       expect(await fingerprint(copy)).toEqual(before);
       const start = await started(copy);
-      if (start !== verdict) differences.push(`${file}: ${verdict} (${damage}), a start: ${start}`);
+      if (start !== verdict) differences.push(`${file}: ${verdict} (${corruption}), a start: ${start}`);
     }
     expect(differences).toEqual([]);
   });

@@ -12,7 +12,7 @@ import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/
 import { decodeWatchEvents, encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { clientMessage, serverMessage, watchEvent } from '../../support/arbitraries/client-messages.ts';
 import { peerMessage } from '../../support/arbitraries/peer-messages.ts';
-import { damaged, damages } from '../../support/damage.ts';
+import { corrupt, corruptions } from '../../support/corruption.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -35,11 +35,11 @@ function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): vo
       );
     });
 
-    it('a damaged frame is rejected with a reason, or decodes to messages that are unchanged by encoding and decoding', () => {
+    it('a corrupt frame is rejected with a reason, or decodes to messages that are unchanged by encoding and decoding', () => {
       const frame = fc.array(message, { minLength: 1, maxLength: 4 }).map(encode);
       fc.assert(
-        fc.property(frame, damages, (sound, list) => {
-          const decoded = decode(damaged(sound, list));
+        fc.property(frame, corruptions, (sound, list) => {
+          const decoded = decode(corrupt(sound, list));
           if (decoded.ok) expect(plainBytes(decode(encode(decoded.value)))).toEqual(plainBytes(decoded));
           else expect(decoded.reason).not.toBe('');
         }),

@@ -11,7 +11,7 @@ import {
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { operation } from '../../support/arbitraries/operations.ts';
 import { entries } from '../../support/arbitraries/peer-messages.ts';
-import { damaged, damages } from '../../support/damage.ts';
+import { corrupt, corruptions } from '../../support/corruption.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -30,10 +30,10 @@ describe('an operation', () => {
     );
   });
 
-  it('with damaged bytes is rejected, or decodes to an operation that encodes to exactly those bytes', () => {
+  it('with corrupt bytes is rejected, or decodes to an operation that encodes to exactly those bytes', () => {
     fc.assert(
-      fc.property(operation, damages, (op, list) => {
-        const bytes = damaged(encodeOperation(op), list);
+      fc.property(operation, corruptions, (op, list) => {
+        const bytes = corrupt(encodeOperation(op), list);
         const decoded = decodeOperation(bytes, LIMITS);
         if (decoded.ok) expect(plainBytes(encodeOperation(decoded.value))).toEqual(bytes);
         else expect(decoded.message).not.toBe('');
@@ -53,10 +53,10 @@ describe('entries', () => {
     );
   });
 
-  it('with damaged bytes are rejected, or decode to entries that encode to exactly those bytes', () => {
+  it('with corrupt bytes are rejected, or decode to entries that encode to exactly those bytes', () => {
     fc.assert(
-      fc.property(entries, damages, (list, fault) => {
-        const bytes = damaged(encodeEntries(list), fault);
+      fc.property(entries, corruptions, (list, fault) => {
+        const bytes = corrupt(encodeEntries(list), fault);
         const decoded = decodeEntries(bytes);
         if (decoded !== null) expect(Buffer.compare(encodeEntries(decoded), bytes)).toBe(0);
       }),

@@ -4,7 +4,7 @@ import type { StateRow } from '../../../src/kv/contract/state-row.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { FORMAT, StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
 import { stateRows } from '../../support/arbitraries/state-rows.ts';
-import { damaged, damages } from '../../support/damage.ts';
+import { corrupt, corruptions } from '../../support/corruption.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { stateChunks, stateStream } from '../../support/state-stream.ts';
 import { runs } from '../../support/runs.ts';
@@ -57,11 +57,11 @@ function flawOf(stream: Uint8Array, lengths: readonly number[]): string | null {
   }
 }
 
-it('a damaged stream is rejected as corrupt or as another format, or its rows are unchanged by encoding and decoding', () => {
+it('a corrupt stream is rejected as corrupt or as another format, or its rows are unchanged by encoding and decoding', () => {
   const codes = new Set<string | null>();
   fc.assert(
-    fc.property(stateRows, damages, cuts, (rows, list, lengths) => {
-      codes.add(flawOf(damaged(stateStream(rows), list), lengths));
+    fc.property(stateRows, corruptions, cuts, (rows, list, lengths) => {
+      codes.add(flawOf(corrupt(stateStream(rows), list), lengths));
     }),
     { numRuns: runs(5_000) },
   );

@@ -48,7 +48,7 @@ export const SERVER = [
   {
     name: 'server-compacts-past-kept-snapshot',
     effect:
-      'The log is trimmed up to the newest snapshot instead of the oldest one. If the newest is damaged, the node cannot start from the older one.',
+      'The log is trimmed up to the newest snapshot instead of the oldest one. If the newest is corrupt, the node cannot start from the older one.',
     file: 'src/server/maintenance/snapshots/retention.ts',
     find: 'const oldest = store.manifests.findLast(({ id }) => withLog.has(id));',
     replace: 'const oldest = store.manifests.find(({ id }) => withLog.has(id));',
@@ -134,7 +134,7 @@ export const SERVER = [
       simulator: {
         minutes: 1,
         locks: 'never',
-        kinds: ['other-members', 'damage', 'copied-directory', 'partition', 'crash'],
+        kinds: ['other-members', 'corruption', 'copied-directory', 'partition', 'crash'],
       },
     },
   },
@@ -226,7 +226,7 @@ export const SERVER = [
   {
     name: 'server-restore-believes-checksum-alone',
     effect:
-      'Chunks of a snapshot file are only checked as a whole. A restore does not report which chunk is damaged, and uses its contents.',
+      'Chunks of a snapshot file are only checked as a whole. A restore does not report which chunk is corrupt, and uses its contents.',
     file: 'src/server/restore/backups/read-backup.ts',
     find: 'if (isValidChunk(this.manifest, index, chunk, SNAPSHOT_CHUNK_BYTES)) {',
     replace: 'if (chunk.length === to - from) {',

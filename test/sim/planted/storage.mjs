@@ -2,7 +2,7 @@
 export const STORAGE = [
   {
     name: 'storage-check-skips-last-block',
-    effect: 'When the log is checked again, damage in its last block is not detected.',
+    effect: 'When the log is checked again, corruption in its last block is not detected.',
     file: 'src/storage/log/log-check.ts',
     find: 'const next = verifyRecord(record, verifiedTo);',
     replace: `const isLast = records !== null && records.length < PAGE_RECORDS && record === records.at(-2);
@@ -59,7 +59,7 @@ export const STORAGE = [
   },
   {
     name: 'storage-inspection-writes',
-    effect: 'An inspection writes to the inspected directory, so examining damage changes it.',
+    effect: 'An inspection writes to the inspected directory, so examining corruption changes it.',
     file: 'src/storage/offline/offline-directory.ts',
     find: 'this.files = new OverlayFiles(new NodeFileEngine(dir));',
     replace: 'this.files = new NodeFileEngine(dir);',
@@ -68,11 +68,11 @@ export const STORAGE = [
   {
     name: 'storage-loss-cut-as-torn',
     effect:
-      'Only the watermark, which lags behind, determines the end of the log. A damaged block after it is removed like an incomplete write, although it was acknowledged.',
+      'Only the watermark, which lags behind, determines the end of the log. A corrupt block after it is removed like an incomplete write, although it was acknowledged.',
     file: 'src/storage/log/recovery-checks.ts',
-    find: "matches: ({ scan }) => scan.stop.kind === 'damaged',",
+    find: "matches: ({ scan }) => scan.stop.kind === 'corrupt',",
     replace:
-      "matches: ({ scan, requiredIndex }) => scan.stop.kind === 'damaged' && scan.end.index < requiredIndex,",
+      "matches: ({ scan, requiredIndex }) => scan.stop.kind === 'corrupt' && scan.end.index < requiredIndex,",
     also: [
       {
         file: 'src/storage/log/recovery-checks.ts',
@@ -142,11 +142,11 @@ export const STORAGE = [
   {
     name: 'storage-tables-unchecked',
     effect:
-      'LevelDB opens its tables without a check before. Some kinds of damage end the process, again after each restart.',
+      'LevelDB opens its tables without a check before. Some kinds of corruption end the process, again after each restart.',
     file: 'src/storage/disk/local-disk.ts',
-    find: 'if (damage !== null) throwOrWarnOnDamage(this.path, damage, options.onHarmlessDamage);',
+    find: 'if (corruption !== null) throwOrWarnOnCorruption(this.path, corruption, options.onHarmlessCorruption);',
     replace: '',
-    finder: { test: 'test/unit/storage/damaged-tables.test.ts' },
+    finder: { test: 'test/unit/storage/corrupt-tables.test.ts' },
   },
   {
     name: 'storage-truncated-block-stays',

@@ -36,7 +36,7 @@ export function mutatedFrame(random, frame) {
   let message = unpack(frame);
   for (let change = 0; change < changes; change += 1) message = mutated(random, message);
   const bytes = pack(message);
-  return random.below(4) === 0 ? damaged(random, bytes) : bytes;
+  return random.below(4) === 0 ? corrupt(random, bytes) : bytes;
 }
 
 /**
@@ -90,7 +90,7 @@ export function mutatedJson(random, value) {
 }
 
 /** Cuts the bytes short, or changes one. @param {Random} random @param {Uint8Array} bytes */
-export function damaged(random, bytes) {
+export function corrupt(random, bytes) {
   const copy = Buffer.from(bytes);
   const place = random.below(copy.length);
   if (random.below(2) === 0) return copy.subarray(0, place);

@@ -1,4 +1,4 @@
-/** Rows 36 to 43, 53 and 54: damage to the files of one follower while the clients continue. */
+/** Rows 36 to 43, 53 and 54: corruption to the files of one follower while the clients continue. */
 import { cp, open, readdir, rename, rm, stat, truncate } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -45,28 +45,28 @@ export const tornWrite: Scenario = {
   name: 'the last write of a killed follower is torn',
   promise: 'it starts, and fetches the lost write from the others',
   needs,
-  play: (stage) => damageAndRestart(stage, { damage: tearLog }),
+  play: (stage) => corruptAndRestart(stage, { corruption: tearLog }),
 };
 
 export const spoiltLog: Scenario = {
   ...usual,
   row: 38,
   name: 'a bit flips in the log of a follower',
-  promise: 'it detects the damage, takes no part until it has recovered, and needs no operator',
+  promise: 'it detects the corruption, takes no part until it has recovered, and needs no operator',
   needs,
-  play: (stage) => damageAndRestart(stage, { damage: flipInLog, says: 'REPAIRING' }),
+  play: (stage) => corruptAndRestart(stage, { corruption: flipInLog, says: 'REPAIRING' }),
 };
 
 export const spoiltSnapshot: Scenario = {
   ...usual,
   row: 40,
   name: 'a bit flips in the newest snapshot of a follower',
-  promise: 'it detects the damage, and starts from another snapshot',
+  promise: 'it detects the corruption, and starts from another snapshot',
   needs,
   load,
   async play(stage) {
     const follower = await snapshotting(stage);
-    await damageAndRestart(stage, { follower, damage: flipInSnapshot, says: 'an older one is used' });
+    await corruptAndRestart(stage, { follower, corruption: flipInSnapshot, says: 'an older one is used' });
   },
 };
 
@@ -77,7 +77,7 @@ export const spoiltVote: Scenario = {
   promise:
     'it never uses the record, and takes no part until the others no longer count its earlier votes and acknowledgements',
   needs,
-  play: (stage) => damageAndRestart(stage, { damage: flipInVote, says: 'the record of term and vote' }),
+  play: (stage) => corruptAndRestart(stage, { corruption: flipInVote, says: 'the record of term and vote' }),
 };
 
 export const directoryDeleted: Scenario = {
@@ -113,9 +113,9 @@ export const olderCopy: Scenario = {
     await cp(node.dataDir, copy, { recursive: true });
     await cluster.restart(follower);
     await stage.pass(1_000);
-    await damageAndRestart(stage, {
+    await corruptAndRestart(stage, {
       follower: node,
-      async damage(dataDir) {
+      async corruption(dataDir) {
         await rm(dataDir, { recursive: true });
         await rename(copy, dataDir);
       },
@@ -168,24 +168,24 @@ export const compactionUnderReads: Scenario = {
   },
 };
 
-interface DirectoryDamage {
+interface DirectoryCorruption {
   /** @default the first one */
   readonly follower?: LocalNode;
-  readonly damage: (dataDir: string) => Promise<void>;
+  readonly corruption: (dataDir: string) => Promise<void>;
   /** A text that the node logs when it starts. */
   readonly says?: string;
 }
 
-/** Kills the node, damages its files and starts it again. It must recover by itself, without delaying the clients. */
-async function damageAndRestart(
+/** Kills the node, corrupts its files and starts it again. It must recover by itself, without delaying the clients. */
+async function corruptAndRestart(
   stage: Stage,
-  { follower, damage, says: sentence }: DirectoryDamage,
+  { follower, corruption, says: sentence }: DirectoryCorruption,
 ): Promise<void> {
   const [first] = stage.some((await stage.roles()).followers, 1);
   const node = follower ?? processesOf(stage).node(first.id);
   const sinceMs = stage.now;
   await node.kill9();
-  await damage(node.dataDir);
+  await corruption(node.dataDir);
   node.wasFaulted();
   stage.proveFaults(1);
   const startedMs = stage.now;

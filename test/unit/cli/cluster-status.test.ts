@@ -103,10 +103,10 @@ describe('the status of a cluster', () => {
     expect(await column(7, ...states)).toEqual(['VALUES', '3 MiB', '1 GiB + 2 GiB on disk', '1 KiB']);
   });
 
-  test('shows damage that a node has found on its disk', () => {
-    const damaged = ['the log at index 5', 'snapshot 9-0000000a'];
-    expect(unhealthyReason(report({}, { integrity: { undecided: null, damaged } }))).toBe(
-      'n2 is replacing damaged data: the log at index 5, snapshot 9-0000000a. Check whether the disk is failing',
+  test('shows corruption that a node has found on its disk', () => {
+    const corrupt = ['the log at index 5', 'snapshot 9-0000000a'];
+    expect(unhealthyReason(report({}, { integrity: { undecided: null, corrupt } }))).toBe(
+      'n2 is replacing corrupt data: the log at index 5, snapshot 9-0000000a. Check whether the disk is failing',
     );
   });
 
@@ -216,7 +216,7 @@ describe('the status of a cluster', () => {
 
   test('is not healthy while nodes have different states at one index and no state has a majority', () => {
     const undecided = 'the nodes have different states at index 7 (n1, n2), and none has a majority';
-    expect(unhealthyReason(report({ integrity: { undecided, damaged: [] } }))).toContain(undecided);
+    expect(unhealthyReason(report({ integrity: { undecided, corrupt: [] } }))).toContain(undecided);
   });
 });
 

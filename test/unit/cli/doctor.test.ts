@@ -208,7 +208,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'two states',
-      { n1: { integrity: { undecided: 'n2 differs at 7', damaged: [] } } },
+      { n1: { integrity: { undecided: 'n2 differs at 7', corrupt: [] } } },
       ['state-undecided'],
       {},
     ],
@@ -361,9 +361,9 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       { n2: { freeBytes: null } },
     ],
     [
-      'damage on a disk',
-      { n3: { integrity: { undecided: null, damaged: ['the log at 5'] } } },
-      ['disk-damaged n3'],
+      'corruption on a disk',
+      { n3: { integrity: { undecided: null, corrupt: ['the log at 5'] } } },
+      ['disk-corrupt n3'],
       {},
     ],
     [

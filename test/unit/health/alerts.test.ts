@@ -27,7 +27,7 @@ const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
   QuorumAtRisk: ['quorum-at-risk', 'two-nodes', 'one-node'],
   NodeBehind: ['node-behind', 'node-cut-off', 'node-starting', 'node-repairing'],
   StateOld: ['replica-behind'],
-  NodeRepaired: ['disk-damaged', 'node-repairing', 'node-repaired'],
+  NodeRepaired: ['disk-corrupt', 'node-repairing', 'node-repaired'],
   LeaderChangesOften: ['elections-frequent', 'transfers-frequent'],
   DiskSlow: ['disk-slow', 'disk-pauses'],
   EventLoopSlow: ['loop-slow', 'capacity-low'],

@@ -32,7 +32,7 @@ function rejecting(code: string, message: string, ...peers: readonly string[]): 
 
 describe('the majority is called lost', () => {
   const replacing = { ...withoutLinksTo('n3'), ...LEADERLESS, hasVote: false, isVoter: false };
-  const damaged = { ...LEADERLESS, phase: 'repairing', waitingFor: 'fetching the state from n1' };
+  const corrupt = { ...LEADERLESS, phase: 'repairing', waitingFor: 'fetching the state from n1' };
 
   test.each<[string, Case, string]>([
     ['if two disks are empty', { n1: SURVIVOR, n2: EMPTY, n3: EMPTY }, 'quorate recover --dry-run'],
@@ -42,12 +42,12 @@ describe('the majority is called lost', () => {
       'quorate recover --dry-run',
     ],
     [
-      'if all states are damaged',
-      { n1: damaged, n2: damaged, n3: damaged },
+      'if all states are corrupt',
+      { n1: corrupt, n2: corrupt, n3: corrupt },
       'quorate snapshot restore --help',
     ],
     [
-      'if all logs are damaged',
+      'if all logs are corrupt',
       Object.fromEntries(IDS.map((id) => [id, { ...EMPTY, phase: 'repairing' }])),
       'quorate snapshot restore --help',
     ],
@@ -70,7 +70,7 @@ describe('the majority is called lost', () => {
     ['two founders wait for the record of the founding', { n1: LEADERLESS, n2: EMPTY, n3: EMPTY }],
     ['empty nodes have heard of a member that they do not list', { n1: EMPTY, n2: EMPTY, n3: EMPTY }],
     ['only empty nodes answer', { n1: GONE, n2: EMPTY, n3: EMPTY }],
-    ['a node that is down may repair the others', { n1: GONE, n2: damaged, n3: damaged }],
+    ['a node that is down may repair the others', { n1: GONE, n2: corrupt, n3: corrupt }],
   ])('but not if %s', (_, changes) => {
     const findings = findingsOf(changes);
     expect(findings).not.toEqual([]);

@@ -56,12 +56,12 @@ describe('a flipped bit', () => {
     for (const { key, value } of disk.records.values()) {
       const isOver = firstIndexOf(key) < 0 && Buffer.compare(key, newest ?? LAST_KEY) < 0;
       for (let bit = isOver ? key.length * 8 : 0; bit < (key.length + value.length) * 8; bit++) {
-        const damaged = disk.clone();
+        const corrupt = disk.clone();
         const bytes = Buffer.concat([key, value]);
         flip(bytes, bit);
-        damaged.delete(key);
-        damaged.put(bytes.subarray(0, key.length), bytes.subarray(key.length));
-        const code = await outcome(damaged, sound);
+        corrupt.delete(key);
+        corrupt.put(bytes.subarray(0, key.length), bytes.subarray(key.length));
+        const code = await outcome(corrupt, sound);
         seen.set(code, (seen.get(code) ?? 0) + 1);
       }
     }
@@ -109,9 +109,9 @@ describe('a flipped bit', () => {
     const record = encodeIdentity(identity);
     expect(decodeIdentity(record, 'here')).toEqual(identity);
     for (let bit = 0; bit < record.length * 8; bit++) {
-      const damaged = Uint8Array.from(record);
-      flip(damaged, bit);
-      expect(() => decodeIdentity(damaged, 'here')).toThrow('fails its checks');
+      const corrupt = Uint8Array.from(record);
+      flip(corrupt, bit);
+      expect(() => decodeIdentity(corrupt, 'here')).toThrow('fails its checks');
     }
   });
 });

@@ -181,10 +181,10 @@ describe('a data directory is rejected without any change', () => {
     }
   });
 
-  it('if its identity is damaged or its log is missing', async () => {
-    const damaged = await madeDirectory();
-    await writeFile(path.join(damaged, IDENTITY_FILE), 'not an identity');
-    expect(await rejection(openDirectory(damaged))).toBe('CORRUPT');
+  it('if its identity is corrupt or its log is missing', async () => {
+    const corrupt = await madeDirectory();
+    await writeFile(path.join(corrupt, IDENTITY_FILE), 'not an identity');
+    expect(await rejection(openDirectory(corrupt))).toBe('CORRUPT');
     for (const lost of ['log', 'log/CURRENT']) {
       const dir = await madeDirectory();
       await rm(path.join(dir, lost), { recursive: true });

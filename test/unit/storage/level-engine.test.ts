@@ -30,9 +30,9 @@ describe('a read from LevelDB', () => {
   it.each([
     ['gone', (table: string) => rm(table)],
     ['cut', (table: string) => truncate(table, 60)],
-  ])('fails with CORRUPT if a table file is %s', async (_, damage) => {
+  ])('fails with CORRUPT if a table file is %s', async (_, corruption) => {
     const { engine, tables } = await engineWithTable();
-    for (const table of tables) await damage(table);
+    for (const table of tables) await corruption(table);
     expect(await rejection(read(engine))).toBe('CORRUPT');
     await engine.close();
   });

@@ -32,7 +32,7 @@ const READERS = { log: readLogFile, table: readTable };
 test('each flipped byte of a log file or a table is detected', async () => {
   for (const [kind, file] of Object.entries(await filesOfLevel())) {
     const read = kind === 'log' ? READERS.log : READERS.table;
-    expect([...read(file)].filter((part) => part.kind === 'damaged')).toEqual([]);
+    expect([...read(file)].filter((part) => part.kind === 'corrupt')).toEqual([]);
     for (let at = 0; at < file.length; at += 1) {
       const spoilt = Uint8Array.from(file);
       spoilt[at] = (spoilt[at] ?? 0) ^ 0xff;

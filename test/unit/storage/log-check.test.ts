@@ -13,11 +13,11 @@ function step(log: LogStore, place: LogCheckCursor | null): Promise<LogCheck> {
   });
 }
 
-/** Returns the position of the first damage in a complete pass, or null. */
+/** Returns the position of the first corruption in a complete pass, or null. */
 async function pass(log: LogStore): Promise<number | null> {
   let checked = await step(log, null);
   while (checked.next !== null) checked = await step(log, checked.next);
-  return checked.damagedAt;
+  return checked.corruptAt;
 }
 
 /** Blocks of ten entries each. */
@@ -34,7 +34,7 @@ function keyOf(block: number): string {
 }
 
 describe('the periodic check of the log', () => {
-  it('finds no damage after normal writes, a truncation and a compaction', async () => {
+  it('finds no corruption after normal writes, a truncation and a compaction', async () => {
     const { log } = await openedLog();
     expect(await pass(log)).toBeNull();
     await written(log, {
@@ -73,7 +73,7 @@ describe('the periodic check of the log', () => {
   });
 
   it.each([0, 1, 15, 16, 17, 32])(
-    'reports a damaged or missing newest record of term and vote in a log of %i blocks',
+    'reports a corrupt or missing newest record of term and vote in a log of %i blocks',
     async (blocks) => {
       const disk = freshDisk();
       const log = await openOn(disk);
@@ -100,7 +100,7 @@ describe('the periodic check of the log', () => {
       hardState: { term: 2, votedFor: null },
     });
     const anew = await step(log, first.next);
-    expect(anew).toMatchObject({ next: null, damagedAt: null });
+    expect(anew).toMatchObject({ next: null, corruptAt: null });
     expect(anew.bytes).toBeGreaterThan(0);
   });
 });

@@ -178,7 +178,7 @@ describe('a log compaction', () => {
     }
   });
 
-  it('removes a damaged last block if all its entries are to be compacted', async () => {
+  it('removes a corrupt last block if all its entries are to be compacted', async () => {
     const { disk, log } = await logOf(4);
     const last = disk.records.get(Buffer.from(blockKey(31)).toString('hex'));
     last?.value.fill(0, 20, 30);
@@ -189,7 +189,7 @@ describe('a log compaction', () => {
     expect(await wholeLog(log, 42)).toEqual(commands(41, 42, 1));
   });
 
-  it('removes damaged blocks in the middle of the log, at the latest with the next compaction', async () => {
+  it('removes corrupt blocks in the middle of the log, at the latest with the next compaction', async () => {
     const { disk, log } = await logOf(4);
     await makeSnapshot(snapshotsOn(disk), { index: 30, term: 1 });
     for (const first of [1, 21]) {

@@ -103,7 +103,7 @@ describe('a log that is opened in a directory with snapshots', () => {
     await goesOn(log, 7);
   });
 
-  it('keeps its entries if the newest snapshot is damaged, and a warning names that snapshot', async () => {
+  it('keeps its entries if the newest snapshot is corrupt, and a warning names that snapshot', async () => {
     const disk = await closedLog();
     await fetched(disk, { index: 20, term: 2 });
     await fetched(disk, { index: 50, term: 2 });
@@ -115,7 +115,7 @@ describe('a log that is opened in a directory with snapshots', () => {
     expect(await wholeLog(log, 30)).toEqual(commands(1, 30, 2));
     expect(snapshots.manifests.map(({ id }) => id)).toEqual([idAt(20)]);
     expect(snapshots.hasLostSnapshot).toBe(true);
-    expect(warnings).toEqual([`snapshot ${idAt(50)} is damaged`]);
+    expect(warnings).toEqual([`snapshot ${idAt(50)} is corrupt`]);
   });
 
   it('is rejected as CORRUPT if the snapshot conflicts with an entry that is known to be committed', async () => {

@@ -101,7 +101,7 @@ describe('the durable log', () => {
     expect((await openOn(disk)).recovered.last.index).toBe(2);
   });
 
-  it('rejects to read a block that was damaged after the log was opened', async () => {
+  it('rejects to read a block that was corrupt after the log was opened', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     await written(log, append(commands(1, 9, 1)));

@@ -78,7 +78,7 @@ test.for([
 
 test('a node that had given up its data before it met the successor keeps that data', async () => {
   const { dir, directory } = await oldNode();
-  await directory.replaceWithEmpty('damage');
+  await directory.replaceWithEmpty('corruption');
   await directory.yieldToSuccessor(successorOf(OLD, 9), []);
   await join(directory, successorOf(OLD, 9));
   expect(await lostIn(dir)).toEqual(['lost']);
@@ -97,7 +97,7 @@ test('a kept directory outlasts further losses, destroys no newer data, and is r
   const successor = successorOf(OLD, 3);
   await directory.yieldToSuccessor(successor, []);
   await join(directory, successor);
-  await directory.replaceWithEmpty('damage');
+  await directory.replaceWithEmpty('corruption');
   expect(await lostIn(dir)).toEqual(['lost', 'lost.2']);
   await join(directory, successor, 200);
   expect(await lostIn(dir)).toEqual(['lost']);
@@ -133,7 +133,7 @@ test('a start finishes an interrupted move and an interrupted deletion', async (
 
 test('a node on a copy that was put back beside lost/ keeps that directory', async () => {
   const { dir, directory } = await oldNode();
-  await directory.replaceWithEmpty('damage');
+  await directory.replaceWithEmpty('corruption');
   await directory.close();
   await rm(path.join(dir, 'log'), { recursive: true });
   await cp(path.join(dir, 'lost'), dir, { recursive: true });

@@ -7,14 +7,14 @@ test('reads run ahead, a failure is thrown in its place, and no read outlasts th
   let [begun, ended] = [0, 0];
   const results = readAhead(3, async (position) => {
     begun += 1;
-    if (position === 2) throw new Error('damaged');
+    if (position === 2) throw new Error('corrupt');
     await turn();
     ended += 1;
     return position;
   });
   await expect(async () => {
     for await (const position of results) seen.push([position, begun]);
-  }).rejects.toThrow('damaged');
+  }).rejects.toThrow('corrupt');
   expect(seen).toEqual([
     [0, 4],
     [1, 5],

@@ -33,7 +33,7 @@ function recordAt(disk: MemoryDisk, key: Uint8Array): Uint8Array {
   return record.value;
 }
 
-function damage(disk: MemoryDisk, key: Uint8Array): void {
+function corruption(disk: MemoryDisk, key: Uint8Array): void {
   const value = Uint8Array.from(recordAt(disk, key));
   value[20] = (value[20] ?? 0) ^ 1;
   disk.put(key, value);
@@ -61,11 +61,11 @@ describe('opening a log', () => {
     }
   });
 
-  it('rejects a log with a damaged block as CORRUPT, even if it is the last block', async () => {
+  it('rejects a log with a corrupt block as CORRUPT, even if it is the last block', async () => {
     for (const closed of [true, false]) {
       for (const first of [1, 11, 21]) {
         const disk = await threeBlocks({ closed });
-        damage(disk, blockKey(first));
+        corruption(disk, blockKey(first));
         expect(await rejection(openOn(disk))).toBe('CORRUPT');
       }
     }
@@ -99,12 +99,12 @@ describe('opening a log', () => {
     expect(await rejection(openOn(disk))).toBe('REPAIRING');
   });
 
-  it('rejects a log whose state record (term and vote) is missing or damaged', async () => {
+  it('rejects a log whose state record (term and vote) is missing or corrupt', async () => {
     const missing = await threeBlocks({ closed: true });
     missing.delete(stateKey(30));
     expect(await rejection(openOn(missing))).toBe('REPAIRING');
     const broken = await threeBlocks({ closed: true });
-    damage(broken, stateKey(30));
+    corruption(broken, stateKey(30));
     expect(await rejection(openOn(broken))).toBe('CORRUPT');
   });
 

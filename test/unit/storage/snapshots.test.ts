@@ -100,12 +100,12 @@ describe('a snapshot', () => {
       flip(file, bit);
       const warnings: string[] = [];
       expect((await foundOn(disk, warnings)).manifests).toEqual([older.manifest]);
-      expect(warnings).toEqual([`the manifest of snapshot ${manifest.id} is damaged`]);
+      expect(warnings).toEqual([`the manifest of snapshot ${manifest.id} is corrupt`]);
       flip(file, bit);
     }
   });
 
-  it('fails with CORRUPT on reading a chunk that is damaged, too short or missing', async () => {
+  it('fails with CORRUPT on reading a chunk that is corrupt, too short or missing', async () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const { manifest, content } = await makeSnapshot(store, AT_20);
@@ -144,7 +144,7 @@ describe('a snapshot', () => {
 });
 
 describe('a snapshot from another node', () => {
-  it('resumes its download after a restart at the first missing or damaged chunk', async () => {
+  it('resumes its download after a restart at the first missing or corrupt chunk', async () => {
     const { manifest, content } = snapshotAt(AT_20, CHUNK_BYTES, { chunks: 5 });
     const chunks = chunksOf(content, CHUNK_BYTES);
     const disk = emptyDisk();

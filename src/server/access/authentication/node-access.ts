@@ -10,8 +10,8 @@ import type { Sender } from '../../../kv/contract/principal.ts';
 import type { Cancel } from '../../../transport/index.ts';
 import { describeDenial, type RequestRejection } from '../authorization/rejections.ts';
 
-export const DAMAGED_RULES: string =
-  'the file quorate.access of this node is damaged, so it admits no client until it has the access rules from its log ' +
+export const CORRUPT_RULES: string =
+  'the file quorate.access of this node is corrupt, so it admits no client until it has the access rules from its log ' +
   'or its cluster. If it cannot get them, keep untrusted clients away, delete that file and restart the node';
 
 const INIT_NEEDS_ROOT: RequestRejection = {
@@ -21,7 +21,7 @@ const INIT_NEEDS_ROOT: RequestRejection = {
 };
 
 type KnownRules =
-  | { readonly source: 'none' | 'damaged file'; readonly state: null }
+  | { readonly source: 'none' | 'corrupt file'; readonly state: null }
   | { readonly source: 'file' | 'core'; readonly state: AccessState };
 
 const NO_STATE: RequestRejection = {
@@ -53,12 +53,12 @@ export class NodeAccess {
 
   get needsLogin(): boolean {
     const { source, state } = this.#known;
-    return state === null ? this.hasTls || source === 'damaged file' : needsLogin(state.rules, this.hasTls);
+    return state === null ? this.hasTls || source === 'corrupt file' : needsLogin(state.rules, this.hasTls);
   }
 
   /** Takes the rules of the data directory, before the ports open. */
-  restore(state: AccessState | 'damaged'): void {
-    this.#known = state === 'damaged' ? { source: 'damaged file', state: null } : { source: 'file', state };
+  restore(state: AccessState | 'corrupt'): void {
+    this.#known = state === 'corrupt' ? { source: 'corrupt file', state: null } : { source: 'file', state };
   }
 
   update(state: AccessState): void {

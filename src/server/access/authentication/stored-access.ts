@@ -25,7 +25,7 @@ export interface AppliedRules extends Pick<AccessRecord, 'logId' | 'term'> {
 export class StoredAccess {
   readonly #parts: StoredAccessParts;
   /** The rules that the file has once all writes are done. */
-  #newest: AppliedRules | 'no file' | 'damaged' = 'no file';
+  #newest: AppliedRules | 'no file' | 'corrupt' = 'no file';
   /** The rules of the write that has not begun yet. */
   #queued: { rules: AppliedRules } | null = null;
   #saving: Promise<void> = Promise.resolve();
@@ -43,8 +43,8 @@ export class StoredAccess {
   load(file: Uint8Array | null): void {
     if (file === null) return;
     const rules = decodeRules(file);
-    this.#newest = rules ?? 'damaged';
-    this.#parts.access.restore(rules?.state ?? 'damaged');
+    this.#newest = rules ?? 'corrupt';
+    this.#parts.access.restore(rules?.state ?? 'corrupt');
   }
 
   /** Puts the rules of the running core in force, and stores them. Returns false if the node has applied newer ones before. */
@@ -61,7 +61,7 @@ export class StoredAccess {
     const newest = this.#newest;
     if (newest === 'no file') return state.isInitial ? 0 : 1;
     // A new log gives rules only from the entry that made the node a member, which is later than all of its former log.
-    if (newest === 'damaged' || logId !== newest.logId) return 1;
+    if (newest === 'corrupt' || logId !== newest.logId) return 1;
     const order = versionOf(state) - versionOf(newest.state);
     // An entry of a later term follows all that was committed before. So a lower version is no replay: the whole cluster
     // was set back to older copies, and may never reach the stored version.

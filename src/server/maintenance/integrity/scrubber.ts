@@ -1,14 +1,14 @@
 /**
- * Regularly reads the log and the snapshots from the disk, slowly enough not to disturb clients. Otherwise a damaged
+ * Regularly reads the log and the snapshots from the disk, slowly enough not to disturb clients. Otherwise a corrupt
  * block would be found only when it is needed.
  *
- *   a chunk of a snapshot is damaged   the snapshot is removed and a new one made
- *   a block of the log is damaged      a new snapshot replaces the log up to there (Snapshots.replaceLog)
+ *   a chunk of a snapshot is corrupt   the snapshot is removed and a new one made
+ *   a block of the log is corrupt      a new snapshot replaces the log up to there (Snapshots.replaceLog)
  *
  * A read error, as from a bad sector, is handled like a checksum failure.
  *
- * A snapshot cannot replace a damaged entry that is not applied yet. The next pass, which starts early after any
- * damage, finds that entry again. If the node restarts before the log is replaced, the node finds the log incomplete
+ * A snapshot cannot replace a corrupt entry that is not applied yet. The next pass, which starts early after any
+ * corruption, finds that entry again. If the node restarts before the log is replaced, the node finds the log incomplete
  * and rejoins the cluster with an empty data directory (core-lifecycle.ts).
  */
 import type { LogIndex, Millis } from '../../../raft/contract/types.ts';
@@ -18,7 +18,7 @@ import { QuorateError } from '../../../wire/errors.ts';
 import type { HostClock, ScrubSchedule } from '../../runtime/host/node-host.ts';
 
 export const SCRUB_SCHEDULE: ScrubSchedule = {
-  /** How fast the scrubber (a background check for damaged data) reads. Even a slow disk is 25 times as fast. */
+  /** How fast the scrubber (a background check for corrupt data) reads. Even a slow disk is 25 times as fast. */
   bytesPerSecond: 4 * 1024 * 1024,
   initialDelayMs: 60_000,
   intervalMs: 3_600_000,
@@ -38,11 +38,11 @@ const BUSY_PAUSE_MS = 1_000;
 export interface ScrubberOptions {
   readonly clock: HostClock;
   readonly log: Pick<LogStore, 'check'>;
-  readonly store: Pick<SnapshotStore, 'manifests' | 'isManifestIntact' | 'read' | 'markDamaged'>;
+  readonly store: Pick<SnapshotStore, 'manifests' | 'isManifestIntact' | 'read' | 'markCorrupt'>;
   readonly schedule: ScrubSchedule;
   readonly isBusy: () => boolean;
-  /** Called when the log is damaged at the index `damagedAt`, to have a snapshot replace that part of the log. */
-  readonly replaceLog: (damagedAt: LogIndex) => void;
+  /** Called when the log is corrupt at the index `corruptAt`, to have a snapshot replace that part of the log. */
+  readonly replaceLog: (corruptAt: LogIndex) => void;
   readonly warn: (message: string) => void;
   readonly failed: (error: unknown) => void;
 }
@@ -52,17 +52,17 @@ export interface ScrubStatus {
   readonly scrubbedMsAgo: Millis;
   /** The number of bytes that the last pass read. */
   readonly scrubbedBytes: number;
-  /** Describes each damaged snapshot or part of the log that the last pass found. */
-  readonly damaged: readonly string[];
+  /** Describes each corrupt snapshot or part of the log that the last pass found. */
+  readonly corrupt: readonly string[];
 }
 
-export const NEVER_SCRUBBED: ScrubStatus = { scrubbedMsAgo: -1, scrubbedBytes: 0, damaged: [] };
+export const NEVER_SCRUBBED: ScrubStatus = { scrubbedMsAgo: -1, scrubbedBytes: 0, corrupt: [] };
 
 export class Scrubber {
   readonly #options: ScrubberOptions;
   #bytes = 0;
   #found: string[] = [];
-  #last: { readonly endedAt: Millis; readonly bytes: number; readonly damaged: readonly string[] } | null =
+  #last: { readonly endedAt: Millis; readonly bytes: number; readonly corrupt: readonly string[] } | null =
     null;
   #cancel: Cancel = () => {};
   #halted = false;
@@ -73,8 +73,8 @@ export class Scrubber {
 
   get status(): ScrubStatus {
     if (this.#last === null) return NEVER_SCRUBBED;
-    const { endedAt, bytes, damaged } = this.#last;
-    return { scrubbedMsAgo: this.#options.clock.now() - endedAt, scrubbedBytes: bytes, damaged };
+    const { endedAt, bytes, corrupt } = this.#last;
+    return { scrubbedMsAgo: this.#options.clock.now() - endedAt, scrubbedBytes: bytes, corrupt };
   }
 
   start(): void {
@@ -96,12 +96,12 @@ export class Scrubber {
 
   #checkLog(cursor: LogCheckCursor | null): void {
     const { log, store, failed, replaceLog } = this.#options;
-    log.check(cursor, (error, { bytes, next, damagedAt }) => {
+    log.check(cursor, (error, { bytes, next, corruptAt }) => {
       if (this.#halted) return;
       if (error !== null) return failed(error);
-      if (damagedAt !== null) {
-        this.#reportDamage(`the log at index ${damagedAt}`, 'a block is corrupt or unreadable');
-        replaceLog(damagedAt);
+      if (corruptAt !== null) {
+        this.#reportCorruption(`the log at index ${corruptAt}`, 'a block is corrupt or unreadable');
+        replaceLog(corruptAt);
       }
       this.#continueThrottled(bytes, () => {
         if (next === null) this.#checkSnapshots(store.manifests, 0);
@@ -123,8 +123,8 @@ export class Scrubber {
     const onError = (error: unknown): void => {
       if (this.#halted) return;
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') return this.#options.failed(error);
-      this.#reportDamage(`snapshot ${manifest.id}`, error.message);
-      this.#options.store.markDamaged(manifest);
+      this.#reportCorruption(`snapshot ${manifest.id}`, error.message);
+      this.#options.store.markCorrupt(manifest);
       this.#checkSnapshots(others, 0);
     };
     this.#read(manifest, chunk).then(onRead, onError);
@@ -136,14 +136,14 @@ export class Scrubber {
     throw new QuorateError('CORRUPT', `the manifest of snapshot ${manifest.id} is corrupt or unreadable`);
   }
 
-  #reportDamage(what: string, reason: string): void {
+  #reportCorruption(what: string, reason: string): void {
     this.#found.push(what);
-    this.#options.warn(`${what} is damaged on disk: ${reason}; a new snapshot will replace it`);
+    this.#options.warn(`${what} is corrupt on disk: ${reason}; a new snapshot will replace it`);
   }
 
   #finishPass(): void {
     const { clock, schedule } = this.#options;
-    this.#last = { endedAt: clock.now(), bytes: this.#bytes, damaged: this.#found };
+    this.#last = { endedAt: clock.now(), bytes: this.#bytes, corrupt: this.#found };
     this.#scheduleNextPass(this.#found.length === 0 ? schedule.intervalMs : schedule.retryIntervalMs);
   }
 

@@ -69,7 +69,7 @@ export class SnapshotDecoder {
 
   /**
    * Runs `work`, and turns unexpected errors into CORRUPT. During a restore, a broken invariant of the state machine
-   * means damaged data, not a bug.
+   * means corrupt data, not a bug.
    */
   #treatErrorsAsCorruption<T>(work: () => T): T {
     try {
@@ -81,7 +81,7 @@ export class SnapshotDecoder {
   }
 
   #corruptError(cause?: unknown): QuorateError {
-    const message = `snapshot ${this.#manifest.id} is damaged: its content does not match its digest`;
+    const message = `snapshot ${this.#manifest.id} is corrupt: its content does not match its digest`;
     return new QuorateError('CORRUPT', message, { cause });
   }
 }

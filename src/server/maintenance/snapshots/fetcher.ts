@@ -271,7 +271,7 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Handles a failed fetch. Damaged data and a full disk are retried after a backoff; any other error stops the node.
+   * Handles a failed fetch. Corrupt data and a full disk are retried after a backoff; any other error stops the node.
    */
   #onFailed(during: OpeningPhase | ReceivingPhase, error: unknown): void {
     if (this.#phase !== during) return;

@@ -25,7 +25,7 @@ export interface InstallerOptions {
 export class SnapshotInstaller {
   readonly #options: InstallerOptions;
   readonly #backoff: SnapshotBackoff;
-  #lastDamagedId: string | null = null;
+  #lastCorruptId: string | null = null;
 
   constructor(options: InstallerOptions) {
     this.#options = options;
@@ -38,16 +38,16 @@ export class SnapshotInstaller {
   }
 
   /**
-   * The partly fetched snapshots that are worth resuming. The last one that turned out to be damaged is left out,
+   * The partly fetched snapshots that are worth resuming. The last one that turned out to be corrupt is left out,
    * because the sender would then offer it again instead of a newer one.
    */
   get resumableIds(): readonly string[] {
-    return this.#options.store.unfinished.filter((id) => id !== this.#lastDamagedId);
+    return this.#options.store.unfinished.filter((id) => id !== this.#lastCorruptId);
   }
 
   /**
    * Builds the state from a snapshot whose chunks are all on disk, and then writes its manifest. Returns null if the
-   * snapshot is damaged or the disk is full.
+   * snapshot is corrupt or the disk is full.
    */
   async install(manifest: SnapshotManifest): Promise<RestoredState | null> {
     const { store, state } = this.#options;
@@ -65,12 +65,12 @@ export class SnapshotInstaller {
     return restored;
   }
 
-  /** Starts a pause after damaged data or a full disk. Rejects with any other `error`, which must stop the node. */
+  /** Starts a pause after corrupt data or a full disk. Rejects with any other `error`, which must stop the node. */
   async backOffOrRethrow({ id }: SnapshotManifest, error: unknown): Promise<void> {
     if (!QuorateError.is(error) || (error.code !== 'CORRUPT' && error.code !== 'NO_SPACE')) throw error;
     const { store, warn } = this.#options;
     warn(`snapshot ${id} could not be installed: ${error.message}; ${this.#backoff.failed()}`);
-    if (error.code === 'CORRUPT') this.#lastDamagedId = id;
+    if (error.code === 'CORRUPT') this.#lastCorruptId = id;
     else await store.discard(id);
   }
 }

@@ -261,7 +261,7 @@ export class SnapshotMaker {
 
   get #snapshotReason(): string {
     const { store, machine, isAwaited, isShortOfDisk } = this.#options;
-    if (store.hasLostSnapshot) return 'an earlier one is damaged';
+    if (store.hasLostSnapshot) return 'an earlier one is corrupt';
     if (isAwaited(machine.appliedIndex)) return 'a node or a client waits for it';
     if (this.#failure !== null) return 'the last attempt failed';
     if (isShortOfDisk() && !this.#isDueByLogGrowth) return 'it may free space on the disk';
@@ -396,7 +396,7 @@ export class SnapshotMaker {
 
   /**
    * Whether the snapshot gets all the time that clients leave free. There are three such cases: a peer or a client waits
-   * for the snapshot; an earlier snapshot is damaged, so a restart might fail; disk space is running low.
+   * for the snapshot; an earlier snapshot is corrupt, so a restart might fail; disk space is running low.
    */
   #isUrgent({ bytes }: SnapshotInProgress): boolean {
     const { store, machine, isAwaited, isShortOfDisk } = this.#options;
@@ -405,7 +405,7 @@ export class SnapshotMaker {
     return isWanted || isShortOfDisk() || LOG_TO_STATE_RATIO * leftBytes > this.#availableBytes;
   }
 
-  /** Encodes the next part of the state. Returns null if the scratch file is damaged: only a restart repairs that. */
+  /** Encodes the next part of the state. Returns null if the scratch file is corrupt: only a restart repairs that. */
   #nextChunk(current: SnapshotInProgress): IteratorResult<Uint8Array | null> | null {
     const { stages, failed } = this.#options;
     const before = stages.enter('snapshot');

@@ -19,7 +19,7 @@ const MAX_PINNED_PER_PRINCIPAL = 2;
 
 export interface PinnedSnapshot {
   readonly manifest: SnapshotManifest;
-  /** Reads one chunk of the snapshot. Rejects with CORRUPT if the chunk is missing or damaged. */
+  /** Reads one chunk of the snapshot. Rejects with CORRUPT if the chunk is missing or corrupt. */
   read(chunk: number): Promise<Uint8Array>;
   release(): void;
 }

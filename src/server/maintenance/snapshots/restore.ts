@@ -29,8 +29,8 @@ export function stateOptions(settings: NodeSettings, host: NodeHost): StateOptio
 const LOG_START: LogPosition = { index: 0, term: 0 };
 
 /**
- * Loads the newest undamaged snapshot. A node normally keeps two snapshots and the log since the older one. So if the
- * newest snapshot is damaged, the node can still start; it only has more log to replay.
+ * Loads the newest intact snapshot. A node normally keeps two snapshots and the log since the older one. So if the
+ * newest snapshot is corrupt, the node can still start; it only has more log to replay.
  */
 export async function restoreState(
   store: SnapshotStore,
@@ -50,7 +50,7 @@ export async function restoreState(
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
       warn(`${error.message}; an older one is used`);
-      store.markDamaged(manifest);
+      store.markCorrupt(manifest);
     }
   }
   if (logBase === 0) {
@@ -64,7 +64,7 @@ export async function restoreState(
   if (store.readError !== null) throw store.readError;
   throw new QuorateError(
     'REPAIRING',
-    `all snapshots are damaged, and the log begins after index ${logBase}`,
+    `all snapshots are corrupt, and the log begins after index ${logBase}`,
     {
       details: {
         hint: 'Put back a copy of the directory, or restore a snapshot (quorate snapshot restore).',

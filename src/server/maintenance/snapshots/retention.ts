@@ -4,7 +4,7 @@
  *   log            ├────────────────────────────────┤      begins at the oldest snapshot that is kept
  *   snapshots      older           newest
  *
- * The older snapshot is used if the newest turns out to be damaged at a start. The log after the older snapshot serves
+ * The older snapshot is used if the newest turns out to be corrupt at a start. The log after the older snapshot serves
  * followers that are behind. When disk space is low, the older snapshot and that part of the log are deleted. While two
  * nodes have different states, the last snapshot from before the divergence is kept as well. A third node can replay
  * the log from that snapshot, and so show which state is right.
@@ -33,7 +33,7 @@ export class SnapshotRetention {
   readonly #options: RetentionOptions;
   #keepingNewest = false;
   /**
-   * When disk space is low or the log is damaged, the node verifies its newest snapshot and deletes the older ones.
+   * When disk space is low or the log is corrupt, the node verifies its newest snapshot and deletes the older ones.
    * This is the id of the snapshot that it last kept in that way; null if there is none.
    */
   #soleKeptId: string | null = null;
@@ -74,7 +74,7 @@ export class SnapshotRetention {
   }
 
   /**
-   * Frees disk space after a new snapshot did not fit. Deletes the files of damaged snapshots even if no intact
+   * Frees disk space after a new snapshot did not fit. Deletes the files of corrupt snapshots even if no intact
    * snapshot is left, because the new snapshot needs their space. A last snapshot that was only unreadable is kept.
    */
   onNoSpace(): void {
@@ -84,9 +84,9 @@ export class SnapshotRetention {
     this.freeSpace();
   }
 
-  /** Removes a damaged part of the log: verifies the newest snapshot, and then deletes everything before it. */
-  discardDamagedLog(): void {
-    this.#beginPruneToNewest('the log before the newest snapshot is damaged');
+  /** Removes a corrupt part of the log: verifies the newest snapshot, and then deletes everything before it. */
+  discardCorruptLog(): void {
+    this.#beginPruneToNewest('the log before the newest snapshot is corrupt');
   }
 
   #beginPruneToNewest(why: string): void {
@@ -102,8 +102,8 @@ export class SnapshotRetention {
     this.#keepingNewest = false;
     if (this.#halted || store.manifests[0] !== newest) return;
     if (!isWhole) {
-      warn(`snapshot ${newest.id} is damaged`);
-      return store.markDamaged(newest);
+      warn(`snapshot ${newest.id} is corrupt`);
+      return store.markCorrupt(newest);
     }
     this.#soleKeptId = newest.id;
     warn(`${why}: only the newest snapshot is kept, ${newest.id}`);

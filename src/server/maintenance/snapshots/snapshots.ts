@@ -78,7 +78,7 @@ export class Snapshots {
   #isActive = true;
   #halted = false;
   #isDistrusted = false;
-  /** True if the log is damaged: a snapshot is made as soon as possible, and the log before it is then deleted. */
+  /** True if the log is corrupt: a snapshot is made as soon as possible, and the log before it is then deleted. */
   #replacesLog = false;
 
   constructor(options: SnapshotsOptions, effects: SnapshotsEffects) {
@@ -108,7 +108,7 @@ export class Snapshots {
       this.#onDemand.made(manifest);
       this.#source.onSnapshotMade();
       this.#retention.prune();
-      if (this.#replacesLog) this.#retention.discardDamagedLog();
+      if (this.#replacesLog) this.#retention.discardCorruptLog();
       this.#replacesLog = false;
       effects.made(manifest);
     };
@@ -178,11 +178,11 @@ export class Snapshots {
     this.#isActive = true;
   }
 
-  /** Replaces a damaged log with a snapshot of the current state. If no such snapshot exists yet, one is made first. */
+  /** Replaces a corrupt log with a snapshot of the current state. If no such snapshot exists yet, one is made first. */
   replaceLog(): void {
     const { store, machine } = this.#options;
     const exists = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;
-    if (exists) this.#retention.discardDamagedLog();
+    if (exists) this.#retention.discardCorruptLog();
     else this.#replacesLog = true;
     this.#timer.runBy(AT_ONCE);
   }

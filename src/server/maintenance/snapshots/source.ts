@@ -146,7 +146,7 @@ export class SnapshotSource {
     );
   }
 
-  /** Returns null if the chunk is missing or damaged. The receiver then looks for another snapshot. */
+  /** Returns null if the chunk is missing or corrupt. The receiver then looks for another snapshot. */
   async #readChunk(transfer: OutgoingTransfer, chunkIndex: number): Promise<Uint8Array | null> {
     const { store, warn } = this.#options;
     const { manifest } = transfer;
@@ -157,7 +157,7 @@ export class SnapshotSource {
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
       warn(`${error.message}; it is no longer used`);
-      store.markDamaged(manifest);
+      store.markCorrupt(manifest);
       return null;
     }
   }

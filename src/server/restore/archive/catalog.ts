@@ -33,7 +33,7 @@ export interface LogFileInfo extends LogSummary {
   readonly name: string;
 }
 
-export interface ArchiveDamage {
+export interface ArchiveCorruption {
   readonly name: string;
   readonly error: QuorateError;
 }
@@ -42,7 +42,7 @@ export interface Catalog {
   /** The readable snapshots, and the log files with at least one intact page; both oldest first. */
   readonly snapshots: readonly SnapshotInfo[];
   readonly logs: readonly LogFileInfo[];
-  readonly damage: readonly ArchiveDamage[];
+  readonly corruption: readonly ArchiveCorruption[];
 }
 
 export interface ArchiveRange {
@@ -73,11 +73,11 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
   const names = options.names ?? (await dir.list());
   const snapshots: SnapshotInfo[] = [];
   const logs: LogFileInfo[] = [];
-  const damage: ArchiveDamage[] = [];
+  const corruption: ArchiveCorruption[] = [];
   const noteFailure = async (name: string, error: unknown): Promise<void> => {
     if (!QuorateError.is(error)) throw error;
     // The job may have deleted the file since the directory was listed.
-    if ((await dir.list()).includes(name)) damage.push({ name, error });
+    if ((await dir.list()).includes(name)) corruption.push({ name, error });
   };
   for (const name of snapshot === undefined ? filesOfKind(names, 'snapshot') : [snapshot]) {
     try {
@@ -96,18 +96,18 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
     if (!closed.has(name) && closed.has(closedName(name))) continue;
     try {
       const footer = check === 'summaries' ? await readFooter(dir, name) : null;
-      const content = footer === null ? await readLogFile(dir, name) : { summary: footer, damage: null };
+      const content = footer === null ? await readLogFile(dir, name) : { summary: footer, corruption: null };
       if (content === null) continue;
       if (content.summary !== null) logs.push({ name, ...content.summary });
-      if (content.damage !== null) damage.push(corruptFile(name, content.damage));
+      if (content.corruption !== null) corruption.push(corruptFile(name, content.corruption));
     } catch (error) {
       await noteFailure(name, error);
     }
   }
   // The job deletes a snapshot before its log files. So those are not missed if it did that during this call.
   const left = new Set(await dir.list());
-  const found = { snapshots: snapshots.filter(({ name }) => left.has(name)), logs, damage };
-  return { ...found, damage: [...damage, ...findMissingFiles(found)] };
+  const found = { snapshots: snapshots.filter(({ name }) => left.has(name)), logs, corruption };
+  return { ...found, corruption: [...corruption, ...findMissingFiles(found)] };
 }
 
 /** Returns each cluster that has a snapshot, oldest first. */
@@ -116,7 +116,7 @@ export function lineagesOf({ snapshots }: Catalog): readonly Lineage[] {
   return [...byId].map(([clusterId, predecessors]) => ({ clusterId, predecessors }));
 }
 
-export function corruptFile(name: string, what: string): ArchiveDamage {
+export function corruptFile(name: string, what: string): ArchiveCorruption {
   return { name, error: new QuorateError('CORRUPT', `${name} ${what}`) };
 }
 
@@ -131,11 +131,11 @@ export function mayInclude({ last, terms }: SnapshotInfo, position: ArchivePosit
  * The job begins each log file at the end of a snapshot or of another log file. If there is neither, a file is lost.
  * The exception is the oldest file of a history, whose predecessor was deleted with an old snapshot.
  */
-function findMissingFiles(catalog: Catalog): readonly ArchiveDamage[] {
-  const { snapshots, logs, damage } = catalog;
+function findMissingFiles(catalog: Catalog): readonly ArchiveCorruption[] {
+  const { snapshots, logs, corruption } = catalog;
   const ranges = findRanges(catalog);
   const ends = new Set(snapshots.map(({ last }) => keyOf(last)));
-  const missing: ArchiveDamage[] = [];
+  const missing: ArchiveCorruption[] = [];
   let previous = '';
   for (const { name, after, last } of logs) {
     const isNeededBy = (each: SnapshotInfo): boolean =>
@@ -143,7 +143,7 @@ function findMissingFiles(catalog: Catalog): readonly ArchiveDamage[] {
     const leadsHere = (range: ArchiveRange): boolean =>
       range.snapshots.some(isNeededBy) &&
       snapshots.every((each) => !mayInclude(each, after) || mayInclude(each, range.last));
-    const isReported = damage.some((each) => each.name >= previous && each.name < name);
+    const isReported = corruption.some((each) => each.name >= previous && each.name < name);
     if (!ends.has(keyOf(after)) && !isReported && ranges.some(leadsHere))
       missing.push(corruptFile(name, `follows a file that is missing, which ends at index ${after.index}`));
     ends.add(keyOf(last));
@@ -195,12 +195,12 @@ function timesOf(marks: readonly ArchiveMark[]): ArchiveRange['times'] {
 
 const MAX_LISTED = 10;
 
-/** Returns one error for all damage, or null if there is none. It has the code of the first. */
-export function damageError(damage: readonly ArchiveDamage[], hint: string): QuorateError | null {
-  const [first] = damage;
+/** Returns one error for all corruption, or null if there is none. It has the code of the first. */
+export function corruptionError(corruption: readonly ArchiveCorruption[], hint: string): QuorateError | null {
+  const [first] = corruption;
   if (first === undefined) return null;
-  const listed = damage.slice(0, MAX_LISTED).map(({ error }) => error.message);
-  if (damage.length > MAX_LISTED) listed.push(`and ${damage.length - MAX_LISTED} more`);
+  const listed = corruption.slice(0, MAX_LISTED).map(({ error }) => error.message);
+  if (corruption.length > MAX_LISTED) listed.push(`and ${corruption.length - MAX_LISTED} more`);
   // A file of another format is not lost, and its own hint says how to read it.
   const details = first.error.code === 'FORMAT_UNSUPPORTED' ? first.error.details : { hint };
   return new QuorateError(first.error.code, listed.join('; '), { outcome: 'not-applied', details });

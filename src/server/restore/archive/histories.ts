@@ -38,12 +38,16 @@ export function mayFollow({ first }: ArchiveRange, before: ArchiveRange | undefi
   );
 }
 
-function filesOfCluster({ snapshots, logs, damage }: Catalog, clusterId: string): Catalog {
+function filesOfCluster({ snapshots, logs, corruption }: Catalog, clusterId: string): Catalog {
   const others = new Set(
     [...snapshots, ...logs].flatMap(({ name, last }) => (last.clusterId === clusterId ? [] : name)),
   );
   const isOwn = ({ name }: { readonly name: string }): boolean => !others.has(name);
-  return { snapshots: snapshots.filter(isOwn), logs: logs.filter(isOwn), damage: damage.filter(isOwn) };
+  return {
+    snapshots: snapshots.filter(isOwn),
+    logs: logs.filter(isOwn),
+    corruption: corruption.filter(isOwn),
+  };
 }
 
 function describeClusters(catalog: Catalog): readonly string[] {

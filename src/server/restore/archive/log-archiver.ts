@@ -49,7 +49,7 @@ export type ArchiverEvent =
   | { readonly type: 'failed'; readonly error: QuorateError }
   /** The entries between the archive's last one and the new snapshot are lost. */
   | { readonly type: 'gap'; readonly reason: QuorateError; readonly snapshot: SnapshotManifest }
-  /** The end of an open file was damaged and is dropped. The archiver fetches those entries again. */
+  /** The end of an open file was corrupt and is dropped. The archiver fetches those entries again. */
   | { readonly type: 'repaired'; readonly message: string };
 
 /** The methods that return a promise may reject with a `QuorateError`, which the archiver reports. */

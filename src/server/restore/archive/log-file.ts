@@ -53,12 +53,12 @@ const summarySchema: v.GenericSchema<LogSummary> = v.object({
 });
 
 export interface LogFileContent {
-  /** The pages before the first damage. */
+  /** The pages before the first corruption. */
   readonly pages: readonly LogPage[];
   readonly pageBytes: Uint8Array;
   /** Describes `pages`; null if there are none. */
   readonly summary: LogSummary | null;
-  readonly damage: string | null;
+  readonly corruption: string | null;
 }
 
 /** Returns the summary of a file after `page` was appended. `summary` is null for the first page. */
@@ -140,8 +140,8 @@ function parseLogFile(file: Uint8Array, name: string): LogFileContent {
   // An open file may end in the middle of a page or of its footer, because the job is writing it or was killed.
   const isCutShort = beginsFooter || next.type === 'cut short';
   const what = isCutShort ? 'is cut short' : 'fails its check';
-  const damage = isWhole || (isCutShort && !isClosed) ? null : `${what} (at byte ${at})`;
-  return { pages, pageBytes: file.subarray(0, at), summary, damage };
+  const corruption = isWhole || (isCutShort && !isClosed) ? null : `${what} (at byte ${at})`;
+  return { pages, pageBytes: file.subarray(0, at), summary, corruption };
 }
 
 function decodeFooter(end: Uint8Array): LogSummary | null {

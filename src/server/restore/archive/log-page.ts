@@ -11,8 +11,8 @@
  *         58   length and CRC-32 of the entries    4, 4
  *         66   entries (wire/log/entry-codec.ts)
  *
- * The header has a checksum of its own, so that a damaged length is not taken for a page that is still being written.
- * That checksum must cover the same bytes in every version, or another format would look like damage.
+ * The header has a checksum of its own, so that a corrupt length is not taken for a page that is still being written.
+ * That checksum must cover the same bytes in every version, or another format would look like corruption.
  */
 import { crc32 } from 'node:zlib';
 import type { Revision } from '../../../kv/index.ts';
@@ -49,7 +49,7 @@ export interface LogPage {
 
 export type DecodedPage =
   | { readonly type: 'page'; readonly page: LogPage; readonly bytes: number }
-  | { readonly type: 'cut short' | 'damaged' };
+  | { readonly type: 'cut short' | 'corrupt' };
 
 export function encodeLogPage({ after, entries, currentRevision, receivedAtMs }: LogPage): Uint8Array {
   const bytes = Buffer.alloc(HEADER_BYTES + encodedEntriesBytes(entries));
@@ -73,7 +73,7 @@ export function decodeLogPage(bytes: Uint8Array, name = 'a log page'): DecodedPa
   if (bytes.length < HEADER_BYTES) return { type: 'cut short' };
   const header = verifyChecksumHeader(bytes.subarray(0, HEADER_BYTES), ARCHIVE_VERSION);
   if (header.kind === 'unsupported') throw unsupportedFormatError(name, header.version, ARCHIVE_VERSION);
-  if (header.kind === 'damaged') return { type: 'damaged' };
+  if (header.kind === 'corrupt') return { type: 'corrupt' };
   const view = new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES);
   const end = HEADER_BYTES + view.getUint32(58);
   if (bytes.length < end) return { type: 'cut short' };
@@ -86,7 +86,7 @@ export function decodeLogPage(bytes: Uint8Array, name = 'a log page'): DecodedPa
     termId: view.getUint32(37),
   };
   if (entries === null || (entries[0]?.index ?? after.index + 1) !== after.index + 1)
-    return { type: 'damaged' };
+    return { type: 'corrupt' };
   const currentRevision = view.getUint8(41) === 1 ? getUint53(view, 42) : null;
   const page = { after, entries, currentRevision, receivedAtMs: getUint53(view, 50) };
   return { type: 'page', page, bytes: end };

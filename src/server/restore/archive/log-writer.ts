@@ -33,15 +33,15 @@ export class LogWriter {
     this.#newestNameMs = newestNameMs;
   }
 
-  /** Closes the files that an earlier writer has left open. `onDamage` is told of pages that are dropped. */
+  /** Closes the files that an earlier writer has left open. `onCorruption` is told of pages that are dropped. */
   static async open(
     dir: ArchiveDirectory,
     limits: LogFileLimits,
-    onDamage: (message: string) => void,
+    onCorruption: (message: string) => void,
   ): Promise<LogWriter> {
     const names = await dir.list();
     for (const name of filesOfKind(names, 'log.open')) {
-      if (!names.includes(closedName(name))) await closeAbandonedFile(dir, name, onDamage);
+      if (!names.includes(closedName(name))) await closeAbandonedFile(dir, name, onCorruption);
       await dir.remove([name]);
     }
     const newest = filesOfKind(names, 'log', 'log.open').at(-1);
@@ -94,7 +94,7 @@ export class LogWriter {
 async function closeAbandonedFile(
   dir: ArchiveDirectory,
   name: string,
-  onDamage: (message: string) => void,
+  onCorruption: (message: string) => void,
 ): Promise<void> {
   const content = await readLogFile(dir, name);
   if (content === null) return;
@@ -109,5 +109,5 @@ async function closeAbandonedFile(
     }
     await dir.rename(temporary, closedName(name));
   }
-  if (content.damage !== null) onDamage(`${name} ${content.damage}`);
+  if (content.corruption !== null) onCorruption(`${name} ${content.corruption}`);
 }

@@ -19,7 +19,7 @@ export class RestorableCheck {
     this.#snapshot = snapshot;
   }
 
-  /** Rejects with CORRUPT if a needed file is missing or damaged, or with the error of the disk. */
+  /** Rejects with CORRUPT if a needed file is missing or corrupt, or with the error of the disk. */
   async run(interrupt?: AbortSignal): Promise<void> {
     const logs = filesOfKind(await this.#dir.list(), 'log', 'log.open');
     // The file that was open when the snapshot began has the first entries after it.
@@ -48,7 +48,7 @@ export class RestorableCheck {
       ({ name, last }) => name > this.#snapshot && last.clusterId === clusterId && last.index > index,
     );
     if (beyond !== undefined)
-      throw corruptFile(beyond.name, 'follows a file that is missing or damaged').error;
+      throw corruptFile(beyond.name, 'follows a file that is missing or corrupt').error;
     if (changed.has(this.#snapshot)) {
       await using backup = await this.#dir.openSnapshot(this.#snapshot);
       await backup.check(() => interrupt?.throwIfAborted());
@@ -56,8 +56,8 @@ export class RestorableCheck {
     for (const { name, last } of range.logs) {
       interrupt?.throwIfAborted();
       if (!changed.has(name) || last.index === range.first.last.index) continue;
-      const damage = (await readLogFile(this.#dir, name))?.damage ?? null;
-      if (damage !== null) throw corruptFile(name, damage).error;
+      const corruption = (await readLogFile(this.#dir, name))?.corruption ?? null;
+      if (corruption !== null) throw corruptFile(name, corruption).error;
     }
   }
 }

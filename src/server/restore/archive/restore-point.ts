@@ -16,7 +16,7 @@ import {
   type Catalog,
   type CatalogOptions,
   corruptFile,
-  damageError,
+  corruptionError,
   findRanges,
   type LogFileInfo,
   readCatalog,
@@ -39,7 +39,7 @@ export interface RestorePointOptions extends Omit<CatalogOptions, 'check'> {
   readonly state: StateOptions;
   /** The feature levels whose entries may be replayed. @default those of this version */
   readonly levels?: VersionRange;
-  /** Is told of damage that the restore could avoid. */
+  /** Is told of corruption that the restore could avoid. */
   readonly warn: (message: string) => void;
 }
 
@@ -61,7 +61,7 @@ interface RestorePlan {
   readonly receivedAtMs: number | null;
 }
 
-/** Rejects with INVALID_ARGUMENT if the archive does not have the target, and with CORRUPT if damage is in the way. */
+/** Rejects with INVALID_ARGUMENT if the archive does not have the target, and with CORRUPT if corruption is in the way. */
 export async function loadRestorePoint(
   dir: ArchiveDirectory,
   options: RestorePointOptions,
@@ -70,7 +70,7 @@ export async function loadRestorePoint(
     return await loadFromCatalog(dir, await readCatalog(dir, { ...options, check: 'summaries' }), options);
   } catch (error) {
     if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
-    // Another snapshot may lead around the damage. If not, the error can say what is still restorable.
+    // Another snapshot may lead around the corruption. If not, the error can say what is still restorable.
     const catalog = await readCatalog(dir, { ...options, check: 'every byte' });
     const point = await loadFromCatalog(dir, catalog, options);
     options.warn(`${error.message}; the restore did not need it`);
@@ -144,13 +144,13 @@ async function replay(
   for (const file of range.logs) {
     if (isDone()) break;
     if (file.last.index <= machine.appliedIndex) continue;
-    const { pages, damage } = await readPages(dir, file);
+    const { pages, corruption } = await readPages(dir, file);
     for (const [entry, page] of pages.flatMap((each) => each.entries.map((one) => [one, each] as const))) {
       if (isDone() || entry.index !== machine.appliedIndex + 1) continue;
       onEntry(entry, page);
       applyEntry(machine, entry);
     }
-    if (!isDone() && machine.appliedIndex < file.last.index) throw damage;
+    if (!isDone() && machine.appliedIndex < file.last.index) throw corruption;
   }
   if (machine.revision >= minRevision) return;
   const message = `the log in ${dir.path} leads to revision ${machine.revision}, but the cluster had ${minRevision}`;
@@ -163,10 +163,10 @@ async function replay(
 async function readPages(
   dir: ArchiveDirectory,
   { name }: LogFileInfo,
-): Promise<{ readonly pages: readonly LogPage[]; readonly damage: QuorateError }> {
+): Promise<{ readonly pages: readonly LogPage[]; readonly corruption: QuorateError }> {
   const content = await readLogFile(dir, name);
-  const damage = corruptFile(name, content?.damage ?? 'has changed during the restore').error;
-  return { pages: content?.pages ?? [], damage };
+  const corruption = corruptFile(name, content?.corruption ?? 'has changed during the restore').error;
+  return { pages: content?.pages ?? [], corruption };
 }
 
 /** Returns null if no range has the target. */
@@ -244,9 +244,9 @@ async function findMark(
       found = file.marks.at(-1) ?? found;
       continue;
     }
-    const { pages, damage } = await readPages(dir, file);
+    const { pages, corruption } = await readPages(dir, file);
     const marks = pages.flatMap((page) => markOfPage(page) ?? []);
-    if (!marks.some(isLater)) throw damage;
+    if (!marks.some(isLater)) throw corruption;
     found = marks[marks.findIndex(isLater) - 1] ?? found;
     break;
   }
@@ -255,7 +255,7 @@ async function findMark(
 
 /** Returns the range of the newest snapshot; null if a file may have later writes than that range. */
 function rangeWithEnd(
-  { snapshots, logs, damage }: Catalog,
+  { snapshots, logs, corruption }: Catalog,
   ranges: readonly ArchiveRange[],
 ): ArchiveRange | null {
   const newest = snapshots.at(-1);
@@ -265,12 +265,12 @@ function rangeWithEnd(
   const isBeyond = ({ name, last }: LogFileInfo): boolean =>
     name > newest.name && (last.clusterId !== clusterId || last.index > index);
   const lastFile = range.logs.at(-1)?.name ?? newest.name;
-  return logs.some(isBeyond) || damage.some(({ name }) => name >= lastFile) ? null : range;
+  return logs.some(isBeyond) || corruption.some(({ name }) => name >= lastFile) ? null : range;
 }
 
 function unreachableTargetError(
   dir: ArchiveDirectory,
-  { damage }: Catalog,
+  { corruption }: Catalog,
   ranges: readonly ArchiveRange[],
   target: RestoreTarget,
 ): QuorateError {
@@ -279,9 +279,9 @@ function unreachableTargetError(
       ? 'name the directory of quorate snapshot save --every, or a snapshot file'
       : `--revision or --time can restore ${describeRanges(ranges)}`;
   const message = `${dir.path} ${ranges.length === 0 ? 'has no snapshot' : `does not have ${describeTarget(target)}`}`;
-  const damaged = damageError(damage, hint);
-  if (damaged === null) return new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
-  return new QuorateError(damaged.code, `${message}: ${damaged.message}`, damaged);
+  const corrupt = corruptionError(corruption, hint);
+  if (corrupt === null) return new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
+  return new QuorateError(corrupt.code, `${message}: ${corrupt.message}`, corrupt);
 }
 
 function describeTarget(target: RestoreTarget): string {

@@ -98,7 +98,7 @@ export async function restoreWithStateOptions(
 }
 
 /**
- * Loads the state from a backup file. Rejects with CORRUPT if a chunk is damaged, or if the digest of the state differs
+ * Loads the state from a backup file. Rejects with CORRUPT if a chunk is corrupt, or if the digest of the state differs
  * from the one in the manifest.
  */
 export async function loadBackupState(

@@ -1,4 +1,4 @@
-/** Reads a backup file and reports damage, with the number of the chunk and its position in the file. */
+/** Reads a backup file and reports corruption, with the number of the chunk and its position in the file. */
 import { createHash, type Hash } from 'node:crypto';
 import { open, stat } from 'node:fs/promises';
 import {
@@ -26,9 +26,9 @@ import { type ByteSource, fileSource } from './byte-source.ts';
 /** The size limit for a backup's manifest. With 12 bytes per chunk, it allows a state of about 1.4 TB. */
 const MAX_MANIFEST_BYTES = 64 * 1024 * 1024;
 
-/** A damaged part of the file. */
-interface BackupDamage {
-  /** The offset of the damaged part in the file, in bytes. */
+/** A corrupt part of the file. */
+interface BackupCorruption {
+  /** The offset of the corrupt part in the file, in bytes. */
   readonly offset: number;
   readonly what: string;
 }
@@ -54,7 +54,7 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     if (head.length === 0) throw corruptBackupError(path, 'is not a snapshot: it is empty');
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
       rejectOtherKind(Buffer.concat([head, await file.read(HEAD_BYTES)]), path, { kind: 'backup' });
-      const message = `${path} is not a snapshot made by quorate snapshot save, or its header is damaged`;
+      const message = `${path} is not a snapshot made by quorate snapshot save, or its header is corrupt`;
       const hint = 'If it is compressed or encrypted, undo that first; otherwise use another snapshot file.';
       throw new QuorateError('CORRUPT', message, { details: { hint } });
     }
@@ -62,7 +62,7 @@ export async function readBackup(path: string, file: ByteSource): Promise<Backup
     const record = await file.read(Math.min(length, MAX_MANIFEST_BYTES));
     const manifest = record.length === length ? decodeManifest(record, SNAPSHOT_CHUNK_BYTES, path) : null;
     if (manifest === null || !hasValidBackupFields(manifest))
-      throw corruptBackupError(path, `is damaged: invalid manifest at byte ${HEADER_BYTES}`);
+      throw corruptBackupError(path, `is corrupt: invalid manifest at byte ${HEADER_BYTES}`);
     assertFeatureLevel(manifest.membership, FEATURE_LEVELS, path);
     return new BackupFile(path, file, manifest, Buffer.concat([head, record]));
   } catch (error) {
@@ -91,10 +91,12 @@ export class BackupFile implements AsyncDisposable {
   }
 
   /**
-   * Reads the whole file and yields each damaged part. `onIntactChunk` is called with each intact chunk, until the
-   * first damaged chunk is found.
+   * Reads the whole file and yields each corrupt part. `onIntactChunk` is called with each intact chunk, until the
+   * first corrupt chunk is found.
    */
-  async *#findDamage(onIntactChunk: (chunk: Uint8Array) => void = () => {}): AsyncGenerator<BackupDamage> {
+  async *#findCorruption(
+    onIntactChunk: (chunk: Uint8Array) => void = () => {},
+  ): AsyncGenerator<BackupCorruption> {
     const hash = createHash(HASH).update(this.#head);
     let isSound = true;
     for (const index of this.manifest.chunks.keys()) {
@@ -110,12 +112,12 @@ export class BackupFile implements AsyncDisposable {
       const what = chunk.length < to - from ? 'is cut short' : 'fails its check';
       yield { offset, what: `chunk ${index} ${what}` };
     }
-    // Check the file's hash only if all chunks are intact. A damaged chunk is already reported, and always causes a
+    // Check the file's hash only if all chunks are intact. A corrupt chunk is already reported, and always causes a
     // hash mismatch too.
-    if (isSound) yield* this.#findTrailerDamage(hash);
+    if (isSound) yield* this.#findTrailerCorruption(hash);
   }
 
-  async *#findTrailerDamage(hash: Hash): AsyncGenerator<BackupDamage> {
+  async *#findTrailerCorruption(hash: Hash): AsyncGenerator<BackupCorruption> {
     const padding = paddingAfter(this.#chunksEndOffset);
     const end = padding + HASH_BYTES;
     const rest = await this.#file.read(end + 1);
@@ -129,14 +131,14 @@ export class BackupFile implements AsyncDisposable {
   }
 
   /**
-   * Verifies the file. Rejects with CORRUPT and one message that lists the damaged parts. `onIntactChunk` is called
-   * with each chunk up to the first damaged one.
+   * Verifies the file. Rejects with CORRUPT and one message that lists the corrupt parts. `onIntactChunk` is called
+   * with each chunk up to the first corrupt one.
    */
   async check(onIntactChunk?: (chunk: Uint8Array) => void): Promise<void> {
     const found: string[] = [];
-    for await (const { what, offset } of this.#findDamage(onIntactChunk))
+    for await (const { what, offset } of this.#findCorruption(onIntactChunk))
       found.push(`${what} (at byte ${offset})`);
-    if (found.length > 0) throw corruptBackupError(this.path, `is damaged: ${formatList(found)}`);
+    if (found.length > 0) throw corruptBackupError(this.path, `is corrupt: ${formatList(found)}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -146,9 +148,9 @@ export class BackupFile implements AsyncDisposable {
 
 const MAX_LISTED = 10;
 
-function formatList(damage: readonly string[]): string {
-  const rest = damage.length - MAX_LISTED;
-  return [...damage.slice(0, MAX_LISTED), ...(rest > 0 ? [`and ${rest} more`] : [])].join(', ');
+function formatList(corruption: readonly string[]): string {
+  const rest = corruption.length - MAX_LISTED;
+  return [...corruption.slice(0, MAX_LISTED), ...(rest > 0 ? [`and ${rest} more`] : [])].join(', ');
 }
 
 function corruptBackupError(path: string, what: string): QuorateError {

@@ -1,4 +1,4 @@
-/** Lists the content of a log, one line for each entry and each damaged part. */
+/** Lists the content of a log, one line for each entry and each corrupt part. */
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import { touchedKeysOf } from '../../../ops/touched-keys.ts';
 import type { Entry } from '../../../raft/contract/entry.ts';
@@ -21,21 +21,23 @@ export interface EntrySummary {
 
 export type LogListingItem =
   | EntrySummary
-  /** Damage at an index of the log. */
-  | { readonly index: number; readonly damage: string }
-  /** Damage in a file of the log's database. */
-  | { readonly file: string; readonly offset: number; readonly damage: string };
+  /** Corruption at an index of the log. */
+  | { readonly index: number; readonly corruption: string }
+  /** Corruption in a file of the log's database. */
+  | { readonly file: string; readonly offset: number; readonly corruption: string };
 
 export async function* listLog(
   directory: OfflineDirectory,
   from: number,
   to: number,
 ): AsyncGenerator<LogListingItem> {
-  for (const { file, offset, what } of await directory.findLogDamage()) {
-    yield { file, offset, damage: what };
+  for (const { file, offset, what } of await directory.findLogCorruption()) {
+    yield { file, offset, corruption: what };
   }
-  for await (const piece of walkLog(await directory.openDamagedLog(), from, to)) {
-    yield piece.kind === 'entry' ? summarizeEntry(piece.entry) : { index: piece.index, damage: piece.what };
+  for await (const piece of walkLog(await directory.openCorruptLog(), from, to)) {
+    yield piece.kind === 'entry'
+      ? summarizeEntry(piece.entry)
+      : { index: piece.index, corruption: piece.what };
   }
 }
 

@@ -35,7 +35,7 @@ export interface LostState extends Divergence, Disposable {
   /** The Unix time at which the node last wrote its log; undefined if unknown. */
   readonly stateAtMs: number | undefined;
   /** Describes each reason for which the state may be incomplete or wrong. */
-  readonly damage: readonly string[];
+  readonly corruption: readonly string[];
   /** Yields the records in key order. One with a lease has the time that the lease had left. */
   records(prefix: Uint8Array): Generator<LostRecord, undefined>;
   /** Returns one of those records by its key, given as a latin1 string. */
@@ -51,8 +51,8 @@ export async function readLostState(dir: string, clusterId: string | null): Prom
   const taken = former === null ? null : await findTakenOver(directory, former, clusterId);
   const shared = former === null ? null : sharedIndexOf(former, taken, clusterId);
   const sharedRevision = shared === taken?.lastIndex ? taken.revision : await revisionAt(directory, shared);
-  const { machine, damage, lastIndex } = await replay(directory, true);
-  const isShort = damage.length === 0 && machine.appliedIndex < lastIndex;
+  const { machine, corruption, lastIndex } = await replay(directory, true);
+  const isShort = corruption.length === 0 && machine.appliedIndex < lastIndex;
   const written = await stat(path.join(directory.path, WATERMARK_FILE)).catch(() => null);
   return {
     sharedRevision,
@@ -61,11 +61,11 @@ export async function readLostState(dir: string, clusterId: string | null): Prom
     revision: machine.revision,
     clusterTimeMs: machine.clusterTimeMs,
     stateAtMs: written === null ? undefined : Math.ceil(written.mtimeMs),
-    damage: [
-      ...damage,
+    corruption: [
+      ...corruption,
       ...(isShort ? [`the log ends at index ${machine.appliedIndex} instead of ${lastIndex}`] : []),
       ...((await isLogTruncated(directory)) ? ['the end of the log is missing'] : []),
-      ...(await directory.findLogDamage()).map(({ file, what }) => `${file}: ${what}`),
+      ...(await directory.findLogCorruption()).map(({ file, what }) => `${file}: ${what}`),
       ...[former?.distrusted ?? []].flat(),
     ],
     records: (prefix) => recordsOf(machine, prefix),
@@ -78,7 +78,7 @@ export async function readLostState(dir: string, clusterId: string | null): Prom
 /** Compares the log with the watermark. A truncated log has valid checksums, so the replay does not notice it. */
 async function isLogTruncated(directory: OfflineDirectory): Promise<boolean> {
   const file = await directory.files.read(WATERMARK_FILE);
-  const found = await readState(await directory.openDamagedLog());
+  const found = await readState(await directory.openCorruptLog());
   const writes = found.kind === 'valid' ? found.state.writes : 0;
   return file !== null && writes < (decodeWatermarkFile(file).newest?.writes ?? 0);
 }
@@ -108,7 +108,7 @@ function sharedIndexOf(
   return log === null || taken === null ? null : lastSharedIndex(log, taken);
 }
 
-/** Returns the revision after entry `index`; null if that part of the log is compacted or damaged. */
+/** Returns the revision after entry `index`; null if that part of the log is compacted or corrupt. */
 async function revisionAt(directory: OfflineDirectory, index: LogIndex | null): Promise<Revision | null> {
   if (index === null) return null;
   try {

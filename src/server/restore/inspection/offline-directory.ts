@@ -32,7 +32,7 @@ export type { IdentityRecord };
 /** Whether a node could start from the directory, as decided by the checks in recovery-checks.ts and log-opening.ts. */
 export type StartCheck =
   | { readonly verdict: 'sound' }
-  /** The node would start, after repairing the damage that `how` describes, such as a damaged snapshot. */
+  /** The node would start, after repairing the corruption that `how` describes, such as a corrupt snapshot. */
   | { readonly verdict: 'repaired'; readonly how: readonly string[] }
   | { readonly verdict: 'rejected'; readonly error: QuorateError };
 
@@ -64,7 +64,7 @@ async function assertReadable(offline: OfflineDirectory, dir: string): Promise<v
     throw notADataDirectoryError(dir);
   }
   await assertKnownFormats(offline, names);
-  // Checks the feature level. The other files can be examined even if the identity is damaged.
+  // Checks the feature level. The other files can be examined even if the identity is corrupt.
   await readIdentity(offline).catch(nullIfDataLoss);
 }
 

@@ -23,8 +23,8 @@ export interface ReplayResult {
   /** The last index that the node knew to be committed. The cluster may have committed later entries too. */
   readonly committedIndex: number;
   readonly lastIndex: number;
-  /** Describes each damaged part that was skipped or that ended the replay early. */
-  readonly damage: readonly string[];
+  /** Describes each corrupt part that was skipped or that ended the replay early. */
+  readonly corruption: readonly string[];
 }
 
 /**
@@ -37,9 +37,9 @@ export async function replay(
   includeUncommitted: boolean,
   through: number = LOG_END,
 ): Promise<ReplayResult> {
-  const damage: string[] = [];
-  const warn = (message: string): void => void damage.push(message);
-  const engine = await directory.openDamagedLog();
+  const corruption: string[] = [];
+  const warn = (message: string): void => void corruption.push(message);
+  const engine = await directory.openCorruptLog();
   const state = await readStateRecord(engine);
   if (state === null)
     warn('the record of term and vote is missing, so it is unknown how much of the log is committed');
@@ -51,7 +51,7 @@ export async function replay(
     warn,
   });
   await snapshots.load(true);
-  for (const each of snapshots.manifests) if (each.last.index > through) snapshots.markDamaged(each);
+  for (const each of snapshots.manifests) if (each.last.index > through) snapshots.markCorrupt(each);
   // The keys can be rebuilt without the identity file; only the rules of `init --access` are then missing.
   const identity = await readIdentity(directory).catch(() => null);
   const { machine, last } = await restoreState(
@@ -63,7 +63,13 @@ export async function replay(
   // If the snapshot conflicts with the log, the node had fetched the snapshot from a peer to replace that log. Ignore
   // the log then, because the node would delete it at its next start (log-opening.ts).
   if (await conflictsWithLog(last, engine))
-    return { machine, snapshotIndex: last.index, committedIndex: last.index, lastIndex: last.index, damage };
+    return {
+      machine,
+      snapshotIndex: last.index,
+      committedIndex: last.index,
+      lastIndex: last.index,
+      corruption,
+    };
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);
   const broken = await applyLog(
     engine,
@@ -72,7 +78,7 @@ export async function replay(
   );
   if (broken !== null) warn(broken);
   const lastIndex = Math.max(last.index, state?.end.index ?? 0);
-  return { machine, snapshotIndex: last.index, committedIndex, lastIndex, damage };
+  return { machine, snapshotIndex: last.index, committedIndex, lastIndex, corruption };
 }
 
 /**
@@ -96,7 +102,7 @@ async function readStateRecord(engine: KeyValueEngine): Promise<StateRecord | nu
  */
 async function applyLog(engine: KeyValueEngine, machine: StateMachine, to: number): Promise<string | null> {
   for await (const piece of walkLog(engine, machine.appliedIndex + 1, to)) {
-    if (piece.kind === 'damage') return `index ${piece.index}: ${piece.what}`;
+    if (piece.kind === 'corruption') return `index ${piece.index}: ${piece.what}`;
     const { entry } = piece;
     if (entry.index !== machine.appliedIndex + 1) return `index ${machine.appliedIndex + 1} is missing`;
     applyEntry(machine, entry);

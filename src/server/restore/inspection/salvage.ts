@@ -53,7 +53,7 @@ export interface SalvagedState {
    */
   readonly committedIndex: LogIndex;
   /** Describes each corrupt file, whether or not it has caused a loss. */
-  readonly ignoredDamage: readonly string[];
+  readonly ignoredCorruption: readonly string[];
   /**
    * The reasons why `machine` may lack acknowledged writes. If there are any, using it requires the operator's consent.
    * The watermark lags a few writes behind the log, so a clean truncation of only those writes is undetectable.
@@ -80,12 +80,12 @@ export async function salvageState(
   if (identity !== null && identity.distrusted !== null)
     throw new QuorateError('CORRUPT', `the state of ${identity.nodeId} is wrong: ${identity.distrusted}`);
   if (identity?.genesis === null && identity.replaces !== null) throw dataLossError(identity);
-  const ignoredDamage = (await directory.findLogDamage()).map(
+  const ignoredCorruption = (await directory.findLogCorruption()).map(
     ({ file, offset, what }) => `${file}, at byte ${offset}: ${what}`,
   );
   const genesis = identity?.genesis ?? null;
   const { snapshot, readError } = await loadSnapshot(directory, { ...options, genesis }, (text) =>
-    ignoredDamage.push(text),
+    ignoredCorruption.push(text),
   );
   try {
     const { prefix, state, losses } = await salvageLog(directory, identity, snapshot, interrupt);
@@ -103,7 +103,7 @@ export async function salvageState(
       forkedAt: identity?.forked?.index ?? null,
       origin: { ...origin, term: Math.max(origin.last.term, state?.hardState.term ?? 0), stateAtMs },
       committedIndex: Math.max(snapshot.last.index, state?.commitHint ?? 0),
-      ignoredDamage,
+      ignoredCorruption,
       losses: [...losses, ...access],
     };
   } catch (error) {
@@ -142,7 +142,7 @@ async function salvageLog(
   snapshot: Prefix,
   interrupt: AbortSignal,
 ): Promise<{ readonly prefix: Prefix; readonly state: StateRecord | null; readonly losses: string[] }> {
-  const engine = await directory.openDamagedLog();
+  const engine = await directory.openCorruptLog();
   const found = await readState(engine);
   if (found.kind === 'unsupported')
     throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
@@ -160,7 +160,7 @@ async function salvageLog(
   if (watermark === null)
     losses.push('the watermark file is missing or corrupt, so the end of the log is unknown');
   else if ((state?.writes ?? 0) < watermark.writes) losses.push('the end of the log is missing');
-  if ((await directory.findLogDamage()).some((damage) => damage.file.endsWith('.log')))
+  if ((await directory.findLogCorruption()).some((corruption) => corruption.file.endsWith('.log')))
     losses.push('the write-ahead log, which holds the newest writes, may be incomplete');
 
   // A snapshot from a peer supersedes a conflicting log, whose later entries were never committed.
@@ -184,7 +184,7 @@ async function applyIntactEntries(
   let { last, membership } = from;
   for await (const item of walkLog(engine, last.index + 1)) {
     interrupt.throwIfAborted();
-    if (item.kind === 'damage') break;
+    if (item.kind === 'corruption') break;
     const { entry } = item;
     if (entry.index !== last.index + 1 || entry.term < last.term) break;
     applyEntry(from.machine, entry);

@@ -1,5 +1,5 @@
 /**
- * Lists the snapshots of a data directory and any damage in them. A damaged chunk is reported with its number and its
+ * Lists the snapshots of a data directory and any corruption in them. A corrupt chunk is reported with its number and its
  * position in the file.
  */
 import type { OfflineDirectory } from '../../../storage/offline/offline-directory.ts';
@@ -13,9 +13,9 @@ import {
 
 export interface SnapshotSummary {
   readonly id: string;
-  /** null if the manifest is damaged, or the snapshot was never finished. */
+  /** null if the manifest is corrupt, or the snapshot was never finished. */
   readonly manifest: SnapshotManifest | null;
-  readonly damage: readonly string[];
+  readonly corruption: readonly string[];
 }
 
 export async function* listSnapshots(place: OfflineDirectory): AsyncGenerator<SnapshotSummary> {
@@ -24,26 +24,30 @@ export async function* listSnapshots(place: OfflineDirectory): AsyncGenerator<Sn
   for (const id of [...ids].toSorted()) {
     const record = await place.files.read(snapshotManifestPath(id));
     const manifest = record === null ? null : decodeManifest(record, SNAPSHOT_CHUNK_BYTES);
-    if (manifest !== null) yield { id, manifest, damage: await findSnapshotDamage(place, manifest) };
-    // A missing manifest is not damage: the snapshot is unfinished, and the next start deletes or resumes it.
+    if (manifest !== null) yield { id, manifest, corruption: await findSnapshotCorruption(place, manifest) };
+    // A missing manifest is not corrupt: the snapshot is unfinished, and the next start deletes or resumes it.
     else
-      yield { id, manifest, damage: record === null ? [] : [`${snapshotManifestPath(id)} fails its checks`] };
+      yield {
+        id,
+        manifest,
+        corruption: record === null ? [] : [`${snapshotManifestPath(id)} fails its checks`],
+      };
   }
 }
 
-async function findSnapshotDamage(
+async function findSnapshotCorruption(
   { files }: OfflineDirectory,
   manifest: SnapshotManifest,
 ): Promise<readonly string[]> {
-  const damage: string[] = [];
+  const corruption: string[] = [];
   const file = snapshotDataPath(manifest.id);
   for (const place of manifest.chunks.keys()) {
     const [from, to] = chunkRange(manifest, place, SNAPSHOT_CHUNK_BYTES);
     const chunk = await files.readPart(file, from, to - from);
     if (chunk === null) return [`${file} is missing`];
     if (!isValidChunk(manifest, place, chunk, SNAPSHOT_CHUNK_BYTES)) {
-      damage.push(`${file}: chunk ${place} fails its check (at byte ${from})`);
+      corruption.push(`${file}: chunk ${place} fails its check (at byte ${from})`);
     }
   }
-  return damage;
+  return corruption;
 }

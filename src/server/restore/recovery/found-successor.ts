@@ -53,7 +53,7 @@ export interface Founding {
 }
 
 /**
- * Rejects with CORRUPT or REPAIRING if the data is damaged, with NO_SPACE, with INVALID_ARGUMENT if the clock gives no
+ * Rejects with CORRUPT or REPAIRING if the data is corrupt, with NO_SPACE, with INVALID_ARGUMENT if the clock gives no
  * revision, or with the reason of `interrupt`. The directory then still belongs to the predecessor.
  */
 export async function foundSuccessor(founding: Founding): Promise<void> {

@@ -270,7 +270,7 @@ class Recovery {
   }
 }
 
-/** The errors after which the node's next report differs: it has changed, restarts, or has found its data damaged. */
+/** The errors after which the node's next report differs: it has changed, restarts, or has found its data corrupt. */
 const PASSING_CODES: ReadonlySet<string> = new Set([
   'CONFLICT',
   'UNAVAILABLE',

@@ -29,7 +29,7 @@ export class RecentEvents {
   readonly #load = new RequestLoad();
   readonly #clock: HostClock;
   readonly #startedAt: Millis;
-  #sampled = { at: -Infinity, overloads: 0, damages: 0 };
+  #sampled = { at: -Infinity, overloads: 0, corruptions: 0 };
   #ledTerm: Term | null = null;
 
   constructor(log: Logger, clock: HostClock, { tls }: Pick<NodeSettings, 'tls'>) {
@@ -78,10 +78,10 @@ export class RecentEvents {
   #sampleIncidents({ loop, meters, raft }: Pick<RunningCore, 'loop' | 'meters' | 'raft'>, now: Millis): void {
     const { incidents } = this;
     const overloads = meters.rejections.get('OVERLOADED') ?? 0;
-    const damages = this.problems.get('CORRUPT') ?? 0;
+    const corruptions = this.problems.get('CORRUPT') ?? 0;
     if (overloads > this.#sampled.overloads) incidents.recordSecond('overload', now);
-    if (damages > this.#sampled.damages) incidents.record('repair', now);
-    this.#sampled = { at: now, overloads, damages };
+    if (corruptions > this.#sampled.corruptions) incidents.record('repair', now);
+    this.#sampled = { at: now, overloads, corruptions };
     incidents.recordSecond('slow-commit', now, { lastedMs: raft.commitWaitMs(now) ?? 0 });
     const leader = loop.view.reachableLeader;
     if (leader !== null && raft.timeoutMultiplier(now) === MAX_TIMEOUT_MULTIPLIER)

@@ -82,7 +82,7 @@ export interface NodeHost {
    * @default LEVELS
    */
   readonly levels?: VersionRange;
-  /** The rate and schedule of the background check for damaged data on disk. @default SCRUB_PACE */
+  /** The rate and schedule of the background check for corrupt data on disk. @default SCRUB_PACE */
   readonly scrubPace?: ScrubSchedule;
   /** A channel on which each answered request is published, as long as the channel has subscribers. */
   readonly requests?: RequestDiagnosticsChannel;
@@ -182,10 +182,10 @@ export interface FullGcStats {
 
 export interface ScrubSchedule {
   readonly bytesPerSecond: number;
-  /** The delay between the start of the node and the first scrub (a background check of the disk for damaged data). */
+  /** The delay between the start of the node and the first scrub (a background check of the disk for corrupt data). */
   readonly initialDelayMs: Millis;
-  /** The pause after a scrub (a background check of the disk) that found no damage. */
+  /** The pause after a scrub (a background check of the disk) that found no corruption. */
   readonly intervalMs: Millis;
-  /** The pause after a scrub (a background check of the disk) that found damage. */
+  /** The pause after a scrub (a background check of the disk) that found corruption. */
   readonly retryIntervalMs: Millis;
 }

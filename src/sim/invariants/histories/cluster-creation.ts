@@ -10,7 +10,7 @@ import { type Invariant, InvariantViolation, type Observation } from '../model/i
 
 export interface ClusterCreationFacts {
   isInitRunning(): boolean;
-  /** Whether the simulator has damaged or replaced the member's directory. */
+  /** Whether the simulator has corrupted or replaced the member's directory. */
   isLost(member: MemberId): boolean;
 }
 

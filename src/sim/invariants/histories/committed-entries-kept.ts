@@ -46,7 +46,7 @@ export class CommittedEntriesKept implements Invariant {
     return this.#trackedNode(name).lastCommitted;
   }
 
-  /** Reports that the simulator has damaged or replaced the node's directory. */
+  /** Reports that the simulator has corrupted or replaced the node's directory. */
   onDataLost(name: string): void {
     this.#trackedNode(name).lastCommitted = null;
   }

@@ -29,7 +29,7 @@ export class VoterSets {
 
   /**
    * Reads the cluster's initial voters from the log of a starting node. They replace the voters passed to the
-   * constructor, which may be out of date: a node gets a new member id if its data directory is damaged before the
+   * constructor, which may be out of date: a node gets a new member id if its data directory is corrupt before the
    * cluster has formed.
    */
   loadInitialVoters({ memberships: [first] }: DurableState): void {

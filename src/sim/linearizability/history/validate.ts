@@ -5,7 +5,7 @@
  */
 import type { ClientOperation, History } from './history.ts';
 
-/** The recorded history is invalid: its recorder has a bug, or its file is damaged. The store is not at fault. */
+/** The recorded history is invalid: its recorder has a bug, or its file is corrupt. The store is not at fault. */
 export class MalformedHistory extends Error {
   override readonly name = 'MalformedHistory';
 }

@@ -134,8 +134,8 @@ export class ArchiveAudit {
 
   async #rangesOf(dir: MemoryArchiveDirectory): Promise<readonly ArchiveRange[]> {
     const catalog = await readCatalog(dir, { check: 'every byte' });
-    const [damage] = catalog.damage;
-    if (damage !== undefined) throw this.#violation(RESTORES, damage.error.message);
+    const [corruption] = catalog.corruption;
+    if (corruption !== undefined) throw this.#violation(RESTORES, corruption.error.message);
     return findRanges(catalog);
   }
 

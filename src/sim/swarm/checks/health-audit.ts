@@ -30,7 +30,7 @@ const STANDING: ReadonlySet<FindingCause> = new Set([
 const LINGERING: ReadonlySet<FindingCause> = new Set([
   'disk-slow',
   'loop-slow',
-  'disk-damaged',
+  'disk-corrupt',
   'snapshot-failing',
   'placement-pending',
 ]);
@@ -40,7 +40,7 @@ export interface DiagnosedCluster {
   readonly nodes: readonly SimulatedNode[];
   readonly conditions: Pick<NetworkConditions, 'isBlocked'>;
   members(): readonly SimulatedNode[];
-  /** Whether the node has its data and is a committed member. A node may find damage long after the fault. */
+  /** Whether the node has its data and is a committed member. A node may find corruption long after the fault. */
   isIntact(this: void, node: SimulatedNode): boolean;
   /** By how much a slow clock may have fallen behind in this period. */
   clockLossMs(fromMs: number, toMs: number): number;

@@ -88,7 +88,7 @@ export class RolledBackNodes {
   }
 }
 
-/** Returns the node's count of disk writes as stored in the disk image; 0 if that record is missing or damaged. */
+/** Returns the node's count of disk writes as stored in the disk image; 0 if that record is missing or corrupt. */
 export function readWriteCount({ records }: DiskImage): number {
   const last = records.at(records.size - 1);
   const state = last === undefined ? null : decodeStateRecord(last);

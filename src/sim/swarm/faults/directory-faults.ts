@@ -1,6 +1,6 @@
-/** The faults that damage or replace data directories. Each method returns false if its fault has no effect. */
+/** The faults that corruption or replace data directories. Each method returns false if its fault has no effect. */
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { Damage, DiskImage } from '../../disk/index.ts';
+import type { Corruption, DiskImage } from '../../disk/index.ts';
 import type { CrashKind, SimulatedNode } from '../../node/simulated-node.ts';
 import type { FaultSpec } from '../plan/faults.ts';
 import type { ActiveFault } from './active-fault.ts';
@@ -30,22 +30,22 @@ export class DirectoryFaults {
     this.#latest = copyDirectories(this.#targets.nodes);
   }
 
-  /** Damages the node's data, unless the cluster would lose its majority. */
-  damage(node: SimulatedNode, damage: Damage, crashKind: CrashKind = 'kill'): boolean {
-    const { damaged, onDataLost } = this.#targets;
-    if (!damaged.keepsMajorityWithout(node)) return false;
+  /** Corrupts the node's data, unless the cluster would lose its majority. */
+  corruption(node: SimulatedNode, corruption: Corruption, crashKind: CrashKind = 'kill'): boolean {
+    const { corrupt, onDataLost } = this.#targets;
+    if (!corrupt.keepsMajorityWithout(node)) return false;
     node.crash(crashKind);
-    const isDamaged = node.disk.damage(damage);
-    if (isDamaged) onDataLost(node);
-    return isDamaged;
+    const isCorrupt = node.disk.corruption(corruption);
+    if (isCorrupt) onDataLost(node);
+    return isCorrupt;
   }
 
   /** Replaces the node's directory with a copy, unless the cluster would lose its majority. */
   replaceWithCopy(node: SimulatedNode, of: SpecOfKind<'copied directory'>['of']): boolean {
-    const { nodes, damaged } = this.#targets;
+    const { nodes, corrupt } = this.#targets;
     const other = nodes.find((each) => each !== node && each.isRunning);
     const replaceWithCopy = of === 'itself' ? this.#latest?.get(node) : other?.disk.snapshot();
-    return damaged.keepsMajorityWithout(node) && this.#rollBack(node, replaceWithCopy);
+    return corrupt.keepsMajorityWithout(node) && this.#rollBack(node, replaceWithCopy);
   }
 
   wipeDirectories({ group }: SpecOfKind<'emptied directories'>, active: ActiveFault): boolean {
@@ -56,7 +56,7 @@ export class DirectoryFaults {
 
   /** Empties one voter after another, each at the moment when the one before reports that it is ready. */
   replaceOneByOne(first: SimulatedNode, active: ActiveFault): boolean {
-    const { kernel, damaged, members } = this.#targets;
+    const { kernel, corrupt, members } = this.#targets;
     let isOver = false;
     active.cleanups.push(() => void (isOver = true));
     const replace = (node: SimulatedNode): void => {
@@ -70,7 +70,7 @@ export class DirectoryFaults {
       };
       node.onReady.add(next);
     };
-    if (!members().includes(first) || !damaged.keepsMajorityWithout(first)) return false;
+    if (!members().includes(first) || !corrupt.keepsMajorityWithout(first)) return false;
     replace(first);
     return true;
   }

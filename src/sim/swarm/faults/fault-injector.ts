@@ -9,7 +9,7 @@ import {
   keepRequestingMemberChange,
   keepRequestingPlacement,
   crashInTruncation,
-  onDamageTrigger,
+  onCorruptionTrigger,
 } from './triggered-faults.ts';
 import { DirectoryFaults } from './directory-faults.ts';
 import type { ScheduledFault, FaultSpec, FaultKind, FaultTarget } from '../plan/faults.ts';
@@ -120,9 +120,13 @@ export class SimulatedFaultInjector {
         active.cleanups.push(afterDiskSteps(node, spec.steps, () => node.crash(spec.crashKind)));
         return true;
       case 'lying disk': {
-        const damage = { kind: 'lost end', beyond: spec.beyond } as const;
+        const corruption = { kind: 'lost end', beyond: spec.beyond } as const;
         active.cleanups.push(
-          afterDiskSteps(node, spec.steps, () => void this.#directories.damage(node, damage, 'power cut')),
+          afterDiskSteps(
+            node,
+            spec.steps,
+            () => void this.#directories.corruption(node, corruption, 'power cut'),
+          ),
         );
         return true;
       }
@@ -142,11 +146,11 @@ export class SimulatedFaultInjector {
       case 'clog':
         this.#stallPeerLinks(node, forMs);
         return true;
-      case 'damage':
-        if (spec.moment === 'at once') return this.#directories.damage(node, spec.damage);
+      case 'corruption':
+        if (spec.moment === 'at once') return this.#directories.corruption(node, spec.corruption);
         active.cleanups.push(
-          onDamageTrigger(node, spec.moment, () => {
-            this.#directories.damage(node, spec.damage);
+          onCorruptionTrigger(node, spec.moment, () => {
+            this.#directories.corruption(node, spec.corruption);
             this.#targets.kernel.schedule(forMs, () => this.#targets.restart(node));
           }),
         );

@@ -6,7 +6,7 @@ import type { Network } from '../../network/network.ts';
 import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { HostNames } from '../plan/link-faults.ts';
-import type { DamagedNodes } from './damaged-nodes.ts';
+import type { CorruptNodes } from './corrupt-nodes.ts';
 import type { InitOperator } from './init-operator.ts';
 import type { FaultSpec } from '../plan/faults.ts';
 import type { ActiveFault } from './active-fault.ts';
@@ -20,13 +20,13 @@ export interface FaultTargets {
   /** The network's normal delays and losses. */
   readonly linkQuality: LinkQuality;
   note(this: void, line: () => string): void;
-  readonly damaged: DamagedNodes;
+  readonly corrupt: CorruptNodes;
   readonly inits: InitOperator;
   readonly restores: BackupRestorer;
   recover(this: void, spec: Extract<FaultSpec, { kind: 'recover' }>, active: ActiveFault): void;
   /** Returns the nodes of the last committed membership. */
   members(this: void): readonly SimulatedNode[];
-  /** Reports that the node's directory is damaged or replaced. The node may then reject to open it. */
+  /** Reports that the node's directory is corrupt or replaced. The node may then reject to open it. */
   onDataLost(this: void, node: SimulatedNode): void;
   /** Reports that the node's directory was rolled back to an older copy, which belongs to `member`. */
   onRollback(this: void, node: SimulatedNode, member: MemberId, copy: DiskImage): void;

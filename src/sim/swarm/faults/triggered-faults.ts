@@ -78,9 +78,9 @@ export function interruptSnapshotTransfers(
   });
 }
 
-export function onDamageTrigger(
+export function onCorruptionTrigger(
   node: SimulatedNode,
-  moment: FaultSpecOfKind<'damage'>['moment'],
+  moment: FaultSpecOfKind<'corruption'>['moment'],
   destroy: () => void,
 ): RemoveTrigger {
   return onDiskStep(node, (step) => {
@@ -108,7 +108,7 @@ const MIN_VOTERS = 2;
  */
 export function keepRequestingMemberChange(
   node: SimulatedNode,
-  { kernel, nodes, damaged }: Pick<FaultTargets, 'kernel' | 'nodes' | 'damaged'>,
+  { kernel, nodes, corrupt }: Pick<FaultTargets, 'kernel' | 'nodes' | 'corrupt'>,
   only?: 'add',
 ): RemoveTrigger {
   let isOver = false;
@@ -125,7 +125,7 @@ export function keepRequestingMemberChange(
     change ??= chooseMemberChange(node, membership, { draw, onlyAdds: only === 'add' });
     attempts += 1;
     const asked = attempts % 2 === 0 ? leader : (nodes[Math.floor(attempts / 2) % nodes.length] ?? leader);
-    const isRemovable = membership.voters.length > MIN_VOTERS && damaged.mayRemove(node);
+    const isRemovable = membership.voters.length > MIN_VOTERS && corrupt.mayRemove(node);
     if (change.type !== 'remove' && awaitsPromotion(membership, node.member))
       asked.changeMembers({ type: 'promote', id: node.id });
     else if (!isChangeApplied(change, membership) && (change.type !== 'remove' || isRemovable))

@@ -97,8 +97,8 @@ export function drawFaultSpec(
       return { kind, target, rate: draws.pick([0.5, 0.9, 1.1, 2]) };
     case 'clock jump':
       return { kind, target, aheadMs: draws.pick([100, 1_000, 60_000, 3_600_000]) };
-    case 'damage':
-      return { kind, target, ...drawDamage(draws) };
+    case 'corruption':
+      return { kind, target, ...drawCorruption(draws) };
     case 'flood':
       return { kind, everyMs: draws.pick([100, 250, 500]) };
     case 'broken transfer':
@@ -257,8 +257,10 @@ function drawLinkQuality(draws: RandomStream): Extract<FaultSpec, { kind: 'lossy
   };
 }
 
-function drawDamage(draws: RandomStream): Pick<Extract<FaultSpec, { kind: 'damage' }>, 'damage' | 'moment'> {
-  const damage = draws.pick([
+function drawCorruption(
+  draws: RandomStream,
+): Pick<Extract<FaultSpec, { kind: 'corruption' }>, 'corruption' | 'moment'> {
+  const corruption = draws.pick([
     { kind: 'bit flip', of: 'record' },
     { kind: 'bit flip', of: 'record' },
     { kind: 'bit flip', of: 'newest block' },
@@ -274,7 +276,8 @@ function drawDamage(draws: RandomStream): Pick<Extract<FaultSpec, { kind: 'damag
     { kind: 'lost log' },
     { kind: 'wiped' },
   ] as const);
-  if (damage.kind === 'lost batches' && damage.behind === 1) return { damage, moment: 'after a vote' };
-  const isOfNewest = damage.kind === 'bit flip' && damage.of === 'newest block';
-  return { damage, moment: isOfNewest ? 'before the watermark' : 'at once' };
+  if (corruption.kind === 'lost batches' && corruption.behind === 1)
+    return { corruption, moment: 'after a vote' };
+  const isOfNewest = corruption.kind === 'bit flip' && corruption.of === 'newest block';
+  return { corruption, moment: isOfNewest ? 'before the watermark' : 'at once' };
 }

@@ -7,7 +7,7 @@ import type { ScheduledFault, FaultSpec } from './faults.ts';
 export function waitsForEvent(spec: FaultSpec): boolean {
   if (['crash in truncation', 'left behind', 'broken transfer', 'rolling replacement'].includes(spec.kind))
     return true;
-  return spec.kind === 'damage' && spec.moment !== 'at once';
+  return spec.kind === 'corruption' && spec.moment !== 'at once';
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Defines all kinds of faults as plain data, so that a fault schedule can be printed, replayed and minimized. */
-import type { Damage, DiskFaults } from '../../disk/index.ts';
+import type { Corruption, DiskFaults } from '../../disk/index.ts';
 import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { CrashKind } from '../../node/simulated-node.ts';
 
@@ -119,13 +119,13 @@ export type FaultSpec =
   | { readonly kind: 'failing disk'; readonly target: FaultTarget; readonly faults: Partial<DiskFaults> }
   | { readonly kind: 'clock'; readonly target: FaultTarget; readonly rate: number }
   | { readonly kind: 'clock jump'; readonly target: FaultTarget; readonly aheadMs: number }
-  /** Kills the node and damages its stored data. The node may need its peers to recover. Never affects a majority. */
+  /** Kills the node and corrupts its stored data. The node may need its peers to recover. Never affects a majority. */
   | {
-      readonly kind: 'damage';
+      readonly kind: 'corruption';
       readonly target: FaultTarget;
-      readonly damage: Damage;
+      readonly corruption: Corruption;
       /**
-       * When to damage the data. The watermark file counts the log's durable write batches.
+       * When to corrupt the data. The watermark file counts the log's durable write batches.
        * - `after a vote`: when the last batch holds only a term or vote, and the watermark file counts that batch.
        * - `before the watermark`: when the last batch holds entries, and the watermark file does not count it yet.
        */
@@ -260,7 +260,7 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'failing disk',
   'clock',
   'clock jump',
-  'damage',
+  'corruption',
   'slow links',
   'lost responses',
   'slow shutdown',

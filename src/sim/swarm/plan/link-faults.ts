@@ -80,7 +80,7 @@ export function blockedLinks(spec: FaultSpec, self: HostName, hosts: HostNames):
     case 'failing disk':
     case 'clock':
     case 'clock jump':
-    case 'damage':
+    case 'corruption':
     case 'slow links':
     case 'slow shutdown':
     case 'late copies':

@@ -38,7 +38,7 @@ class NodeCopies {
 }
 
 export class LastCopies {
-  /** Whether a fault or the operator has damaged or replaced any directory. */
+  /** Whether a fault or the operator has corrupted or replaced any directory. */
   hasDestroyedData = false;
   readonly #histories: ClusterHistories;
   readonly #now: () => number;
@@ -57,7 +57,7 @@ export class LastCopies {
     if ([...this.#copies.values()].some(({ all }) => all.includes(key))) this.#spared.add(key);
   }
 
-  /** Reports that a fault or the operator damages or replaces the node's directory. */
+  /** Reports that a fault or the operator corrupts or replaces the node's directory. */
   onDataLost(node: SimulatedNode): void {
     const copies = this.#copies.get(node);
     if (copies === undefined) return;

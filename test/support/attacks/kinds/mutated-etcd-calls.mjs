@@ -4,7 +4,7 @@ import { connect as connectTcp } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { withPrefix } from '../../etcd/grpc-frames.mjs';
-import { damaged, mutatedJson } from '../mutations.mjs';
+import { corrupt, mutatedJson } from '../mutations.mjs';
 import { Random } from '../../random.mjs';
 
 /** @type {Record<string, import('../../../../src/etcd/protobuf/message.ts').MessageType<unknown>>} */
@@ -102,7 +102,7 @@ function call(random, session, target) {
   for (let count = random.below(3); count >= 0; count -= 1) {
     const text = JSON.stringify(random.below(3) === 0 ? sample : mutatedJson(random, sample));
     const data = isJson ? Buffer.from(text) : withPrefix(encoded(type, text));
-    stream.write(random.below(8) === 0 ? damaged(random, data) : data);
+    stream.write(random.below(8) === 0 ? corrupt(random, data) : data);
   }
   if (random.below(4) > 0) stream.end();
   return stream;

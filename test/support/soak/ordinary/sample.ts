@@ -34,7 +34,7 @@ async function sampleNode(node: LocalNode, results: Results): Promise<void> {
   const { id, dataDir } = node;
   const { phase, integrity, revision, keyCount, values, heap } = await node.status(STATUS_TIMEOUT_MS);
   if (phase === 'repairing' || phase === 'forked') results.violation(id, `is ${phase}`);
-  if (integrity.damaged.length > 0) results.violation(id, `has damaged files: ${integrity.damaged.join()}`);
+  if (integrity.corrupt.length > 0) results.violation(id, `has corrupted files: ${integrity.corrupt.join()}`);
   if (phase !== 'serving') return;
   if (revision >= KEPT_REVISIONS) results.historyFullAtMs ??= results.nowMs;
   results.sample(id, 'keys', keyCount);

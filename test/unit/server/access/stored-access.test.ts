@@ -77,7 +77,7 @@ test.each([
   expect({ isAdopted, revision: access.state?.revision, writes: files.length }).toEqual(expected);
 });
 
-test('a damaged file demands a login until the rules of the log replace it', async () => {
+test('a corrupt file demands a login until the rules of the log replace it', async () => {
   const { access, stored, files } = start((await fileOf(applied(5))).subarray(0, -9), { hasTls: false });
   expect(access.needsLogin).toBe(true);
   stored.adopt(applied(1, NO_RULES));

@@ -101,7 +101,7 @@ describe('a node that asks to be admitted', () => {
   test.each([
     ['has been invited', 'n4', { invited: ['n4'] }, null],
     ['has a new data directory and the old one is long gone', "n3'", { up: 'n1 n2' }, null],
-    ['has found its data damaged', "n3'", { up: 'n1 n2', awayMs: 0 }, 'n3'],
+    ['has found its data corrupt', "n3'", { up: 'n1 n2', awayMs: 0 }, 'n3'],
   ] as const)('is added as a learner if it %s', (_why, text, given, replaces) => {
     expect(ask(text, given, replaces)).toMatchObject({ voters: ids('n1 n2 n3'), learners: [idOf(text)] });
   });

@@ -57,7 +57,7 @@ describe('a process on the simulated disk', () => {
     const bench = new DiskBench();
     const { process } = await bench.open();
     process.detach('exit');
-    expect(bench.disk.damage({ kind: 'lost log' })).toBe(true);
+    expect(bench.disk.corruption({ kind: 'lost log' })).toBe(true);
     const attempt = codeOf(bench.disk.attach(bench.kernel).at('/n1').openLog({ createIfMissing: false }));
     await bench.pass(100);
     expect(await attempt).toBe('CORRUPT');

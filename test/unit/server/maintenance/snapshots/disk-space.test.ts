@@ -251,7 +251,7 @@ describe('a node that is short of disk space', () => {
     expect(nodes.clock.now() - deletedAt).toBeLessThan(measuredMs);
   });
 
-  test('keeps the older snapshot if the newest is damaged, and creates a new one when there is room', async () => {
+  test('keeps the older snapshot if the newest is corrupt, and creates a new one when there is room', async () => {
     const { nodes, node } = await withTwo();
     const [older, newest] = node.made;
     node.disk.overwriteNow(`snapshots/${newest?.id}`, 9, Uint8Array.of(0xff));
@@ -271,15 +271,15 @@ describe('a node that is short of disk space', () => {
     expect(node.store.manifests).toEqual([node.made[2], older]);
   });
 
-  test('replaces a damaged snapshot even if the disk has room for only one', async () => {
+  test('replaces a corrupt snapshot even if the disk has room for only one', async () => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1');
     node.write(10);
     await nodes.until(() => node.made.length === 1);
-    const [damaged] = node.store.manifests;
-    if (damaged === undefined) expect.unreachable('it was made');
-    const diskBytes = bytesOn(node.disk) + damaged.bytes / 2;
-    node.store.markDamaged(damaged);
+    const [corrupt] = node.store.manifests;
+    if (corrupt === undefined) expect.unreachable('it was made');
+    const diskBytes = bytesOn(node.disk) + corrupt.bytes / 2;
+    node.store.markCorrupt(corrupt);
     for (let second = 0; node.made.length === 1 && second < 20; second += 1) {
       node.roomBytes = diskBytes - bytesOn(node.disk);
       node.turn();

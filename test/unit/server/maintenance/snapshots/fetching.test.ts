@@ -210,7 +210,7 @@ describe('while the state digest of a node is disputed', () => {
   });
 });
 
-describe('a leader whose newest snapshot is damaged', () => {
+describe('a leader whose newest snapshot is corrupt', () => {
   test('sends the older one, and creates a new one at once', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     leader.write(5);

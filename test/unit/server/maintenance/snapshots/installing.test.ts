@@ -75,17 +75,17 @@ test('a node that has installed a snapshot is not ready before it knows the curr
   expect(isCoreReady(node.core)).toBe(true);
 });
 
-test('if the disk has damaged a snapshot, it is fetched again, and the node keeps its old state until then', async () => {
-  const behind = await nodeFarBehind(damagingDisk());
+test('if the disk has corrupted a snapshot, it is fetched again, and the node keeps its old state until then', async () => {
+  const behind = await nodeFarBehind(corruptingDisk());
   const { node, leader } = behind;
   await tellUntil(behind, () => node.life.core?.machine.digest() === leader.machine.digest());
   expect(node.failures).toEqual([]);
-  expect(node.said.filter((line) => line.endsWith('is damaged'))).toHaveLength(1);
+  expect(node.said.filter((line) => line.endsWith('is corrupt'))).toHaveLength(1);
   expect(node.interruptions).toBe(2);
 });
 
 test('a node whose log conflicts with a fetched snapshot uses the snapshot only once it has discarded that log', async () => {
-  const behind = await nodeFarBehind(damagingDisk());
+  const behind = await nodeFarBehind(corruptingDisk());
   const { node } = behind;
   const [from, to] = [memberNamed('n2'), memberNamed('n1')];
   const say = (message: Message): void =>
@@ -118,16 +118,16 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
   });
 });
 
-/** A disk that damages the first snapshot. */
-function damagingDisk(): MemoryDisk {
+/** A disk that corrupts the first snapshot. */
+function corruptingDisk(): MemoryDisk {
   const disk = instantDisk();
   const { fileEngine } = disk;
   const replace = fileEngine.replace.bind(fileEngine);
-  let damages = 1;
+  let corruptions = 1;
   fileEngine.replace = async (name, content) => {
     await replace(name, content);
-    if (!name.endsWith('.manifest') || damages === 0) return;
-    damages -= 1;
+    if (!name.endsWith('.manifest') || corruptions === 0) return;
+    corruptions -= 1;
     disk.overwriteNow(name.replace('.manifest', ''), 9, Uint8Array.of(0xff));
   };
   return disk;
@@ -145,7 +145,7 @@ test('a node that continues from a snapshot deletes the one before it', async ()
   expect(files.map((name) => name.slice(0, 13))).toEqual(['snapshots/40-', 'snapshots/40-']);
 });
 
-test('a node that finds its log damaged while installing a snapshot reports data loss and does not crash', async () => {
+test('a node that finds its log corrupt while installing a snapshot reports data loss and does not crash', async () => {
   const disk = instantDisk();
   const behind = await nodeFarBehind(disk);
   const { node } = behind;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { LoneNode } from './lone-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 
-test('a snapshot found damaged at startup is replaced by one new snapshot that covers all committed entries', async () => {
+test('a snapshot found corrupt at startup is replaced by one new snapshot that covers all committed entries', async () => {
   const disk = instantDisk();
   const before = await LoneNode.leading(disk);
   await before.put('in the snapshot');

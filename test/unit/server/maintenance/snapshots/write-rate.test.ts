@@ -33,7 +33,7 @@ test('a lost snapshot is replaced at once', async () => {
   await nodes.until(() => node.made.length === 1);
   node.makingPace.consume(MUCH_BYTES);
   const begunAt = nodes.clock.now();
-  for (const manifest of node.made) node.store.markDamaged(manifest);
+  for (const manifest of node.made) node.store.markCorrupt(manifest);
   node.write(1);
   await nodes.until(() => node.made.length === 2);
   expect(nodes.clock.now() - begunAt).toBeLessThan(LONG_MS);

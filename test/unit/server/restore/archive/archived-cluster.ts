@@ -117,11 +117,11 @@ export class ArchivedCluster {
     return manifest;
   }
 
-  /** Returns the ranges as `from-to` in revisions, and the damage. */
-  async verify(): Promise<{ readonly ranges: readonly string[]; readonly damage: readonly string[] }> {
+  /** Returns the ranges as `from-to` in revisions, and the corruption. */
+  async verify(): Promise<{ readonly ranges: readonly string[]; readonly corruption: readonly string[] }> {
     const catalog = await readCatalog(this.dir, { check: 'every byte' });
     const ranges = findRanges(catalog).map(({ first, lastRevision }) => `${first.revision}-${lastRevision}`);
-    return { ranges, damage: catalog.damage.map(({ error }) => error.message) };
+    return { ranges, corruption: catalog.corruption.map(({ error }) => error.message) };
   }
 
   /** Returns the restored keys, separated by spaces. A number is a revision. */

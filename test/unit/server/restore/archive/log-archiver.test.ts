@@ -18,14 +18,14 @@ test('a job that was killed at any byte of its open file continues without a gap
     isCut = length < whole.length;
     cluster.dir.files.delete(name);
     cluster.dir.files.set(`${name}.open`, whole.subarray(0, length));
-    expect((await cluster.verify()).damage, `${length} bytes`).toEqual([]);
+    expect((await cluster.verify()).corruption, `${length} bytes`).toEqual([]);
     cluster.killJob();
     await cluster.archiveInFile('d');
-    expect(await cluster.verify(), `${length} bytes`).toEqual({ ranges: ['1-5'], damage: [] });
+    expect(await cluster.verify(), `${length} bytes`).toEqual({ ranges: ['1-5'], corruption: [] });
   }
 });
 
-test('damage in the open file is reported, and the next job fetches those entries again', async () => {
+test('corruption in the open file is reported, and the next job fetches those entries again', async () => {
   const cluster = await ArchivedCluster.start();
   cluster.log.put('a');
   await cluster.run();
@@ -49,7 +49,7 @@ test('a full disk is reported, and the archive continues when there is space aga
   expect(cluster.events.at(-1)).toMatchObject({ type: 'failed', error: { code: 'IO_FAILED' } });
   cluster.dir.drawFailure = () => null;
   await cluster.archiveInFile('b');
-  expect(await cluster.verify()).toEqual({ ranges: ['1-3'], damage: [] });
+  expect(await cluster.verify()).toEqual({ ranges: ['1-3'], corruption: [] });
   expect([...cluster.dir.files.keys()].filter((name) => !name.endsWith('.log'))).toEqual([]);
 });
 
@@ -73,7 +73,7 @@ test('entries that the nodes have compacted leave a gap, in which no revision ca
   await cluster.run(2);
   await cluster.archiveInFile('d');
   expect(gapsOf(cluster)).toEqual(['COMPACTED']);
-  expect(await cluster.verify()).toEqual({ ranges: ['1-2', '4-5'], damage: [] });
+  expect(await cluster.verify()).toEqual({ ranges: ['1-2', '4-5'], corruption: [] });
   await expect(cluster.restore(inGap)).rejects.toThrow('does not have revision 3');
 });
 
@@ -103,7 +103,7 @@ test('the files of a history that the cluster has lost are not deleted', async (
   expect((await cluster.verify()).ranges).toEqual(['1-2', '3-3']);
 });
 
-test('beside the kept files of a lost history, only a file that is really missing is damage', async () => {
+test('beside the kept files of a lost history, only a file that is really missing is corruption', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('a');
   cluster.log = new LogOfCluster(undefined, 2);
@@ -114,9 +114,9 @@ test('beside the kept files of a lost history, only a file that is really missin
   }
   const newest = [...cluster.dir.snapshots.keys()].at(-1) ?? '';
   await deleteOldFiles(cluster.dir, { newest, keep: 1, unfinishedBeforeMs: 0 });
-  expect(await cluster.verify()).toEqual({ ranges: ['1-2', '4-6'], damage: [] });
+  expect(await cluster.verify()).toEqual({ ranges: ['1-2', '4-6'], corruption: [] });
   await cluster.dir.remove(cluster.logFiles.slice(-2, -1));
-  expect((await cluster.verify()).damage).toEqual([
+  expect((await cluster.verify()).corruption).toEqual([
     expect.stringContaining('follows a file that is missing'),
   ]);
 });
@@ -140,7 +140,7 @@ test('log files are deleted only with the snapshot before them, and those of oth
   await cluster.archiveInFile('d');
   const newest = [...cluster.dir.snapshots.keys()].at(-1) ?? '';
   await deleteOldFiles(cluster.dir, { newest, keep: 2, unfinishedBeforeMs: 0 });
-  expect(await cluster.verify()).toEqual({ ranges: ['1-2', '3-5'], damage: [] });
+  expect(await cluster.verify()).toEqual({ ranges: ['1-2', '3-5'], corruption: [] });
   expect(cluster.logFiles).toHaveLength(4);
 });
 

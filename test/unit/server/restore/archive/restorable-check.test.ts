@@ -8,17 +8,17 @@ function newestOf({ dir }: ArchivedCluster): string {
 
 test.each<[string, (cluster: ArchivedCluster) => unknown]>([
   ['a deleted snapshot', ({ dir }) => dir.snapshots.clear()],
-  ['an overwritten snapshot', (cluster) => cluster.dir.damagedSnapshots.add(newestOf(cluster))],
+  ['an overwritten snapshot', (cluster) => cluster.dir.corruptSnapshots.add(newestOf(cluster))],
   ['a deleted log file', ({ dir, logFiles }) => dir.files.delete(logFiles[1] ?? '')],
   ['an emptied log file', ({ dir, logFiles }) => dir.files.set(logFiles[1] ?? '', new Uint8Array(0))],
-])('%s is noticed, and a new snapshot mends the directory', async (_what, damage) => {
+])('%s is noticed, and a new snapshot mends the directory', async (_what, corruption) => {
   const cluster = await ArchivedCluster.start();
   const check = new RestorableCheck(cluster.dir, newestOf(cluster));
   for (const key of ['a', 'b', 'c']) {
     await cluster.archiveInFile(key);
     await check.run();
   }
-  damage(cluster);
+  corruption(cluster);
   await expect(check.run()).rejects.toMatchObject({ code: 'CORRUPT' });
   cluster.saveSnapshot();
   await cluster.archiveInFile('d');

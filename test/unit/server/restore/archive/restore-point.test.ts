@@ -67,7 +67,7 @@ test('a clock that is set back neither breaks the archive nor adds later writes 
   cluster.killJob();
   await cluster.archiveInFile('c');
   await cluster.run(10);
-  expect(await cluster.verify()).toEqual({ ranges: ['1-4'], damage: [] });
+  expect(await cluster.verify()).toEqual({ ranges: ['1-4'], corruption: [] });
   expect(await cluster.restore(at(afterA))).toBe('a');
 });
 
@@ -81,9 +81,9 @@ test('every flipped bit and every cut of a closed log file is found, and no rest
   for (const offset of sound.keys()) {
     const flipped = Buffer.from(sound);
     flipped[offset] = (flipped[offset] ?? 0) ^ (1 << (offset % 8));
-    for (const damaged of [flipped, sound.subarray(0, offset)]) {
-      cluster.dir.files.set(name, damaged);
-      expect((await cluster.verify()).damage, `byte ${offset}`).toHaveLength(1);
+    for (const corrupt of [flipped, sound.subarray(0, offset)]) {
+      cluster.dir.files.set(name, corrupt);
+      expect((await cluster.verify()).corruption, `byte ${offset}`).toHaveLength(1);
       if (offset % 5 !== 0) continue;
       for (const target of [3, END])
         expect(['a b', 'CORRUPT']).toContain(await cluster.restore(target).catch(({ code }) => code));
@@ -91,7 +91,7 @@ test('every flipped bit and every cut of a closed log file is found, and no rest
   }
 });
 
-test('the revisions before damage can be restored, and so can those from the next snapshot on', async () => {
+test('the revisions before corruption can be restored, and so can those from the next snapshot on', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('a');
   await cluster.archiveInFile('b');
@@ -110,17 +110,17 @@ test('a missing log file is reported, and the state before it is not taken for t
   cluster.dir.files.delete(cluster.logFiles[1] ?? '');
   expect(await cluster.verify()).toEqual({
     ranges: ['1-2'],
-    damage: [expect.stringContaining('is missing')],
+    corruption: [expect.stringContaining('is missing')],
   });
   for (const target of [4, END]) await expect(cluster.restore(target)).rejects.toMatchObject(CORRUPT);
 });
 
-test('an older snapshot and more log take the place of a damaged snapshot', async () => {
+test('an older snapshot and more log take the place of a corrupt snapshot', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('a');
   cluster.saveSnapshot();
   await cluster.archiveInFile('b');
-  cluster.dir.damagedSnapshots.add([...cluster.dir.snapshots.keys()].at(-1) ?? '');
+  cluster.dir.corruptSnapshots.add([...cluster.dir.snapshots.keys()].at(-1) ?? '');
   expect(await cluster.restore(3)).toBe('a b');
   expect(await cluster.restore(END)).toBe('a b');
   expect(cluster.warnings).toHaveLength(2);

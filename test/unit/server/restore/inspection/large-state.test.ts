@@ -54,7 +54,7 @@ test('an inspection keeps only the keys of a log and a part of a state in memory
   const dir = await directoryWithAll();
   await using place = await openOfflineDirectory(dir);
   const before = bufferBytes();
-  const engine = await place.openDamagedLog();
+  const engine = await place.openCorruptLog();
   expect(bufferBytes() - before).toBeLessThan(MAX_BYTES);
   expect((await engine.keys(Uint8Array.of(), Uint8Array.of(255), VALUES)).length).toBeGreaterThan(1);
   const { machine } = await replay(place, true);

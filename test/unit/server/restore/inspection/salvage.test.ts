@@ -58,9 +58,9 @@ test('an inspection does not replay stale log entries that follow a snapshot of 
   const dir = await survivor();
   await change(dir, (directory) => snapshotAt(directory, LAST - 10, 2));
   await using place = await openOfflineDirectory(dir);
-  const { machine, lastIndex, damage } = await replay(place, true);
+  const { machine, lastIndex, corruption } = await replay(place, true);
   expect([machine.appliedIndex, machine.keyCount, lastIndex]).toEqual([LAST - 10, 0, LAST - 10]);
-  expect(damage).toEqual([]);
+  expect(corruption).toEqual([]);
 });
 
 test('a node that formed its cluster alone knows the members that joined later', async () => {
@@ -73,25 +73,25 @@ test('a node that formed its cluster alone knows the members that joined later',
   expect((await lastCopy(dir)).origin.membership).toEqual(membership);
 });
 
-test('a damaged snapshot is skipped and reported if the log is complete without it', async () => {
+test('a corrupt snapshot is skipped and reported if the log is complete without it', async () => {
   const dir = await survivor();
   await change(dir, (directory) => snapshotAt(directory, LAST - 10, 1));
   await truncate(path.join(dir, 'snapshots', idAt(LAST - 10)), 1);
-  const { machine, ignoredDamage } = await lastCopy(dir);
+  const { machine, ignoredCorruption } = await lastCopy(dir);
   expect([machine.appliedIndex, machine.keyCount]).toEqual([LAST, 7]);
-  expect(ignoredDamage).toEqual([expect.stringContaining('chunk 0')]);
+  expect(ignoredCorruption).toEqual([expect.stringContaining('chunk 0')]);
 });
 
-test('all entries of a damaged log are still recovered after a node start has set the log aside', async () => {
+test('all entries of a corrupt log are still recovered after a node start has set the log aside', async () => {
   const dir = await survivor();
   await truncate(path.join(dir, 'log', 'CURRENT'), 3);
   const before = await lastCopy(dir);
   await change(dir, ({ identity }) =>
     Promise.resolve(expect(identity.replaces?.reason).toContain('CURRENT')),
   );
-  const { machine, ignoredDamage } = await lastCopy(dir);
+  const { machine, ignoredCorruption } = await lastCopy(dir);
   expect([machine.appliedIndex, machine.digest()]).toEqual([LAST, before.machine.digest()]);
-  expect(ignoredDamage).toEqual([expect.stringContaining('log/CURRENT, at byte 0')]);
+  expect(ignoredCorruption).toEqual([expect.stringContaining('log/CURRENT, at byte 0')]);
 });
 
 test('a log without its watermark is salvaged, and may have lost writes', async () => {
@@ -156,9 +156,9 @@ test('a truncated MANIFEST is reported, and the tables that it no longer lists a
   await level.compactRange('', '\u{10ffff}');
   await level.close();
   await truncate(manifest, size);
-  const { origin, ignoredDamage } = await lastCopy(dir);
+  const { origin, ignoredCorruption } = await lastCopy(dir);
   expect(origin.last.index).toBe(LAST);
-  expect(ignoredDamage).toContainEqual(expect.stringContaining('MANIFEST is truncated'));
+  expect(ignoredCorruption).toContainEqual(expect.stringContaining('MANIFEST is truncated'));
 });
 
 test('a node with a wrong state is not accepted as the last copy', async () => {

@@ -1,6 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Damage, DiskFaults, DiskWriteStage, DiskFaultKind } from '../../../../src/sim/disk/index.ts';
+import type {
+  Corruption,
+  DiskFaults,
+  DiskWriteStage,
+  DiskFaultKind,
+} from '../../../../src/sim/disk/index.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { anyStep, EMPTY, type Model, type Step } from '../../storage/model.ts';
 import { runs } from '../../../support/runs.ts';
@@ -53,7 +58,7 @@ async function livedThrough(seed: number, steps: readonly Step[]): Promise<Stora
   return life;
 }
 
-const DAMAGES: readonly Damage[] = [
+const CORRUPTIONS: readonly Corruption[] = [
   { kind: 'bit flip', of: 'record' },
   { kind: 'bit flip', of: 'file' },
   { kind: 'lost record' },
@@ -67,26 +72,32 @@ const DAMAGES: readonly Damage[] = [
   { kind: 'lost log' },
 ];
 
-describe('damage to a closed directory', () => {
+describe('corruption to a closed directory', () => {
   it('is rejected with a specific error or harmless, and a lost tail is detected if the watermark had caught up', async () => {
     const rejections = new Map<string, number>();
-    const anyDamage = fc.constantFrom(...DAMAGES);
+    const anyCorruption = fc.constantFrom(...CORRUPTIONS);
     await fc.assert(
-      fc.asyncProperty(fc.nat(), anySteps, anyDamage, fc.boolean(), async (seed, steps, damage, rests) => {
-        const life = await livedThrough(seed, steps);
-        if (rests || damage.kind === 'lost tail') await life.rest();
-        life.crash('power cut');
-        fc.pre(life.disk.damage(damage));
-        expect(life.disk.injectedFaultCounts.of(damage.kind)).toBe(1);
-        const { found, rejection } = await reopen(life);
-        if (rejection === null) expect(life.allowedStates).toContainEqual(found);
-        else expect(['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED']).toContain(rejection);
-        const outcome = `${damage.kind}: ${rejection ?? 'harmless'}`;
-        rejections.set(outcome, (rejections.get(outcome) ?? 0) + 1);
-      }),
+      fc.asyncProperty(
+        fc.nat(),
+        anySteps,
+        anyCorruption,
+        fc.boolean(),
+        async (seed, steps, corruption, rests) => {
+          const life = await livedThrough(seed, steps);
+          if (rests || corruption.kind === 'lost tail') await life.rest();
+          life.crash('power cut');
+          fc.pre(life.disk.corruption(corruption));
+          expect(life.disk.injectedFaultCounts.of(corruption.kind)).toBe(1);
+          const { found, rejection } = await reopen(life);
+          if (rejection === null) expect(life.allowedStates).toContainEqual(found);
+          else expect(['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED']).toContain(rejection);
+          const outcome = `${corruption.kind}: ${rejection ?? 'harmless'}`;
+          rejections.set(outcome, (rejections.get(outcome) ?? 0) + 1);
+        },
+      ),
       { numRuns: runs(300) },
     );
-    for (const { kind } of DAMAGES) {
+    for (const { kind } of CORRUPTIONS) {
       const seen = [...rejections.keys()].filter(
         (each) => each.startsWith(kind) && !each.endsWith('harmless'),
       );
@@ -101,7 +112,7 @@ describe('damage to a closed directory', () => {
       fc.asyncProperty(fc.nat(), steps, fc.integer({ min: 1, max: 12 }), async (seed, lived, batches) => {
         const life = await livedThrough(seed, lived);
         life.crash('power cut');
-        fc.pre(life.disk.damage({ kind: 'lost tail', batches }));
+        fc.pre(life.disk.corruption({ kind: 'lost tail', batches }));
         const { found, rejection } = await reopen(life);
         if (rejection === null)
           expect(life.history.slice(-1 - unvouched(life.history))).toContainEqual(found);
@@ -121,7 +132,7 @@ describe('damage to a closed directory', () => {
       fc.asyncProperty(fc.nat(), steps, async (seed, lived) => {
         const life = await livedThrough(seed, lived);
         life.crash('power cut');
-        fc.pre(life.disk.damage({ kind: 'lost end', beyond: 1 }));
+        fc.pre(life.disk.corruption({ kind: 'lost end', beyond: 1 }));
         const { rejection } = await reopen(life);
         expect(rejection).toBe('REPAIRING');
       }),
@@ -173,7 +184,7 @@ describe('damage to a closed directory', () => {
       fc.asyncProperty(fc.nat(), anySteps, fc.integer({ min: 1, max: 3 }), async (seed, steps, behind) => {
         const life = await livedThrough(seed, steps);
         life.crash('exit');
-        fc.pre(life.disk.damage({ kind: 'lost batches', behind }));
+        fc.pre(life.disk.corruption({ kind: 'lost batches', behind }));
         expect((await reopen(life)).rejection).toBe('REPAIRING');
       }),
       { numRuns: runs(100) },
@@ -184,36 +195,42 @@ describe('damage to a closed directory', () => {
     const life = await livedThrough(1, [{ cut: 0, sizes: [1, 2, 3], newTerm: true }]);
     const incarnation = life.identity?.incarnation;
     life.crash('power cut');
-    life.disk.damage({ kind: 'wiped' });
+    life.disk.corruption({ kind: 'wiped' });
     expect(await life.open()).toEqual(EMPTY);
     expect(life.identity?.genesis).toBeNull();
     expect(life.identity?.incarnation).not.toBe(incarnation);
   });
 });
 
-describe('damage to a directory with snapshots', () => {
+describe('corruption to a directory with snapshots', () => {
   it('is rejected with a specific error, or leaves only correct entries and chunks', async () => {
     const rejections = new Set<string>();
-    const anyDamage = fc.constantFrom(...DAMAGES);
+    const anyCorruption = fc.constantFrom(...CORRUPTIONS);
     await fc.assert(
-      fc.asyncProperty(fc.nat(), anySteps, anyDamage, fc.boolean(), async (seed, steps, damage, rests) => {
-        const life = new SnapshotLife(seed);
-        await life.open();
-        await life.saveGenesis();
-        for (const [at, step] of steps.entries()) {
-          await life.write(step);
-          if (at % 3 === 0) await life.perform({ type: 'make' });
-          if (rests) await life.rest();
-        }
-        life.crash('power cut');
-        fc.pre(life.disk.damage(damage));
-        const { found, rejection } = await reopen(life);
-        rejections.add(rejection ?? 'none');
-        if (found === null) return;
-        const lived = life.history.map(({ entries }) => entries.slice(found.base.index));
-        expect(lived).toContainEqual(found.entries);
-        expect(await life.readAll().catch(codeOf)).toBeOneOf([true, 'CORRUPT']);
-      }),
+      fc.asyncProperty(
+        fc.nat(),
+        anySteps,
+        anyCorruption,
+        fc.boolean(),
+        async (seed, steps, corruption, rests) => {
+          const life = new SnapshotLife(seed);
+          await life.open();
+          await life.saveGenesis();
+          for (const [at, step] of steps.entries()) {
+            await life.write(step);
+            if (at % 3 === 0) await life.perform({ type: 'make' });
+            if (rests) await life.rest();
+          }
+          life.crash('power cut');
+          fc.pre(life.disk.corruption(corruption));
+          const { found, rejection } = await reopen(life);
+          rejections.add(rejection ?? 'none');
+          if (found === null) return;
+          const lived = life.history.map(({ entries }) => entries.slice(found.base.index));
+          expect(lived).toContainEqual(found.entries);
+          expect(await life.readAll().catch(codeOf)).toBeOneOf([true, 'CORRUPT']);
+        },
+      ),
       { numRuns: runs(150) },
     );
     expect([...rejections].toSorted()).toEqual(['CORRUPT', 'REPAIRING', 'none']);

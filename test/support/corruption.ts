@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import type { Arbitrary } from 'fast-check';
 
-type Damage =
+type Corruption =
   | { readonly type: 'flip'; readonly at: number; readonly bit: number }
   | { readonly type: 'set'; readonly at: number; readonly byte: number }
   | { readonly type: 'cut'; readonly at: number }
@@ -34,7 +34,7 @@ const telling = fc.constantFrom(
 );
 const byte = fc.oneof(telling, fc.integer({ min: 0, max: 255 }));
 
-const damage: Arbitrary<Damage> = fc.oneof(
+const corruption: Arbitrary<Corruption> = fc.oneof(
   fc.record({ type: fc.constant('flip' as const), at, bit: fc.integer({ min: 0, max: 7 }) }),
   fc.record({ type: fc.constant('set' as const), at, byte }),
   fc.record({ type: fc.constant('cut' as const), at }),
@@ -47,13 +47,16 @@ const damage: Arbitrary<Damage> = fc.oneof(
   }),
 );
 
-export const damages: Arbitrary<readonly Damage[]> = fc.array(damage, { minLength: 1, maxLength: 4 });
+export const corruptions: Arbitrary<readonly Corruption[]> = fc.array(corruption, {
+  minLength: 1,
+  maxLength: 4,
+});
 
-export function damaged(frame: Uint8Array, list: readonly Damage[]): Uint8Array {
-  return list.reduce(damagedOnce, Uint8Array.from(frame));
+export function corrupt(frame: Uint8Array, list: readonly Corruption[]): Uint8Array {
+  return list.reduce(corruptOnce, Uint8Array.from(frame));
 }
 
-function damagedOnce(frame: Uint8Array, one: Damage): Uint8Array {
+function corruptOnce(frame: Uint8Array, one: Corruption): Uint8Array {
   if (frame.length === 0) return frame;
   const place = one.at % frame.length;
   const [before, after] = [frame.subarray(0, place), frame.subarray(place)];

@@ -1,4 +1,4 @@
-/** Damages one file of a real data directory, and checks the outcome when it is opened again. Uses the real LevelDB. */
+/** Corrupts one file of a real data directory, and checks the outcome when it is opened again. Uses the real LevelDB. */
 import { createHash, randomBytes } from 'node:crypto';
 import { cp, mkdtemp, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -8,7 +8,7 @@ import path from 'node:path';
  * @typedef {import('../../../src/raft/contract/entry.ts').Entry} Entry
  * @typedef {{ readonly writes: number, readonly digests: ReadonlyMap<number, string>, readonly snapshots: ReadonlyMap<string, string> }} Found
  * @typedef {(count: number) => number} Draw below `count`
- * @typedef {{ readonly name: string, readonly inflict: (file: string, others: readonly string[], draw: Draw) => Promise<void> }} Damage
+ * @typedef {{ readonly name: string, readonly inflict: (file: string, others: readonly string[], draw: Draw) => Promise<void> }} Corruption
  */
 
 /** @template T @param {string} name @returns {Promise<T>} */
@@ -18,8 +18,8 @@ const built = async (name) => await import(new URL(`../../../dist/${name}`, impo
 const WINDOW_WRITES = 2;
 const REJECTIONS = ['CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED'];
 
-/** @type {readonly Damage[]} */
-const DAMAGES = [
+/** @type {readonly Corruption[]} */
+const CORRUPTIONS = [
   ...Array.from({ length: 6 }, () => ({ name: 'a flipped bit', inflict: flip })),
   {
     name: 'a cut file',
@@ -30,29 +30,29 @@ const DAMAGES = [
 ];
 
 /**
- * Applies each damage to a fresh copy, and returns how often each outcome occurred. An outcome that begins with WRONG
+ * Applies each corruption to a fresh copy, and returns how often each outcome occurred. An outcome that begins with WRONG
  * violates a guarantee.
  * @param {{ readonly dir: string, readonly id: string, readonly isClosed: boolean, readonly times: number, readonly seed: string }} plan
  * @returns {Promise<ReadonlyMap<string, number>>}
  */
-export async function damageFiles({ dir, id, isClosed, times, seed }) {
+export async function corruptFiles({ dir, id, isClosed, times, seed }) {
   const before = await inCopy(dir, async (copy) => await look(copy, id));
   const files = await filesIn(dir);
   /** @type {Map<string, number>} */
   const outcomes = new Map();
   for (let time = 0; time < times; time += 1) {
     const draw = dice(`${seed} ${time}`);
-    const damage = DAMAGES[draw(DAMAGES.length)];
+    const corruption = CORRUPTIONS[draw(CORRUPTIONS.length)];
     const file = files[draw(files.length)];
-    if (damage === undefined || file === undefined) throw new Error(`no file in ${dir}`);
+    if (corruption === undefined || file === undefined) throw new Error(`no file in ${dir}`);
     const outcome = await inCopy(dir, async (copy) => {
       const others = files.filter((each) => each !== file).map((each) => path.join(copy, each));
-      await damage.inflict(path.join(copy, file), others, draw);
+      await corruption.inflict(path.join(copy, file), others, draw);
       return await judge(copy, id, before, isClosed ? 0 : WINDOW_WRITES);
     });
     const key = outcome.startsWith('WRONG')
-      ? `${outcome}: ${damage.name}, ${file}, time ${time}`
-      : `${damage.name}: ${outcome}`;
+      ? `${outcome}: ${corruption.name}, ${file}, time ${time}`
+      : `${corruption.name}: ${outcome}`;
     outcomes.set(key, (outcomes.get(key) ?? 0) + 1);
   }
   return outcomes;

@@ -1,4 +1,4 @@
-/** A small data directory, and copies with all kinds of damage to its files. */
+/** A small data directory, and copies with all kinds of corruption to its files. */
 import { createHash } from 'node:crypto';
 import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -22,9 +22,9 @@ export async function closedDirectory(): Promise<string> {
   return dir;
 }
 
-export type Damage = (file: string) => Promise<void>;
+export type Corruption = (file: string) => Promise<void>;
 
-export const DAMAGES: Readonly<Record<string, readonly Damage[]>> = {
+export const CORRUPTIONS: Readonly<Record<string, readonly Corruption[]>> = {
   'a flipped bit': Array.from({ length: POSITIONS }, (_, i) => async (file: string) => {
     const bytes = await readFile(file);
     const at = Math.floor((bytes.length * i) / POSITIONS);
@@ -43,17 +43,17 @@ export const DAMAGES: Readonly<Record<string, readonly Damage[]>> = {
   'a deletion': [(file) => rm(file)],
 };
 
-/** Returns a copy for each kind of damage to each file, except LevelDB's lock file and its info log. */
-export async function* damagedCopies(
+/** Returns a copy for each kind of corruption to each file, except LevelDB's lock file and its info log. */
+export async function* corruptCopies(
   dir: string,
-  damages: readonly Damage[],
+  corruptions: readonly Corruption[],
 ): AsyncGenerator<{ readonly copy: string; readonly file: string }> {
   const names = await readdir(dir, { recursive: true, withFileTypes: true });
   for (const each of names.filter((name) => name.isFile() && !name.name.startsWith('LO'))) {
     const file = path.relative(dir, path.join(each.parentPath, each.name));
-    for (const damage of damages) {
+    for (const corruption of corruptions) {
       const copy = await crashCopy(dir);
-      await damage(path.join(copy, file));
+      await corruption(path.join(copy, file));
       yield { copy, file };
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Tracks the nodes whose stored data the simulator has damaged or replaced, and whether the others are still a
- * majority. A node counts as damaged until it is a voter or replica again with a new data directory.
+ * Tracks the nodes whose stored data the simulator has corrupted or replaced, and whether the others are still a
+ * majority. A node counts as corrupt until it is a voter or replica again with a new data directory.
  */
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { hasOtherVoters } from '../../../storage/directory/data-loss.ts';
@@ -9,7 +9,7 @@ import { InvariantViolation } from '../../invariants/model/invariant.ts';
 
 /**
  * The error codes with which a node rejects to open its data directory. They fail the run unless the simulator has
- * damaged that directory.
+ * corrupt that directory.
  */
 const REJECTIONS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);
 /** The error codes with which a node reports lost data if it knows no other node to get the data from. */
@@ -24,11 +24,11 @@ export interface VoterView {
   readonly requiredVoterSets: readonly (readonly MemberId[])[];
 }
 
-export class DamagedNodes {
+export class CorruptNodes {
   readonly #nodes: readonly SimulatedNode[];
   readonly #clusters: () => readonly VoterView[];
-  readonly #damaged = new Set<SimulatedNode>();
-  /** The member ids whose data the simulator has damaged. They never count as intact again. */
+  readonly #corrupt = new Set<SimulatedNode>();
+  /** The member ids whose data the simulator has corrupted. They never count as intact again. */
   readonly #lost = new Set<MemberId>();
 
   /** `clusters` returns the first cluster, or the successors that have replaced it. */
@@ -46,7 +46,7 @@ export class DamagedNodes {
     };
   }
 
-  /** True while at least one damaged node has not recovered. */
+  /** True while at least one corrupt node has not recovered. */
   get isAnyRepairing(): boolean {
     return this.#nodes.some((node) => this.isRepairing(node));
   }
@@ -75,7 +75,7 @@ export class DamagedNodes {
 
   /**
    * Returns whether the simulator may ask the leader to remove the node now. A majority of the remaining voters must be
-   * undamaged. The leader cannot check this: it learns of the damage only when the damaged node starts again.
+   * intact. The leader cannot check this: it learns of the corruption only when the corrupt node starts again.
    */
   mayRemove({ member }: SimulatedNode): boolean {
     const remaining = this.#cluster.voters.filter((voter) => voter !== member);
@@ -86,28 +86,28 @@ export class DamagedNodes {
     return 2 * voters.filter((voter) => voter !== without && !this.#lost.has(voter)).length > voters.length;
   }
 
-  /** Records that the simulator damages or replaces the node's directory. */
+  /** Records that the simulator corrupts or replaces the node's directory. */
   add(node: SimulatedNode): void {
-    this.#damaged.add(node);
+    this.#corrupt.add(node);
     if (node.hasOpened) this.#lost.add(node.member);
   }
 
-  /** Whether the node was damaged and is not yet a voter or replica again. */
+  /** Whether the node was corrupt and is not yet a voter or replica again. */
   isRepairing(node: SimulatedNode): boolean {
     const isBack = !this.#lost.has(node.member) && this.#cluster.settledMembers.includes(node.member);
-    if (isBack) this.#damaged.delete(node);
-    return this.#damaged.has(node);
+    if (isBack) this.#corrupt.delete(node);
+    return this.#corrupt.has(node);
   }
 
-  /** Returns whether a node's exit with this error code is expected, because the simulator damaged the node's data. */
+  /** Returns whether a node's exit with this error code is expected, because the simulator corrupt the node's data. */
   isExpectedExit(node: SimulatedNode, code: string): boolean {
     const isAlone = !hasOtherVoters(node.disk.identity, node.settings.peers.length > 1);
-    return this.#damaged.has(node) && (REJECTIONS.has(code) || (isAlone && LOSSES.has(code)));
+    return this.#corrupt.has(node) && (REJECTIONS.has(code) || (isAlone && LOSSES.has(code)));
   }
 
   /**
-   * Checks at the end of a run that every member is running and is a voter or replica. Damaged nodes must have
-   * recovered by now if a majority was never damaged at the same time.
+   * Checks at the end of a run that every member is running and is a voter or replica. Corrupt nodes must have
+   * recovered by now if a majority was never corrupt at the same time.
    * @throws InvariantViolation
    */
   checkRepaired(members: readonly SimulatedNode[], nowMs: number): void {
@@ -117,7 +117,7 @@ export class DamagedNodes {
       const state =
         running === null ? 'down' : `${running.status().phase} and ${running.status().waitingFor}`;
       const detail = `it is ${state}${isSettled ? '' : ', and has no vote'}`;
-      throw new InvariantViolation('a damaged node recovers', member, nowMs, detail);
+      throw new InvariantViolation('a corrupt node recovers', member, nowMs, detail);
     }
   }
 }

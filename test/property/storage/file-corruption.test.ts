@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { openLogIn } from '../../unit/storage/fixtures.ts';
 import { commands, wholeLog } from '../../unit/storage/log-calls.ts';
-import { closedDirectory, DAMAGES, damagedCopies, LAST } from './damaged-files.ts';
+import { closedDirectory, CORRUPTIONS, corruptCopies, LAST } from './corrupt-files.ts';
 
 /** Returns `same`, or the code of the rejection. Anything else is a wrong value or undetected data loss. */
 async function outcome(dir: string): Promise<string> {
@@ -23,12 +23,12 @@ async function outcome(dir: string): Promise<string> {
 
 const sound = [1, 11, 21, 31, 41, 51].flatMap((first) => commands(first, first + 9, first));
 
-describe('damage to any file of a data directory', () => {
-  for (const [name, damages] of Object.entries(DAMAGES)) {
+describe('corruption to any file of a data directory', () => {
+  for (const [name, corruptions] of Object.entries(CORRUPTIONS)) {
     it(`${name} is rejected with a specific error or harmless`, async () => {
       const dir = await closedDirectory();
       const seen = new Set<string>();
-      for await (const { copy } of damagedCopies(dir, damages)) seen.add(await outcome(copy));
+      for await (const { copy } of corruptCopies(dir, corruptions)) seen.add(await outcome(copy));
       expect(
         [...seen].filter((code) => !['same', 'CORRUPT', 'REPAIRING', 'FORMAT_UNSUPPORTED'].includes(code)),
       ).toEqual([]);
@@ -36,7 +36,7 @@ describe('damage to any file of a data directory', () => {
     });
   }
 
-  // LevelDB does not verify the tables here, and some damage crashes the process, for example a flipped bit in the
+  // LevelDB does not verify the tables here, and some corruption crashes the process, for example a flipped bit in the
   // length of a key.
   it('a flipped byte anywhere in a table is detected before LevelDB reads it', async () => {
     const dir = await closedDirectory();

@@ -1,5 +1,5 @@
 /**
- * Damages stored bytes with the effects that real corruption has on LevelDB (docs/internals/storage.md). A flipped bit in
+ * Corrupts stored bytes with the effects that real corruption has on LevelDB (docs/internals/storage.md). A flipped bit in
  * LevelDB's write-ahead log removes whole batches from the middle or the end. A flipped bit in a table file makes a
  * read return a wrong value.
  */
@@ -11,7 +11,7 @@ import type { DiskChange } from './image.ts';
 import { keyText, OrderedRecords } from './ordered-records.ts';
 import { maxUndetectableBatches } from './undetectable-loss.ts';
 
-export type Damage =
+export type Corruption =
   | { readonly kind: 'bit flip'; readonly of: 'record' | 'newest block' | 'file' | 'snapshot' }
   /** Removes one record from the log's database, as if LevelDB had skipped a corrupt block of a table file. */
   | { readonly kind: 'lost record' }
@@ -34,30 +34,30 @@ export type Damage =
   | { readonly kind: 'lost log' }
   | { readonly kind: 'wiped' };
 
-/** Damages the device's stored data and counts the fault. Returns false if there was nothing to damage. */
-export function injectDamage(device: DiskDevice, damage: Damage): boolean {
-  const happened = applyDamage(device, damage);
-  if (happened) device.counts.increment(damage.kind);
+/** Corrupts the device's stored data and counts the fault. Returns false if there was nothing to corrupt. */
+export function injectCorruption(device: DiskDevice, corruption: Corruption): boolean {
+  const happened = applyCorruption(device, corruption);
+  if (happened) device.counts.increment(corruption.kind);
   return happened;
 }
 
-function applyDamage(device: DiskDevice, damage: Damage): boolean {
-  switch (damage.kind) {
+function applyCorruption(device: DiskDevice, corruption: Corruption): boolean {
+  switch (corruption.kind) {
     case 'bit flip':
-      if (damage.of === 'file')
+      if (corruption.of === 'file')
         return flipInFile(device, (name) => name !== WATERMARK_FILE || !lacksCountedBatches(device));
-      if (damage.of === 'snapshot') return flipInFile(device, (name) => snapshotIdOfFile(name) !== null);
-      return flipInRecord(device, damage.of);
+      if (corruption.of === 'snapshot') return flipInFile(device, (name) => snapshotIdOfFile(name) !== null);
+      return flipInRecord(device, corruption.of);
     case 'lost record':
       return loseRecord(device);
     case 'hole':
       return loseMiddleBatch(device);
     case 'lost tail':
-      return loseTail(device, damage.batches);
+      return loseTail(device, corruption.batches);
     case 'lost batches':
-      return loseBatchesBelowWatermark(device, damage.behind);
+      return loseBatchesBelowWatermark(device, corruption.behind);
     case 'lost end':
-      return loseDetectableTail(device, damage.beyond);
+      return loseDetectableTail(device, corruption.beyond);
     case 'lost file':
       return loseFile(device);
     case 'lost log':
@@ -71,38 +71,38 @@ function flipInRecord({ image, streams }: DiskDevice, of: 'record' | 'newest blo
   if (image.records.size < MIN_RECORDS) return false;
   // The database's last record holds the term and vote. The record before it is the newest block of log entries.
   const newest = image.records.size - 2;
-  const position = of === 'newest block' ? newest : drawRecordToDamage(streams, image.records.size);
+  const position = of === 'newest block' ? newest : drawRecordToCorruption(streams, image.records.size);
   const record = image.records.at(position);
   if (record === undefined) return false;
-  image.flipRecordBit(position, streams.damage.below((record.key.length + record.value.length) * 8));
+  image.flipRecordBit(position, streams.corruption.below((record.key.length + record.value.length) * 8));
   return true;
 }
 
 function flipInFile({ image, streams }: DiskDevice, isMeant: (name: string) => boolean): boolean {
   const files = [...image.files].filter(([name, content]) => content.length > 0 && isMeant(name));
   if (files.length === 0) return false;
-  const [name, content] = streams.damage.pick(files);
-  image.flipFileBit(name, streams.damage.below(content.length * 8));
+  const [name, content] = streams.corruption.pick(files);
+  image.flipFileBit(name, streams.corruption.below(content.length * 8));
   return true;
 }
 
 /**
- * The minimum number of records that a database must have for the simulator to damage it. If a database loses its only
+ * The minimum number of records that a database must have for the simulator to corrupt it. If a database loses its only
  * record right after writing it, the node cannot tell the result from a new, empty database.
  */
 const MIN_RECORDS = 2;
 
 /**
- * Draws the position of the record to damage. Half of the draws choose among the last three records, which were written
- * most recently, because real damage is most likely there.
+ * Draws the position of the record to corrupt. Half of the draws choose among the last three records, which were written
+ * most recently, because real corruption is most likely there.
  */
-function drawRecordToDamage({ damage }: DiskDevice['streams'], count: number): number {
-  return damage.chance(50) ? count - 1 - damage.below(Math.min(3, count)) : damage.below(count);
+function drawRecordToCorruption({ corruption }: DiskDevice['streams'], count: number): number {
+  return corruption.chance(50) ? count - 1 - corruption.below(Math.min(3, count)) : corruption.below(count);
 }
 
 function loseRecord({ image, streams }: DiskDevice): boolean {
   if (image.records.size < MIN_RECORDS) return false;
-  const record = image.records.at(drawRecordToDamage(streams, image.records.size));
+  const record = image.records.at(drawRecordToCorruption(streams, image.records.size));
   if (record !== undefined) image.records.delete(keyText(record.key));
   return record !== undefined;
 }
@@ -116,7 +116,7 @@ function recentBatches({ entries }: DiskDevice['journal']): DiskDevice['journal'
 function loseMiddleBatch({ journal, streams }: DiskDevice): boolean {
   const batches = recentBatches(journal).slice(0, -1);
   if (batches.length === 0) return false;
-  const lost = streams.damage.pick(batches);
+  const lost = streams.corruption.pick(batches);
   return journal.undoAllExcept((entry) => entry !== lost) > 0;
 }
 
@@ -129,7 +129,7 @@ function loseTail({ journal }: DiskDevice, count: number): boolean {
 /**
  * Removes the newest write batches from the log. It first removes the batches that the watermark file (the node's count
  * of durable batches) does not count yet; the node cannot detect their loss. It then removes `behind` more batches,
- * whose loss the node can detect. Does nothing if earlier damage has destroyed the log's own count of batches.
+ * whose loss the node can detect. Does nothing if earlier corruption has destroyed the log's own count of batches.
  */
 function loseBatchesBelowWatermark(device: DiskDevice, behind: number): boolean {
   if (batchCountInLog(device.image) === null) return false;
@@ -162,7 +162,7 @@ function countBatchesAboveWatermark({ image }: DiskDevice): number {
 
 /**
  * Whether the log has lost batches that the watermark file counts. The file's newest slot may then be the only trace of
- * the loss. Damage to that slot would hide it, because a node must take an unreadable slot for a torn write
+ * the loss. Corruption to that slot would hide it, because a node must take an unreadable slot for a torn write
  * (docs/reference/guarantees.md, "What is not guaranteed").
  */
 function lacksCountedBatches({ image }: DiskDevice): boolean {
@@ -201,7 +201,7 @@ export function endsInUnrecordedEntries(device: DiskDevice): boolean {
 function loseFile({ image, journal, streams }: DiskDevice): boolean {
   const names = [...image.files.keys()];
   if (names.length === 0) return false;
-  image.files.delete(streams.damage.pick(names));
+  image.files.delete(streams.corruption.pick(names));
   journal.clear();
   return true;
 }

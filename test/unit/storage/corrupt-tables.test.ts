@@ -1,4 +1,4 @@
-/** Checks what a start does with damaged tables of LevelDB, which does not verify them itself. */
+/** Checks what a start does with corrupt tables of LevelDB, which does not verify them itself. */
 import {
   mkdir,
   readdir,
@@ -20,8 +20,8 @@ import {
   openOfflineDirectory,
   checkNodeCanStart,
 } from '../../../src/server/restore/inspection/offline-directory.ts';
-import { findDatabaseDamage } from '../../../src/storage/level-files/read-database.ts';
-import { findTableDamage, readTable } from '../../../src/storage/level-files/table-file.ts';
+import { findDatabaseCorruption } from '../../../src/storage/level-files/read-database.ts';
+import { findTableCorruption, readTable } from '../../../src/storage/level-files/table-file.ts';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
 import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
 import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
@@ -29,8 +29,8 @@ import type { QuorateError } from '../../../src/wire/errors.ts';
 import { openDirectory, openLogIn, temporaryDirectory } from './fixtures.ts';
 import { append, commands, written } from './log-calls.ts';
 
-/** A log of a cluster with this number of nodes. Part of it is in a table with damaged filters, which no node needs. */
-async function damagedDirectory(nodes: number): Promise<string> {
+/** A log of a cluster with this number of nodes. Part of it is in a table with corrupt filters, which no node needs. */
+async function corruptDirectory(nodes: number): Promise<string> {
   const dir = await temporaryDirectory();
   for (const first of [1, 11]) {
     const { directory, log } = await openLogIn(dir);
@@ -42,7 +42,7 @@ async function damagedDirectory(nodes: number): Promise<string> {
   }
   const log = path.join(dir, 'log');
   const table = path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? '');
-  await writeFile(table, withDamagedFilters(await readFile(table)));
+  await writeFile(table, withCorruptFilters(await readFile(table)));
   return dir;
 }
 
@@ -58,13 +58,13 @@ async function logWithTables(count: number): Promise<string> {
   return path.join(dir, 'log');
 }
 
-function withDamagedFilters(table: Uint8Array): Uint8Array {
+function withCorruptFilters(table: Uint8Array): Uint8Array {
   for (let at = table.length - 1; at >= 0; at -= 1) {
     const spoilt = Uint8Array.from(table);
     spoilt[at] = (spoilt[at] ?? 0) ^ 1;
-    const told = [...readTable(spoilt)].flatMap((part) => (part.kind === 'damaged' ? [part.what] : []));
+    const told = [...readTable(spoilt)].flatMap((part) => (part.kind === 'corrupt' ? [part.what] : []));
     // Except in the footer, which contains the position of the filters.
-    if (at < table.length - 48 && told.join() === 'its filters are damaged') return spoilt;
+    if (at < table.length - 48 && told.join() === 'its filters are corrupt') return spoilt;
   }
   throw new Error('the table has no filters');
 }
@@ -74,11 +74,11 @@ test('every single flipped bit in a LevelDB table file is detected', async () =>
   const table = await readFile(
     path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? ''),
   );
-  expect(findTableDamage(table)).toBeNull();
+  expect(findTableCorruption(table)).toBeNull();
   for (let bit = 0; bit < 8 * table.length; bit += 1) {
     const mask = 1 << (bit % 8);
     table[bit >> 3] = (table[bit >> 3] ?? 0) ^ mask;
-    if (findTableDamage(table) === null) expect.fail(`bit ${bit} of ${8 * table.length} can flip`);
+    if (findTableCorruption(table) === null) expect.fail(`bit ${bit} of ${8 * table.length} can flip`);
     table[bit >> 3] = (table[bit >> 3] ?? 0) ^ mask;
   }
 });
@@ -95,30 +95,30 @@ test('the check of LevelDB tables reads the next table without waiting for the c
     }
     return await readFile(path.join(log, name));
   };
-  expect(await findDatabaseDamage({ names: await readdir(log), read })).toBeNull();
+  expect(await findDatabaseCorruption({ names: await readdir(log), read })).toBeNull();
   expect(asked).toBe(2);
 });
 
-test('a damaged table is reported even if reading the next table fails', async () => {
+test('a corrupt table is reported even if reading the next table fails', async () => {
   const log = await logWithTables(2);
   const names = (await readdir(log)).toSorted();
-  const [damaged, unreadable] = names.filter((name) => name.endsWith('.ldb'));
+  const [corrupt, unreadable] = names.filter((name) => name.endsWith('.ldb'));
   const read = async (name: string): Promise<Uint8Array> => {
     if (name === unreadable) throw new Error('EIO');
     const content = await readFile(path.join(log, name));
-    return name === damaged ? content.fill(0, 0, 8) : content;
+    return name === corrupt ? content.fill(0, 0, 8) : content;
   };
-  expect(await findDatabaseDamage({ names, read })).toMatchObject({ file: damaged });
+  expect(await findDatabaseCorruption({ names, read })).toMatchObject({ file: corrupt });
 });
 
-test('a node of a three-node cluster replaces its data directory if a table is damaged, and records the reason', async () => {
-  const { identity } = await openDirectory(await damagedDirectory(3));
+test('a node of a three-node cluster replaces its data directory if a table is corrupt, and records the reason', async () => {
+  const { identity } = await openDirectory(await corruptDirectory(3));
   expect(identity.replaces?.reason).toMatch(
-    /cannot be used: log\/\d+\.ldb, at byte \d+: its filters are damaged$/u,
+    /cannot be used: log\/\d+\.ldb, at byte \d+: its filters are corrupt$/u,
   );
 });
 
-test('a table file that disappears once during the check is not reported as damage, and the log opens', async () => {
+test('a table file that disappears once during the check is not reported as corruption, and the log opens', async () => {
   const dir = await temporaryDirectory();
   for (const first of [1, 11]) {
     const { directory, log } = await openLogIn(dir);
@@ -138,8 +138,8 @@ test('a table file that disappears once during the check is not reported as dama
   await engine.close();
 });
 
-test('a single node with a damaged table block rejects to start with CORRUPT, and names the file', async () => {
-  const dir = await damagedDirectory(1);
+test('a single node with a corrupt table block rejects to start with CORRUPT, and names the file', async () => {
+  const dir = await corruptDirectory(1);
   const log = path.join(dir, 'log');
   const table = path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? '');
   const content = await readFile(table);
@@ -156,9 +156,9 @@ test('a single node with a damaged table block rejects to start with CORRUPT, an
   await expect(openLogIn(dir)).rejects.toMatchObject(rejection);
 });
 
-test('a single node starts with a warning if only the filters of a LevelDB table are damaged', async () => {
-  const dir = await damagedDirectory(1);
-  const warning = /^log\/\d+\.ldb, at byte \d+: its filters are damaged; Quorate still uses the file/u;
+test('a single node starts with a warning if only the filters of a LevelDB table are corrupt', async () => {
+  const dir = await corruptDirectory(1);
+  const warning = /^log\/\d+\.ldb, at byte \d+: its filters are corrupt; Quorate still uses the file/u;
   {
     await using place = await openOfflineDirectory(dir);
     expect(await checkNodeCanStart(place)).toEqual({
