@@ -9,7 +9,7 @@ export const SLOW_MS = 500;
 export const incidentsSchema = fields({
   /**
    *   kind              counts
-   *   failover          the elections after the loss of a leader, by the cluster's logbook
+   *   failover          the elections after the loss of a leader, by the cluster's event log
    *   leader-change     all changes of leader, also transfers
    *   restart           the starts of this node or of a peer, except for the first one
    *   crash             those of its own restarts before which it had not stopped in order

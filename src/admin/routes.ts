@@ -4,7 +4,7 @@ import { clientsSchema, eventsSchema } from './activity.ts';
 import { FAULT_MS, FAULTS } from './faults.ts';
 import { fields, list, strings } from './json.ts';
 import { KEY_ROUTES } from './key-routes.ts';
-import { logbookSchema, startedDrillSchema } from './logbook.ts';
+import { eventLogSchema, startedDrillSchema } from './event-log.ts';
 import { choice, flag, integer, type ParamsOutput, text, timeoutMs } from './params.ts';
 import { PROBE_ROUTES } from './probe-routes.ts';
 import { route } from './route.ts';
@@ -114,14 +114,14 @@ export const ROUTES = {
     params: { timeoutMs },
     response: fields({ members, invited, registrations, placement }),
   }),
-  logbook: route({
+  eventLog: route({
     method: 'GET',
-    path: '/v1/logbook',
+    path: '/v1/event-log',
     right: 'observe',
     to: 'any',
     about: 'the records of failovers, drills and backups, the oldest first',
     params: { timeoutMs },
-    response: logbookSchema,
+    response: eventLogSchema,
   }),
 
   init: route({
@@ -296,7 +296,7 @@ export const ROUTES = {
   }),
   measureDrill: route({
     method: 'POST',
-    path: '/v1/logbook',
+    path: '/v1/event-log',
     right: 'all',
     to: 'any',
     about: 'adds measurements to a drill; only for quorate drill',

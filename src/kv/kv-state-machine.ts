@@ -34,7 +34,7 @@ import { runKeyHistoryQuery } from './records/key-history.ts';
 import { isFenceQuery, isLeaseQuery, isSessionQuery } from './contract/query-kinds.ts';
 import type { PageLimits, CommittedRequest } from './contract/request.ts';
 import { STATE_LIMITS, type StateLimits } from './cost/limits.ts';
-import type { Logbook } from './logbook/logbook-table.ts';
+import type { EventLog } from './event-log/event-log-table.ts';
 import { runSessionQuery } from './sessions/session-operations.ts';
 import type { StateMachine, TableOccupancies } from './state-machine.ts';
 import { KvState } from './state/state.ts';
@@ -113,8 +113,8 @@ class KvStateMachine implements StateMachine {
     return this.#state.tables.logins.expiryOf(id);
   }
 
-  get logbook(): Logbook {
-    return this.#state.tables.logbook.current;
+  get eventLog(): EventLog {
+    return this.#state.tables.eventLog.current;
   }
 
   get lastImport(): ImportProgress | null {

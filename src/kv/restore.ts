@@ -37,7 +37,7 @@ export class StateRestorer {
 
   /** Adds the next row of the snapshot. Throws if the row contradicts earlier rows. */
   add(row: StateRow): void {
-    const { leases, fences, access, logbook, records } = this.#state.tables;
+    const { leases, fences, access, eventLog, records } = this.#state.tables;
     switch (row.type) {
       case 'scalars':
         this.#scalars = row;
@@ -61,8 +61,8 @@ export class StateRestorer {
       case 'login':
         this.#state.tables.logins.add(row);
         break;
-      case 'logbook':
-        logbook.write(row);
+      case 'eventLog':
+        eventLog.write(row);
         break;
       case 'import':
         this.#state.tables.imports.set(row);

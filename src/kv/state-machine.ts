@@ -1,7 +1,7 @@
 import type { OperationOf } from '../ops/index.ts';
 import type { AccessState } from './access/access-state.ts';
 import type { RevisionPeriod } from './history/revision-times.ts';
-import type { Logbook } from './logbook/logbook-table.ts';
+import type { EventLog } from './event-log/event-log-table.ts';
 import type { Principal, Sender } from './contract/principal.ts';
 import type { ImportProgress } from './contract/state-row.ts';
 import type { TableOccupancy } from './tables/principal-quotas.ts';
@@ -46,7 +46,7 @@ export interface StateMachine {
   /** The users, roles, tokens and revocations. Every change replaces this object. */
   readonly access: AccessState;
   /** The records of backups, drills and failovers. Every change replaces this object. */
-  readonly logbook: Logbook;
+  readonly eventLog: EventLog;
   /** Returns the expiry that `loginRenew` has given to a login token, or null. */
   loginExpiry(id: bigint): number | null;
   /** The last import; null if none has begun. While it runs, the server must reject reads and watches. */

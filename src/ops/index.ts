@@ -8,7 +8,7 @@ import { fenceRemove, fenceSet } from './fences.ts';
 import { importAbort, importBatch, importBegin, importFinish } from './imports.ts';
 import { increment } from './increment.ts';
 import { leaseExpire, leaseGrant, leaseLimitSet, leaseRenew, leaseRevoke } from './leases.ts';
-import { logbookWrite } from './logbook.ts';
+import { eventLogWrite } from './event-log.ts';
 import { put } from './put.ts';
 import { queuePush, queueRetry, queueTake } from './queues.ts';
 import type { Read, ReadResult } from './reads.ts';
@@ -36,7 +36,7 @@ export const OPS = {
   fenceSet,
   fenceRemove,
   accessChange,
-  logbookWrite,
+  eventLogWrite,
   importBegin,
   importBatch,
   importFinish,

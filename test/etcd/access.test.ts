@@ -178,7 +178,7 @@ test('calls that began before their token was revoked have no effect afterwards'
 
 test('a snapshot that its client has cancelled is not a backup', async () => {
   const backupRecords = async (): Promise<unknown> =>
-    JSON.parse((await node.http('ops', '/v1/logbook')).text).backup;
+    JSON.parse((await node.http('ops', '/v1/event-log')).text).backup;
   // With this window the node cannot send any part of the snapshot.
   const session = node.connect({ initialWindowSize: 0 });
   await once(session, 'localSettings');

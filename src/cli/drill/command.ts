@@ -54,11 +54,11 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
     )
     .action(async (_flags: object, command: Command) => {
       await run(command, async (session) => {
-        const [{ readLogbook }, { printFailureHistory }] = await Promise.all([
-          import('./logbook.ts'),
+        const [{ readEventLog }, { printFailureHistory }] = await Promise.all([
+          import('./event-log.ts'),
           import('./print-results.ts'),
         ]);
-        await printFailureHistory(session.out, await readLogbook(session), Date.now());
+        await printFailureHistory(session.out, await readEventLog(session), Date.now());
       });
     });
   return [drill, report];

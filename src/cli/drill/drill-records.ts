@@ -1,5 +1,5 @@
 /** The drills that are stored in the cluster, and statistics over them. */
-import type { DrillMeasurements, DrillRecord } from '../../admin/logbook.ts';
+import type { DrillMeasurements, DrillRecord } from '../../admin/event-log.ts';
 import { sumCounts } from './client-impact.ts';
 
 export interface DrillSummary {

@@ -1,5 +1,5 @@
 /** The failovers that the cluster has on record, and what they say about its reliability. */
-import type { FailoverRecord } from '../../admin/logbook.ts';
+import type { FailoverRecord } from '../../admin/event-log.ts';
 
 /** Returns how long the outage lasted; null if that is unknown. */
 export function outageMsOf({ servedMs, recovery }: FailoverRecord): number | null {

@@ -5,10 +5,10 @@ import { bytesToPrintableText, toPrintableJson } from '../terminal/bytes-text.ts
 import type { DrillRequest } from '../../admin/faults.ts';
 import { computeReliability, outageMsOf } from './failovers.ts';
 import type { ReliabilityStats } from './failovers.ts';
-import type { FailoverRecord } from '../../admin/logbook.ts';
+import type { FailoverRecord } from '../../admin/event-log.ts';
 import { countFailedCalls, summarizeDrills } from './drill-records.ts';
 import type { DrillSummary } from './drill-records.ts';
-import type { DrillRecord, DrillMeasurements } from '../../admin/logbook.ts';
+import type { DrillRecord, DrillMeasurements } from '../../admin/event-log.ts';
 
 /** Returns a phrase for the fault, such as `is paused for 3000 ms`. */
 export function describeFault({ fault, forMs }: Pick<DrillRecord, 'fault' | 'forMs'> | DrillRequest): string {

@@ -18,8 +18,8 @@ import type { ConnectionSettings } from '../cluster/connection.ts';
 import { measureClientImpact, longestGapBefore } from './client-impact.ts';
 import type { DrillRequest } from '../../admin/faults.ts';
 import { ProbeClient } from './probe-client.ts';
-import { storeMeasurements } from './logbook.ts';
-import type { DrillRecord, DrillMeasurements } from '../../admin/logbook.ts';
+import { storeMeasurements } from './event-log.ts';
+import type { DrillRecord, DrillMeasurements } from '../../admin/event-log.ts';
 import { describeFault, printDrill } from './print-results.ts';
 import type { CommandContext } from '../command/context.ts';
 

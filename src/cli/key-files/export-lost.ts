@@ -8,7 +8,7 @@ import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
 import { type LostState, readLostState } from '../../server/restore/inspection/lost-state.ts';
 import { NOT_A_DATA_DIRECTORY_HINT } from '../../server/restore/inspection/offline-directory.ts';
 import type { CommandContext } from '../command/context.ts';
-import { readLogbook } from '../drill/logbook.ts';
+import { readEventLog } from '../drill/event-log.ts';
 import { replaceFile } from '../terminal/files.ts';
 import { applyGroups, requireNoConflicts } from './apply-groups.ts';
 import { formatFirstLine, formatGroupLine, type GroupLine, LAST_LINE } from './key-lines.ts';
@@ -76,7 +76,7 @@ export async function exportLostKeys(
 
 /** Returns the revision after which the cluster's own writes begin. A recovery skips the revisions before its first. */
 async function findSinceRevision(context: CommandContext, state: LostState): Promise<number> {
-  const failovers = state.takenRevision === null ? [] : (await readLogbook(context)).failovers;
+  const failovers = state.takenRevision === null ? [] : (await readEventLog(context)).failovers;
   const recovery = failovers.find(({ from }) => from === state.clusterId)?.recovery;
   return recovery?.firstRevision ?? state.sharedRevision ?? 0;
 }

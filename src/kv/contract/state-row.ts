@@ -70,9 +70,9 @@ export interface TableRows {
     readonly expiresAtMs: number;
     readonly deadlineMs: number;
   };
-  /** The fields are those of `logbookWrite`. The rows of one kind are in the order in which they were written. */
-  readonly logbook: {
-    readonly type: 'logbook';
+  /** The fields are those of `eventLogWrite`. The rows of one kind are in the order in which they were written. */
+  readonly eventLog: {
+    readonly type: 'eventLog';
     readonly kind: number;
     readonly atMs: number;
     readonly details: Bytes;

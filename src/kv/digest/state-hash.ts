@@ -26,7 +26,7 @@ const SEEDS = {
   principal: 7,
   inheritedLease: 8,
   access: 9,
-  logbook: 10,
+  eventLog: 10,
   leaseLimit: 11,
   import: 12,
   expiringRecord: 13,
@@ -148,8 +148,11 @@ export function hashAccess(text: string): Hash128 {
 }
 
 /** The position among the records of its kind counts, because it decides which record is dropped next. */
-export function hashLogbookRecord(position: number, { kind, atMs, details }: TableRows['logbook']): Hash128 {
-  return hashNumbersAndBytes(SEEDS.logbook, [position, kind, atMs], details);
+export function hashEventLogRecord(
+  position: number,
+  { kind, atMs, details }: TableRows['eventLog'],
+): Hash128 {
+  return hashNumbersAndBytes(SEEDS.eventLog, [position, kind, atMs], details);
 }
 
 export function hashLogin({ id, userId, expiresAtMs, deadlineMs }: TableRows['logins']): Hash128 {

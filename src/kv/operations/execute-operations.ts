@@ -20,7 +20,7 @@ import { withRemainingMs } from '../../ops/expiry.ts';
 import { expiryWeight } from '../../ops/queues.ts';
 import { type Lifetime, NO_LEASE } from '../../ops/records.ts';
 import { findRenewableLease, LEASE_HANDLERS } from '../leases/lease-operations.ts';
-import { executeLogbookWrite } from '../logbook/logbook-table.ts';
+import { executeEventLogWrite } from '../event-log/event-log-table.ts';
 import { executeLoginRenew } from '../access/login-table.ts';
 import type {
   Bytes,
@@ -144,7 +144,7 @@ const HANDLERS: OperationHandlers<KvState, OpName> = {
   txn: (state, txn) => performTxn(state, txn, (step) => checkFenceAndWrite(state, step)),
   accessChange: executeAccessChange,
   loginRenew: executeLoginRenew,
-  logbookWrite: executeLogbookWrite,
+  eventLogWrite: executeEventLogWrite,
   ...SESSION_HANDLERS,
   ...LEASE_HANDLERS,
   ...IMPORT_HANDLERS,

@@ -52,12 +52,12 @@ export class CopyOnWriteCapture implements StateCapture {
   readonly #fences: readonly TableRows['fences'][];
   readonly #access: Iterable<readonly TableRows['access'][]>;
   readonly #logins: readonly TableRows['logins'][];
-  readonly #logbook: readonly TableRows['logbook'][];
+  readonly #eventLog: readonly TableRows['eventLog'][];
   #hasStarted = false;
   #isReleased = false;
 
   constructor(state: KvState, order: RecordOrder) {
-    const { leases, sessions, fences, access, logbook, records, history } = state.tables;
+    const { leases, sessions, fences, access, eventLog, records, history } = state.tables;
     this.#history = new CapturedHistory(state.meter, records, history, order);
     this.#imports = state.tables.imports.rows();
     this.#leaseLimit = state.tables.leaseLimit.rows();
@@ -66,7 +66,7 @@ export class CopyOnWriteCapture implements StateCapture {
     this.#fences = fences.rows();
     this.#access = access.pages();
     this.#logins = state.tables.logins.rows();
-    this.#logbook = logbook.rows();
+    this.#eventLog = eventLog.rows();
     this.appliedIndex = state.appliedIndex;
     this.clusterTimeMs = state.clusterTimeMs;
     this.revision = state.revision;
@@ -97,7 +97,7 @@ export class CopyOnWriteCapture implements StateCapture {
       fences: [this.#fences],
       access: this.#access,
       logins: pagesOf(this.#logins, maxCost),
-      logbook: [this.#logbook],
+      eventLog: [this.#eventLog],
       imports: this.#imports.map((row) => [row]),
       records: this.#history.records(maxCost),
       history: this.#history.events(maxCost),

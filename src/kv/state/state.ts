@@ -10,7 +10,7 @@ import { KeyHistory, type Savepoint } from '../history/history.ts';
 import { ImportTable } from '../imports/import-table.ts';
 import { LeaseLimit } from '../leases/lease-limit.ts';
 import { LeaseTable } from '../leases/lease-table.ts';
-import { LogbookTable } from '../logbook/logbook-table.ts';
+import { EventLogTable } from '../event-log/event-log-table.ts';
 import { LoginTable } from '../access/login-table.ts';
 import type { ReadView } from '../records/historical-reads.ts';
 import { ApplyProgress } from '../entry/apply-progress.ts';
@@ -35,7 +35,7 @@ export interface KvTables {
   readonly fences: FenceTable;
   readonly access: AccessTable;
   readonly logins: LoginTable;
-  readonly logbook: LogbookTable;
+  readonly eventLog: EventLogTable;
 }
 
 /** What every table provides: a hash of its content. */
@@ -133,6 +133,6 @@ function emptyTables(meter: Meter, stateLimits: StateLimits, values: ValueBlocks
     fences: new FenceTable(meter),
     access: new AccessTable(meter),
     logins: new LoginTable(meter),
-    logbook: new LogbookTable(meter),
+    eventLog: new EventLogTable(meter),
   };
 }

@@ -10,7 +10,7 @@ import type { ErrorDetails } from '../../wire/errors.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { nodeNameOf } from '../../wire/names/member-id.ts';
 import type { NodeStatus } from '../../admin/status.ts';
-import { writeToLogbook } from '../runtime/events/logbook.ts';
+import { writeToEventLog } from '../runtime/events/event-log.ts';
 import type { FaultInjector } from '../runtime/host/faults.ts';
 import type { DrillRequest } from '../../admin/faults.ts';
 
@@ -27,7 +27,7 @@ export interface DrillTarget {
   status(): NodeStatus;
   core(): {
     readonly raft: { status(): { readonly peers: readonly PeerStatus[] } };
-    readonly machine: Pick<StateMachine, 'logbook'>;
+    readonly machine: Pick<StateMachine, 'eventLog'>;
   } | null;
   readonly client: KvClient;
 }
@@ -40,7 +40,7 @@ export interface DrillDetails extends DrillRequest {
 }
 
 export interface StartedDrill extends DrillDetails {
-  /** The time of the drill's record in the logbook, in milliseconds since 1970. */
+  /** The time of the drill's record in the event log, in milliseconds since 1970. */
   readonly atMs: number;
 }
 
@@ -59,7 +59,7 @@ export class Drills {
 
   /** When the last drill began, in milliseconds since 1970; 0 if there was no drill. */
   get lastAt(): number {
-    return this.#node.core()?.machine.logbook.drill.at(-1)?.atMs ?? 0;
+    return this.#node.core()?.machine.eventLog.drill.at(-1)?.atMs ?? 0;
   }
 
   /** Rejects with DRILL_REJECTED if a drill is not possible now. */
@@ -79,7 +79,7 @@ export class Drills {
     const details = this.#drillDetails(request);
     const atMs = faults.wallNow();
     const record = { kind: 'drill', atMs, details, minGapMs: MIN_DRILL_INTERVAL_MS } as const;
-    if (!(await writeToLogbook(this.#node.client, record, TIMEOUT_MS)))
+    if (!(await writeToEventLog(this.#node.client, record, TIMEOUT_MS)))
       throw drillRejectedError('another drill has just begun');
     // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
     // the write may have been forwarded to a new leader.
@@ -118,7 +118,7 @@ export class Drills {
       query: { type: 'get', keys: [] },
     });
     const date = faults.wallNow();
-    const times = (this.#node.core()?.machine.logbook.drill ?? []).map(({ atMs }) => atMs);
+    const times = (this.#node.core()?.machine.eventLog.drill ?? []).map(({ atMs }) => atMs);
     // Ignore records with a future date: either they were written with a wrong clock, or this node's clock is wrong.
     const agoMs = date - Math.max(...times.filter((atMs) => atMs <= date));
     if (agoMs < MIN_DRILL_INTERVAL_MS) {

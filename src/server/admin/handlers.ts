@@ -10,7 +10,7 @@ import { parseRecoveryRequest } from '../restore/recovery/steps.ts';
 import { handleAccessChange, handleRights } from './access.ts';
 import { handleBackupReport } from './backups.ts';
 import type { HandledRouteName, Handler } from './handler.ts';
-import { handleDrillMeasurements, handleLogbook } from './logbook.ts';
+import { handleDrillMeasurements, handleEventLog } from './event-log.ts';
 import { handleMemberChange, handleMemberList, handlePlacement } from './members.ts';
 
 export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = {
@@ -31,7 +31,7 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = 
   members: handleMemberList,
   changeMembers: handleMemberChange,
   place: handlePlacement,
-  logbook: handleLogbook,
+  eventLog: handleEventLog,
   measureDrill: handleDrillMeasurements,
   reportBackup: handleBackupReport,
   recover: ({ step, request }, { admin }) => admin.node.recover(parseRecoveryRequest(step, request)),

@@ -10,14 +10,14 @@ import type { Revision } from '../../kv/contract/operation-and-query-types.ts';
 import type { QueueDepths } from '../../kv/queues/queue-depths.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Logbook, LogbookRecord } from '../../kv/logbook/logbook-table.ts';
+import type { EventLog, EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import type { LeaderRequests } from '../cluster/members/leader-requests.ts';
 import type { Relay } from '../cluster/relay.ts';
 import type { LogPage } from '../restore/archive/log-page.ts';
 import type { RecoveryRequest } from '../restore/recovery/steps.ts';
 import { BackupJobs } from '../runtime/events/backup-jobs.ts';
 import { scheduleAfter } from '../runtime/events/backup-schedule.ts';
-import { writeToLogbook } from '../runtime/events/logbook.ts';
+import { writeToEventLog } from '../runtime/events/event-log.ts';
 import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
@@ -323,12 +323,12 @@ export class NodeAdmin {
     return state;
   }
 
-  /** Like `readAccess`, for the logbook. */
-  async readLogbook(timeoutMs: number): Promise<Logbook> {
+  /** Like `readAccess`, for the event log. */
+  async readEventLog(timeoutMs: number): Promise<EventLog> {
     await this.catchUp(timeoutMs);
     const core = this.node.core();
     if (core === null) throw new QuorateError('UNAVAILABLE', 'the node is stopping; use another node');
-    return core.machine.logbook;
+    return core.machine.eventLog;
   }
 
   /** Resolves with this node's revision, once it has applied all that was answered before the call. */
@@ -343,15 +343,15 @@ export class NodeAdmin {
     try {
       const details = { ...scheduleAfter(this.lastBackup, wallClock.nowMs, everyMs), archivesLog };
       const record = { kind: 'backup', atMs: wallClock.nowMs, details } as const;
-      await writeToLogbook(this.ownClient, record, RECORD_TIMEOUT_MS);
+      await writeToEventLog(this.ownClient, record, RECORD_TIMEOUT_MS);
     } catch (error) {
       this.node.events.log.warn({ err: error }, 'a backup was fetched, but its time could not be stored');
     }
   }
 
   /** The record of the last backup that a client has fetched from any node. */
-  get lastBackup(): LogbookRecord | undefined {
-    return this.node.core()?.machine.logbook.backup.at(-1);
+  get lastBackup(): EventLogRecord | undefined {
+    return this.node.core()?.machine.eventLog.backup.at(-1);
   }
 
   /**

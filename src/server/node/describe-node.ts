@@ -15,7 +15,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import { stallTimeoutMs } from '../config/core-tuning.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
 import { PACKAGE_VERSION } from '../runtime/host/package-files.ts';
-import type { LogbookRecord } from '../../kv/logbook/logbook-table.ts';
+import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
 import type { BackupJobs } from '../runtime/events/backup-jobs.ts';
 import { hasLogArchive, scheduleOf } from '../runtime/events/backup-schedule.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
@@ -65,8 +65,8 @@ export interface StatusSources {
   readonly caFingerprints: Readonly<Record<string, string>> | null;
   readonly certificateValidMs: number | null;
   readonly unauthenticated: NodeStatus['unauthenticated'];
-  /** The logbook's record of the last backup, if there was one. */
-  readonly lastBackup: LogbookRecord | undefined;
+  /** The event log's record of the last backup, if there was one. */
+  readonly lastBackup: EventLogRecord | undefined;
   readonly backupJobs: BackupJobs;
   readonly started: StartTime;
 }
@@ -176,7 +176,7 @@ function recentPast(
   const incidents = recentEvents.incidents.summarize(now);
   const nowMs = started.machine.wallNow?.();
   if (nowMs === undefined) return { incidents, drillMsAgo: null };
-  const { failover = [], drill = [] } = lifecycle?.core?.machine.logbook ?? {};
+  const { failover = [], drill = [] } = lifecycle?.core?.machine.eventLog ?? {};
   const lastDrill = drill.at(-1);
   return {
     incidents: [...incidents, ...storedIncidents(failover, restarts, nowMs)],

@@ -57,12 +57,12 @@ const MODEL: OperationModels<OpName> = {
     workload: [],
     step: (state) => ({ state, response: { type: 'loginRenew', revision: state.revision } }),
   },
-  // Only nodes write to the logbook, and no client reads it.
-  logbookWrite: {
+  // Only nodes write to the event log, and no client reads it.
+  eventLogWrite: {
     workload: [],
     step: (state) => ({
       state,
-      response: { type: 'logbookWrite', revision: state.revision, isStored: true },
+      response: { type: 'eventLogWrite', revision: state.revision, isStored: true },
     }),
   },
   put: {

@@ -12,7 +12,7 @@
  *   7 delete     revision, key
  *   8 fence      fenced prefix (as a key), owner, the key prefix of the lock (as a value)
  *   9 access     revision of the access rules, the changes that build them (as a value)
- *  10 logbook    kind of the record, its time, its details (as a value)
+ *  10 event log    kind of the record, its time, its details (as a value)
  *  11 limit      the limit on leases; missing while it is the default
  *  12 import     phase, id, number of batches, revision
  *  13, 14        like 5 and 6 for a record that expires, with its deadline in place of the lease
@@ -60,7 +60,7 @@ export const KIND = {
   delete: 7,
   fence: 8,
   access: 9,
-  logbook: 10,
+  eventLog: 10,
   leaseLimit: 11,
   import: 12,
   expiringRecord: 13,
@@ -210,8 +210,13 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         expiresAtMs: readCount(reader),
         deadlineMs: readCount(reader),
       };
-    case KIND.logbook:
-      return { type: 'logbook', kind: readCount(reader), atMs: readCount(reader), details: reader.bytes32() };
+    case KIND.eventLog:
+      return {
+        type: 'eventLog',
+        kind: readCount(reader),
+        atMs: readCount(reader),
+        details: reader.bytes32(),
+      };
     case KIND.import:
       return { type: 'import', ...decodeImport(reader) };
     case KIND.leaseLimit:

@@ -116,7 +116,7 @@ export class StateRowWriter {
         this.#writeCount(row.expiresAtMs);
         this.#writeCount(row.deadlineMs);
         return EMPTY_BYTES;
-      case 'logbook':
+      case 'eventLog':
         this.#writeCount(row.kind);
         this.#writeCount(row.atMs);
         return this.#writeValueLength(row.details);

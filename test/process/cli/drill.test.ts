@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { startCluster, type Cluster } from '../../support/cluster.ts';
-import { logbookOf } from '../../support/logbook.ts';
+import { eventLogOf } from '../../support/event-log.ts';
 import { quorate, Running } from './cli-process.ts';
 
 const ALLOWED = { env: { QUORATE_DRILLS: 'true' } };
@@ -65,7 +65,7 @@ test('a drill that would cost the cluster its majority is rejected by the comman
   expect(code).toBe(1);
   expect(err).toMatch(new RegExp(`${one.id} (?:is not reachable|does not answer)`, 'u'));
   one.resume();
-  expect((await logbookOf(cluster)).drill, 'nothing was done').toEqual([]);
+  expect((await eventLogOf(cluster)).drill, 'nothing was done').toEqual([]);
 });
 
 test('a cluster of one node has no drill, because it cannot lose a node', async () => {
@@ -125,7 +125,7 @@ test('a command that is killed during a drill leaves a cluster that recovers by 
   expect(second.err).toContain('DRILL_REJECTED');
 
   await cluster.wholeAgain();
-  expect((await logbookOf(cluster)).drill).toHaveLength(1);
+  expect((await eventLogOf(cluster)).drill).toHaveLength(1);
   await waitFor('its keys gone', async () => ((await db.count(PROBES)) === 0 ? true : undefined), 40_000);
   const report = await quorate(['report', '-o', 'raw', '--endpoints', cluster.endpoints]);
   // Real failovers can follow on a busy machine, but the one that the drill caused must not be listed.

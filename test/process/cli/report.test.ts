@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import type { FailoverRecord } from '../../../src/admin/logbook.ts';
+import type { FailoverRecord } from '../../../src/admin/event-log.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { quorate } from './cli-process.ts';
 

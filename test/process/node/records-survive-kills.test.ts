@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { caughtUp, stateOf } from '../../support/agreement.ts';
 import { startCluster, type Cluster, type Database, type Status } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { logbookOf } from '../../support/logbook.ts';
+import { eventLogOf } from '../../support/event-log.ts';
 import type { Milestone } from '../../support/milestones.ts';
 import { differences, loadRecords, MIME_RECORDS, type LoadResult } from '../../support/record-load.ts';
 import { milliseconds, report } from '../../support/report.ts';
@@ -95,7 +95,7 @@ async function verify(
     keyCount: before.keyCount,
   });
   await waitFor('the record of the outage, whose start no running node has seen', async () =>
-    (await logbookOf(cluster)).failover.find(
+    (await eventLogOf(cluster)).failover.find(
       ({ fromTerm, servedMs }) => fromTerm >= before.term && servedMs === null,
     ),
   );

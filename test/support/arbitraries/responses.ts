@@ -146,7 +146,7 @@ const plainResponse: Arbitrary<OperationResponse> = fc.oneof(
   }),
   fc.record({ type: fc.constant('queueRetry' as const), revision: count, wasDead: fc.boolean() }),
   fc.record({ type: fc.constant('importAbort' as const), revision: count, wasRunning: fc.boolean() }),
-  fc.record({ type: fc.constant('logbookWrite' as const), revision: count, isStored: fc.boolean() }),
+  fc.record({ type: fc.constant('eventLogWrite' as const), revision: count, isStored: fc.boolean() }),
   fc.record({ type: fc.constant('fenceRemove' as const), revision: count, removed: fc.boolean() }),
   fc.record({ type: fc.constant('sessionOpen' as const), revision: count, session: int64 }),
   fc.record({

@@ -43,7 +43,7 @@ const otherRow: Arbitrary<StateRow> = fc.oneof(
     response: orNull(response),
   }),
   fc.record({ type: fc.constant('fence' as const), prefix: key, waitQueue: key, principal }),
-  fc.record({ type: fc.constant('logbook' as const), kind: count, atMs: count, details: bytes }),
+  fc.record({ type: fc.constant('eventLog' as const), kind: count, atMs: count, details: bytes }),
   fc.record({
     type: fc.constant('login' as const),
     id: int64,

@@ -57,9 +57,9 @@ function doneIn(log: CommittedLog): readonly Operation[] {
   });
 }
 
-/** lease-audit.ts checks operations on leases. Nodes write the logbook, and record in the rules that they use TLS. */
+/** lease-audit.ts checks operations on leases. Nodes write the event log, and record in the rules that they use TLS. */
 function isOfRecordedClients({ type }: Operation): boolean {
-  return !type.startsWith('lease') && type !== 'logbookWrite' && type !== 'accessChange';
+  return !type.startsWith('lease') && type !== 'eventLogWrite' && type !== 'accessChange';
 }
 
 function tally(operations: readonly Operation[]): Map<string, number> {

@@ -162,7 +162,7 @@ const TOUCHED: Readonly<Record<keyof KvTables, (tables: KvTables) => void>> = {
   sessions: ({ sessions }) => sessions.digest.add(LANES),
   fences: ({ fences }) => fences.digest.add(LANES),
   access: ({ access }) => access.digest.add(LANES),
-  logbook: ({ logbook }) => logbook.digest.add(LANES),
+  eventLog: ({ eventLog }) => eventLog.digest.add(LANES),
   logins: ({ logins }) => logins.digest.add(LANES),
 };
 const LANES = { a: 1, b: 2, c: 3, d: 4 };

@@ -45,7 +45,7 @@ function line(row: StateRow): string {
     case 'session':
     case 'storedResponse':
     case 'fence':
-    case 'logbook':
+    case 'eventLog':
     case 'login':
     case 'access':
     case 'import':

@@ -77,7 +77,13 @@ export const OPERATIONS: OneOfEach<Operation> = {
   leaseExpire: { type: 'leaseExpire', ids: [-5n], term: 7 },
   fenceSet: { type: 'fenceSet', prefix: key, waitQueue: text.encode('~lock/a#') },
   fenceRemove: { type: 'fenceRemove', prefix: key },
-  logbookWrite: { type: 'logbookWrite', kind: 2, atMs: 1_797_935_806_123, minGapMs: 10_000, details: value },
+  eventLogWrite: {
+    type: 'eventLogWrite',
+    kind: 2,
+    atMs: 1_797_935_806_123,
+    minGapMs: 10_000,
+    details: value,
+  },
   accessChange: {
     type: 'accessChange',
     ifRevision: 5,

@@ -45,7 +45,7 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
     response: { type: 'increment', revision: 300, value: 9n },
   },
   fence: { type: 'fence', prefix: key, waitQueue: value, principal },
-  logbook: { type: 'logbook', kind: 2, atMs: 7, details: value },
+  eventLog: { type: 'eventLog', kind: 2, atMs: 7, details: value },
   login: { type: 'login', id: 1n, userId: 2n, expiresAtMs: 3, deadlineMs: 4 },
   access: { type: 'access', revision: 5, changes: value },
   leaseLimit: { type: 'leaseLimit', maxLeases: 300 },

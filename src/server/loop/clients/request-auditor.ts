@@ -14,7 +14,7 @@ import type {
 } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { OPS } from '../../../ops/index.ts';
-import { LOGBOOK_KINDS } from '../../../ops/logbook.ts';
+import { EVENT_LOG_KINDS } from '../../../ops/event-log.ts';
 import { decodeOperationWithAck } from '../../../wire/operations/acknowledged-operation.ts';
 import { ANY_SIZE } from '../../../wire/log/envelope.ts';
 import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
@@ -234,7 +234,7 @@ export class RequestAuditor {
   #subjectOf(operation: Operation, request: WriteRequest, writes: SelectedKeys | null): AuditSubject | null {
     if (operation.type === 'leaseRevoke') return this.#revocationSubjectOf(operation.id, request, writes);
     if (
-      (operation.type === 'logbookWrite' || operation.type === 'loginRenew') &&
+      (operation.type === 'eventLogWrite' || operation.type === 'loginRenew') &&
       request.principal === 'node'
     )
       return null;
@@ -308,8 +308,8 @@ function isAdminOrEndsLeases({ operation }: WriteRequest): boolean {
 /** Returns the keys under the operation's field `prefix` if it has one, or else its fields, such as `revision 7`. */
 function adminTargetOf(operation: Operation): Omit<AuditSubject, 'audit'> {
   if (operation.type === 'accessChange') return { changes: changeLinesOf(operation.changes) };
-  if (operation.type === 'logbookWrite')
-    return { target: `${LOGBOOK_KINDS[operation.kind]} ${operation.atMs}` };
+  if (operation.type === 'eventLogWrite')
+    return { target: `${EVENT_LOG_KINDS[operation.kind]} ${operation.atMs}` };
   if (operation.type === 'importBatch')
     return { target: `id ${operation.id}, batch ${operation.number}, ${operation.records.length} records` };
   if (operation.type === 'importFinish') {

@@ -1,6 +1,6 @@
 /** Finds out how often backups are made, so that an alert can fire when a few of them are missing. */
-import type { LogbookRecord } from '../../../kv/logbook/logbook-table.ts';
-import { detailsOf } from './logbook.ts';
+import type { EventLogRecord } from '../../../kv/event-log/event-log-table.ts';
+import { detailsOf } from './event-log.ts';
 
 /** Shorter gaps between backups are taken for an operator's attempts, and not for a schedule. */
 const MIN_GAP_MS = 55_000;
@@ -9,7 +9,7 @@ const GAP_JITTER = 0.1;
 /** A schedule ends with a single backup that comes this many intervals late. The alert has fired by then. */
 const LAPSED_INTERVALS = 3;
 
-/** The details of the logbook's record of the last backup. */
+/** The details of the event log's record of the last backup. */
 export interface BackupSchedule {
   /** The interval of the backups; null if it is unknown. */
   readonly everyMs: number | null;
@@ -17,14 +17,14 @@ export interface BackupSchedule {
   readonly gapMs: number | null;
 }
 
-export function scheduleOf(record: LogbookRecord | undefined): BackupSchedule {
+export function scheduleOf(record: EventLogRecord | undefined): BackupSchedule {
   const details: Partial<Record<keyof BackupSchedule, unknown>> =
     record === undefined ? {} : detailsOf(record);
   return { everyMs: positiveOrNull(details.everyMs), gapMs: positiveOrNull(details.gapMs) };
 }
 
 /** Whether the backup was made by a job that also archives the log. */
-export function hasLogArchive(record: LogbookRecord | undefined): boolean {
+export function hasLogArchive(record: EventLogRecord | undefined): boolean {
   const details: { archivesLog?: unknown } = record === undefined ? {} : detailsOf(record);
   return details.archivesLog === true;
 }
@@ -34,7 +34,7 @@ export function hasLogArchive(record: LogbookRecord | undefined): boolean {
  * other job, such as one of cron, is known after three evenly spaced backups. A backup in between changes nothing.
  */
 export function scheduleAfter(
-  last: LogbookRecord | undefined,
+  last: EventLogRecord | undefined,
   atMs: number,
   declaredMs: number | null,
 ): BackupSchedule {

@@ -1,5 +1,5 @@
 /**
- * Records each outage in the logbook: from the last sign of a working leader until a leader serves again. A leadership
+ * Records each outage in the event log: from the last sign of a working leader until a leader serves again. A leadership
  * transfer is no outage.
  *
  * A node that hears no leader cannot tell whether the cluster is down or the node is cut off. Cluster time tells it
@@ -8,7 +8,7 @@
  *   outage = time on this node's clock − advance of cluster time
  *
  * The new leader records what it has measured. If it was started during the outage, it records an outage of unknown
- * length. A follower adds its own record if it has measured much more than the logbook shows, and `quorate report`
+ * length. A follower adds its own record if it has measured much more than the event log shows, and `quorate report`
  * prefers the longest record for the same terms (cli/drill/failovers.ts).
  */
 import type { KvClient } from '../../../api/local-client.ts';
@@ -17,7 +17,7 @@ import type { Millis, Term } from '../../../raft/contract/types.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { RaftStatus } from '../../../raft/status.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import { detailsOf, writeToLogbook } from '../events/logbook.ts';
+import { detailsOf, writeToEventLog } from '../events/event-log.ts';
 import type { HostClock } from '../host/node-host.ts';
 import type { LeaderView } from '../core/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
@@ -62,7 +62,7 @@ export interface ObservedCore {
   readonly raft: Pick<Raft, 'clusterTimeMs' | 'committed' | 'termsThrough'> & {
     status(): Pick<RaftStatus, 'base'>;
   };
-  readonly machine: Pick<StateMachine, 'clusterTimeMs' | 'logbook'>;
+  readonly machine: Pick<StateMachine, 'clusterTimeMs' | 'eventLog'>;
   readonly loop: { readonly view: Pick<LeaderView, 'leader' | 'term' | 'isLeader' | 'isTransfer'> };
 }
 
@@ -86,7 +86,7 @@ interface Sighting {
 interface UnstoredOutage {
   readonly atMs: number;
   readonly details: FailoverRecord;
-  /** A follower's record is stored only if the logbook lacks more than this of the outage; null for the leader's. */
+  /** A follower's record is stored only if the event log lacks more than this of the outage; null for the leader's. */
   readonly toleranceMs: Millis | null;
   attempts: number;
 }
@@ -179,10 +179,10 @@ export class FailoverRecorder {
   async #store(outage: UnstoredOutage): Promise<Millis> {
     const { client, log } = this.#node;
     const { atMs, details } = outage;
-    const records = this.#node.core()?.machine.logbook.failover.map(detailsOf) ?? [];
+    const records = this.#node.core()?.machine.eventLog.failover.map(detailsOf) ?? [];
     try {
       if (isMissingFrom(records, outage))
-        await writeToLogbook(client, { kind: 'failover', atMs, details }, TIMEOUT_MS);
+        await writeToEventLog(client, { kind: 'failover', atMs, details }, TIMEOUT_MS);
     } catch (error) {
       outage.attempts += 1;
       if (outage.attempts < MAX_ATTEMPTS) return RETRY_MS;

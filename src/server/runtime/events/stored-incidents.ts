@@ -1,10 +1,10 @@
 /** Finds the incidents that outlast a restart. Their times are milliseconds since 1970. */
 import * as v from 'valibot';
 import { INCIDENT_WINDOW_MS, type Incidents } from '../../../admin/incidents.ts';
-import type { LogbookRecord } from '../../../kv/logbook/logbook-table.ts';
+import type { EventLogRecord } from '../../../kv/event-log/event-log-table.ts';
 import type { Run } from '../../../storage/index.ts';
 import { IncidentLog } from '../metrics/incident-log.ts';
-import { detailsOf } from './logbook.ts';
+import { detailsOf } from './event-log.ts';
 
 /** A record without a duration is that of a start of the whole cluster, which may have been planned. */
 const outageSchema = v.object({
@@ -15,7 +15,7 @@ const outageSchema = v.object({
 });
 
 export function storedIncidents(
-  failovers: readonly LogbookRecord[],
+  failovers: readonly EventLogRecord[],
   restarts: Run['restarts'],
   nowMs: number,
 ): readonly Incidents[] {

@@ -11,7 +11,7 @@ import type { ReplayedRequest } from './replayed-request.ts';
 import type { ViolationCollector } from './violation.ts';
 
 /** Nodes also propose these by themselves, so they need no request of a client. */
-const PROPOSED_BY_NODES: ReadonlySet<string> = new Set(['compact', 'logbookWrite', 'accessChange']);
+const PROPOSED_BY_NODES: ReadonlySet<string> = new Set(['compact', 'eventLogWrite', 'accessChange']);
 
 export interface AckedWrite {
   readonly write: RecordedWriteOperation;

@@ -225,7 +225,7 @@ function contains({ base, last, terms }: DurableState, index: LogIndex, term: Te
 
 /** Returns what `quorate report` shows about the recovery of this predecessor. */
 function recordOf(predecessor: string, machine: StateMachine): RecoveryRecord {
-  const records = machine.logbook.failover.map(
+  const records = machine.eventLog.failover.map(
     ({ details }): FailoverRecord => JSON.parse(Buffer.from(details).toString()),
   );
   const recovery = records.find(({ from }) => from === predecessor)?.recovery;

@@ -6,7 +6,7 @@ import {
   Drills,
   checkDrillPreconditions,
 } from '../../../../src/server/admin/drills.ts';
-import { MAX_LOGBOOK_RECORDS } from '../../../../src/kv/logbook/logbook-table.ts';
+import { MAX_EVENT_LOG_RECORDS } from '../../../../src/kv/event-log/event-log-table.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { PAGE, Store, text } from '../../kv/store.ts';
 import type { FaultInjector } from '../../../../src/server/runtime/host/faults.ts';
@@ -112,7 +112,7 @@ class Leader {
   }
 
   get records(): readonly string[] {
-    return this.store.machine.logbook.drill.map(
+    return this.store.machine.eventLog.drill.map(
       ({ atMs, details }) => `${new Date(atMs).toISOString()} ${text(details)}`,
     );
   }
@@ -185,10 +185,10 @@ test('drills are rejected unless the node was started with --drills', async () =
 test('the oldest drill records are deleted when their number exceeds the limit', async () => {
   const leader = new Leader();
   const drills = leader.drills();
-  for (let count = 0; count < MAX_LOGBOOK_RECORDS.drill + 2; count += 1) {
+  for (let count = 0; count < MAX_EVENT_LOG_RECORDS.drill + 2; count += 1) {
     await drills.begin(ORDER);
     leader.date += MIN_DRILL_INTERVAL_MS;
   }
-  expect(leader.records).toHaveLength(MAX_LOGBOOK_RECORDS.drill);
+  expect(leader.records).toHaveLength(MAX_EVENT_LOG_RECORDS.drill);
   expect(leader.records[0]).toContain('10:00:20.000Z');
 });

@@ -1,16 +1,21 @@
 import { expect, test } from 'vitest';
-import type { LogbookRecord } from '../../../../../src/kv/logbook/logbook-table.ts';
+import type { EventLogRecord } from '../../../../../src/kv/event-log/event-log-table.ts';
 import { scheduleAfter, scheduleOf } from '../../../../../src/server/runtime/events/backup-schedule.ts';
 
 const HOUR_MS = 3_600_000;
 
 /** Returns the interval in hours after backups at these hours. A pair is a backup of a job that names its interval. */
 function intervalAfter(backups: readonly (number | readonly [number, number])[]): number | null {
-  let last: LogbookRecord | undefined;
+  let last: EventLogRecord | undefined;
   for (const backup of backups) {
     const [hour, every] = typeof backup === 'number' ? [backup, null] : backup;
     const schedule = scheduleAfter(last, hour * HOUR_MS, every === null ? null : every * HOUR_MS);
-    last = { type: 'logbook', kind: 0, atMs: hour * HOUR_MS, details: Buffer.from(JSON.stringify(schedule)) };
+    last = {
+      type: 'eventLog',
+      kind: 0,
+      atMs: hour * HOUR_MS,
+      details: Buffer.from(JSON.stringify(schedule)),
+    };
   }
   const { everyMs } = scheduleOf(last);
   return everyMs === null ? null : everyMs / HOUR_MS;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MAX_LOGBOOK_RECORDS } from '../../../../../src/kv/logbook/logbook-table.ts';
-import { detailsOf } from '../../../../../src/server/runtime/events/logbook.ts';
+import { MAX_EVENT_LOG_RECORDS } from '../../../../../src/kv/event-log/event-log-table.ts';
+import { detailsOf } from '../../../../../src/server/runtime/events/event-log.ts';
 import {
   FailoverRecorder,
   type ObservedCore,
@@ -62,7 +62,7 @@ class Node {
     };
     return {
       raft,
-      machine: { clusterTimeMs: 0, logbook: this.#store.machine.logbook },
+      machine: { clusterTimeMs: 0, eventLog: this.#store.machine.eventLog },
       loop: { view: this.#view },
     };
   }
@@ -88,7 +88,7 @@ class Node {
   }
 
   get records(): readonly object[] {
-    return this.#store.machine.logbook.failover.map((record) => ({
+    return this.#store.machine.eventLog.failover.map((record) => ({
       atMs: record.atMs,
       ...detailsOf(record),
     }));
@@ -176,10 +176,10 @@ test.each([
 
 test('the oldest failover records are deleted when their number exceeds the limit', async () => {
   const node = new Node('n1');
-  for (let term = 1; term <= MAX_LOGBOOK_RECORDS.failover + 3; term += 1) {
+  for (let term = 1; term <= MAX_EVENT_LOG_RECORDS.failover + 3; term += 1) {
     await node.sees(1_000 * term, null, term, 0);
     await node.sees(1_000 * term + 100, 'n1', term, 0);
   }
-  expect(node.records).toHaveLength(MAX_LOGBOOK_RECORDS.failover);
+  expect(node.records).toHaveLength(MAX_EVENT_LOG_RECORDS.failover);
   expect(node.records[0]).toMatchObject({ fromTerm: 3 });
 });

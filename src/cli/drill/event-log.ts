@@ -1,17 +1,17 @@
-/** Reads the cluster's logbook, and adds the measurements of a drill to it. */
+/** Reads the cluster's event log, and adds the measurements of a drill to it. */
 import { clusterClient } from '../cluster/cluster-client.ts';
 import type { RequestContext } from '../cluster/connection.ts';
-import { type DrillMeasurements, type DrillRecord, drillSchema, wellFormed } from '../../admin/logbook.ts';
+import { type DrillMeasurements, type DrillRecord, drillSchema, wellFormed } from '../../admin/event-log.ts';
 import { distinctOutages } from './failovers.ts';
-import { type FailoverRecord, failoverSchema } from '../../admin/logbook.ts';
+import { type FailoverRecord, failoverSchema } from '../../admin/event-log.ts';
 
 /** Returns the drills, and the failovers that no drill caused, oldest first. Malformed records are skipped. */
-export async function readLogbook(
+export async function readEventLog(
   context: RequestContext,
 ): Promise<{ readonly drills: readonly DrillRecord[]; readonly failovers: readonly FailoverRecord[] }> {
-  const logbook = await clusterClient(context).call('logbook', {});
-  const drills = wellFormed(drillSchema, logbook.drill);
-  const failovers = distinctOutages(wellFormed(failoverSchema, logbook.failover)).filter(
+  const eventLog = await clusterClient(context).call('eventLog', {});
+  const drills = wellFormed(drillSchema, eventLog.drill);
+  const failovers = distinctOutages(wellFormed(failoverSchema, eventLog.failover)).filter(
     (failover) => !drills.some((drill) => isCausedBy(drill, failover)),
   );
   return { drills, failovers };

@@ -1,18 +1,18 @@
 /** Reads the records of backups, drills and failovers, and adds the measurements that complete a drill's record. */
 import { invalidArgumentError } from '../../admin/params.ts';
-import type { LogbookRecord } from '../../kv/logbook/logbook-table.ts';
-import { MAX_LOGBOOK_DETAILS_BYTES } from '../../ops/logbook.ts';
-import { detailsOf, writeToLogbook } from '../runtime/events/logbook.ts';
+import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
+import { MAX_EVENT_LOG_DETAILS_BYTES } from '../../ops/event-log.ts';
+import { detailsOf, writeToEventLog } from '../runtime/events/event-log.ts';
 import type { Handler } from './handler.ts';
 
-export const handleLogbook: Handler<'logbook'> = async ({ timeoutMs }, { admin, caller }) => {
-  const { backup, drill, failover } = await admin.readLogbook(timeoutMs);
+export const handleEventLog: Handler<'eventLog'> = async ({ timeoutMs }, { admin, caller }) => {
+  const { backup, drill, failover } = await admin.readEventLog(timeoutMs);
   // The node may have been behind when it first checked the right.
-  admin.require(caller, { right: 'observe' }, 'logbook');
+  admin.require(caller, { right: 'observe' }, 'eventLog');
   return { backup: oldestFirst(backup), drill: oldestFirst(drill), failover: oldestFirst(failover) };
 };
 
-function oldestFirst(records: readonly LogbookRecord[]): readonly { readonly at: string }[] {
+function oldestFirst(records: readonly EventLogRecord[]): readonly { readonly at: string }[] {
   return records
     .toSorted((a, b) => a.atMs - b.atMs)
     .map((record) => ({ ...detailsOf(record), at: new Date(record.atMs).toISOString() }));
@@ -22,11 +22,11 @@ export const handleDrillMeasurements: Handler<'measureDrill'> = async (
   { drill, timeoutMs },
   { admin, client, body },
 ) => {
-  const measured = parseJson(await body(MAX_LOGBOOK_DETAILS_BYTES));
-  const record = (await admin.readLogbook(timeoutMs)).drill.find(({ atMs }) => atMs === drill);
+  const measured = parseJson(await body(MAX_EVENT_LOG_DETAILS_BYTES));
+  const record = (await admin.readEventLog(timeoutMs)).drill.find(({ atMs }) => atMs === drill);
   if (record === undefined) throw invalidArgumentError('?drill must be the atMs of a recorded drill');
   const details = { ...detailsOf(record), measured };
-  await writeToLogbook(client, { kind: 'drill', atMs: record.atMs, details }, timeoutMs);
+  await writeToEventLog(client, { kind: 'drill', atMs: record.atMs, details }, timeoutMs);
   return details;
 };
 

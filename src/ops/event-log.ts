@@ -1,11 +1,11 @@
-/** The operation that writes to the logbook: the cluster's records of backups, drills and failovers (kv/logbook). */
+/** The operation that writes to the event log: the cluster's records of backups, drills and failovers (kv/event-log). */
 import { defineOp } from './spec.ts';
 
 /** The field `kind` of the operation is a position in this list. */
-export const LOGBOOK_KINDS = ['backup', 'drill', 'failover'] as const;
-export type LogbookKind = (typeof LOGBOOK_KINDS)[number];
+export const EVENT_LOG_KINDS = ['backup', 'drill', 'failover'] as const;
+export type EventLogKind = (typeof EVENT_LOG_KINDS)[number];
 
-export const MAX_LOGBOOK_DETAILS_BYTES = 4_096;
+export const MAX_EVENT_LOG_DETAILS_BYTES = 4_096;
 /** The end of the range of a JavaScript `Date`. */
 const MAX_DATE_MS = 8.64e15;
 
@@ -14,7 +14,7 @@ const MAX_DATE_MS = 8.64e15;
  * is a JSON object. Nothing is stored if a record of that kind is less than `minGapMs` away from `atMs`. The operation
  * creates no revision of the store.
  */
-export const logbookWrite = defineOp({
+export const eventLogWrite = defineOp({
   tag: 18,
   since: 3,
   priority: 'normal',
@@ -22,7 +22,7 @@ export const logbookWrite = defineOp({
   request: { kind: 'count', atMs: 'count', minGapMs: 'count', details: 'value' },
   response: { isStored: 'bool' },
   check: ({ kind, atMs, details }) =>
-    kind < LOGBOOK_KINDS.length && atMs <= MAX_DATE_MS && details.length <= MAX_LOGBOOK_DETAILS_BYTES
+    kind < EVENT_LOG_KINDS.length && atMs <= MAX_DATE_MS && details.length <= MAX_EVENT_LOG_DETAILS_BYTES
       ? null
-      : 'a record of the logbook needs a known kind, a date, and at most 4 KiB of details',
+      : 'a record of the event log needs a known kind, a date, and at most 4 KiB of details',
 });

@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
-import { MAX_LOGBOOK_RECORDS } from '../../../src/kv/logbook/logbook-table.ts';
+import { MAX_EVENT_LOG_RECORDS } from '../../../src/kv/event-log/event-log-table.ts';
 import { StateRestorer } from '../../../src/kv/restore.ts';
-import type { LogbookKind } from '../../../src/ops/logbook.ts';
-import { logbookWriteOf } from '../../../src/server/runtime/events/logbook.ts';
+import type { EventLogKind } from '../../../src/ops/event-log.ts';
+import { eventLogWriteOf } from '../../../src/server/runtime/events/event-log.ts';
 import { Store, text } from './store.ts';
 
-function write(store: Store, kind: LogbookKind, atMs: number, more: object = {}): unknown {
-  return store.response(logbookWriteOf({ kind, atMs, details: {}, ...more }));
+function write(store: Store, kind: EventLogKind, atMs: number, more: object = {}): unknown {
+  return store.response(eventLogWriteOf({ kind, atMs, details: {}, ...more }));
 }
 
-function timesOf({ machine }: Store, kind: LogbookKind): readonly number[] {
-  return machine.logbook[kind].map(({ atMs }) => atMs);
+function timesOf({ machine }: Store, kind: EventLogKind): readonly number[] {
+  return machine.eventLog[kind].map(({ atMs }) => atMs);
 }
 
 test('a record is no key and takes no revision, but changes the digest', () => {
   const store = new Store();
   const before = store.machine.digest();
-  expect(write(store, 'failover', 7)).toEqual({ type: 'logbookWrite', revision: 1, isStored: true });
+  expect(write(store, 'failover', 7)).toEqual({ type: 'eventLogWrite', revision: 1, isStored: true });
   expect(store.machine).toMatchObject({ revision: 1, keyCount: 0 });
   expect(store.machine.digest()).not.toBe(before);
 });
@@ -26,7 +26,7 @@ test('a record replaces the one of the same kind and time', () => {
   for (const atMs of [1, 2]) write(store, 'drill', atMs);
   write(store, 'failover', 1);
   write(store, 'drill', 1, { details: { measured: 5 } });
-  expect(store.machine.logbook.drill.map(({ details }) => text(details))).toEqual(['{"measured":5}', '{}']);
+  expect(store.machine.eventLog.drill.map(({ details }) => text(details))).toEqual(['{"measured":5}', '{}']);
   expect(timesOf(store, 'failover')).toEqual([1]);
 });
 
@@ -45,12 +45,12 @@ test('the record that was written first is dropped, so one from a wrong clock do
 
 test('a snapshot has the records in their order, and the same digest', () => {
   const store = new Store();
-  for (let atMs = MAX_LOGBOOK_RECORDS.drill + 5; atMs > 0; atMs -= 1) write(store, 'drill', atMs);
+  for (let atMs = MAX_EVENT_LOG_RECORDS.drill + 5; atMs > 0; atMs -= 1) write(store, 'drill', atMs);
   write(store, 'backup', 3);
   const restorer = new StateRestorer();
   for (const page of store.machine.capture().pages()) for (const row of page) restorer.add(row);
   const restored = restorer.finish();
-  expect(restored.logbook.drill).toHaveLength(MAX_LOGBOOK_RECORDS.drill);
-  expect(restored.logbook).toEqual(store.machine.logbook);
+  expect(restored.eventLog.drill).toHaveLength(MAX_EVENT_LOG_RECORDS.drill);
+  expect(restored.eventLog).toEqual(store.machine.eventLog);
   expect(restored.digest()).toBe(store.machine.digest());
 });

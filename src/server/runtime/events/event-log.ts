@@ -1,11 +1,11 @@
-/** Writes and reads the records of the logbook (kv/logbook), whose details are JSON objects. */
+/** Writes and reads the records of the event log (kv/event-log), whose details are JSON objects. */
 import type { KvClient } from '../../../api/local-client.ts';
-import type { LogbookRecord } from '../../../kv/logbook/logbook-table.ts';
+import type { EventLogRecord } from '../../../kv/event-log/event-log-table.ts';
 import type { OperationOf } from '../../../ops/index.ts';
-import { LOGBOOK_KINDS, type LogbookKind } from '../../../ops/logbook.ts';
+import { EVENT_LOG_KINDS, type EventLogKind } from '../../../ops/event-log.ts';
 
-export interface NewLogbookRecord {
-  readonly kind: LogbookKind;
+export interface NewEventLogRecord {
+  readonly kind: EventLogKind;
   /** Milliseconds since 1970. */
   readonly atMs: number;
   readonly details: object;
@@ -13,10 +13,10 @@ export interface NewLogbookRecord {
   readonly minGapMs?: number;
 }
 
-export function logbookWriteOf(record: NewLogbookRecord): OperationOf<'logbookWrite'> {
+export function eventLogWriteOf(record: NewEventLogRecord): OperationOf<'eventLogWrite'> {
   return {
-    type: 'logbookWrite',
-    kind: LOGBOOK_KINDS.indexOf(record.kind),
+    type: 'eventLogWrite',
+    kind: EVENT_LOG_KINDS.indexOf(record.kind),
     atMs: Math.max(0, Math.round(record.atMs)),
     minGapMs: record.minGapMs ?? 0,
     details: Buffer.from(JSON.stringify(record.details)),
@@ -24,17 +24,17 @@ export function logbookWriteOf(record: NewLogbookRecord): OperationOf<'logbookWr
 }
 
 /** Resolves with false if `minGapMs` has prevented the record. Rejects like any write. */
-export async function writeToLogbook(
+export async function writeToEventLog(
   client: KvClient,
-  record: NewLogbookRecord,
+  record: NewEventLogRecord,
   timeoutMs: number,
 ): Promise<boolean> {
-  const { response } = await client.write({ operation: logbookWriteOf(record), timeoutMs });
-  return response.type === 'logbookWrite' && response.isStored;
+  const { response } = await client.write({ operation: eventLogWriteOf(record), timeoutMs });
+  return response.type === 'eventLogWrite' && response.isStored;
 }
 
 /** Returns an empty object for details that are no JSON object: a client with all rights can write any bytes. */
-export function detailsOf({ details }: LogbookRecord): object {
+export function detailsOf({ details }: EventLogRecord): object {
   try {
     const parsed: unknown = JSON.parse(Buffer.from(details).toString());
     return typeof parsed === 'object' && parsed !== null ? parsed : {};

@@ -87,7 +87,7 @@ export const startedDrillSchema = fields({
 /** Only `at` is certain, because a client with all rights can write any record. `wellFormed` checks the rest. */
 const records = list(fields({ at: v.string() }));
 
-export const logbookSchema = fields({ backup: records, drill: records, failover: records });
+export const eventLogSchema = fields({ backup: records, drill: records, failover: records });
 
 export function wellFormed<T>(schema: v.GenericSchema<unknown, T>, all: readonly unknown[]): T[] {
   return all.flatMap((record) => {
