@@ -130,7 +130,7 @@ export const ROUTES = {
     right: 'all',
     to: 'node',
     about:
-      'founds a new cluster; never for a node that has lost its data. The body may hold the first access rules',
+      'bootstraps a new cluster; never for a node that has lost its data. The body may hold the first access rules',
     params: {
       timeoutMs: v.optional(integer('how long it waits for the nodes', 0)),
       minUptimeMs: v.optional(

@@ -35,8 +35,8 @@ const stateSchema = v.union([
     /** True if no change of members is under way: no node is invited, and all that should vote do. */
     isSettled: v.boolean(),
   }),
-  // `founder` is a member id.
-  fields({ kind: v.literal('retired'), log: logSchema, founder: v.nullable(v.string()) }),
+  // `initialMember` is a member id.
+  fields({ kind: v.literal('retired'), log: logSchema, initialMember: v.nullable(v.string()) }),
 ]);
 
 const findingsSchema = fields({

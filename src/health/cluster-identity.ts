@@ -70,7 +70,7 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
   const what =
     `empty and without a cluster: ${ids.join(', ')}${down.length === 0 ? '' : `; not reachable: ${down.join(', ')}`}. ` +
     'For a new cluster, run quorate init once. If they have lost their data, do not run it: start the other members, or restore a backup';
-  const waiting: Finding = { cause: 'not-founded', nodes: ids, what, command: null };
+  const waiting: Finding = { cause: 'not-bootstrapped', nodes: ids, what, command: null };
   // Nodes with different lists do not connect, so the observer may know only one side. That side reports the handshake.
   const difference =
     describeNameMismatch(statuses) ?? describePeerMismatch(statuses) ?? rejections[0]?.message;
@@ -89,7 +89,7 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
     {
       cause: 'peers-differ',
       nodes: odd,
-      what: `no cluster can be founded: ${difference}. ${remedy}`,
+      what: `no cluster can be bootstrapped: ${difference}. ${remedy}`,
       command: null,
     },
     waiting,

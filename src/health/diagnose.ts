@@ -83,7 +83,11 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkDrills,
 ];
 
-const NOT_ONE_CLUSTER: ReadonlySet<FindingCause> = new Set(['two-clusters', 'peers-differ', 'not-founded']);
+const NOT_ONE_CLUSTER: ReadonlySet<FindingCause> = new Set([
+  'two-clusters',
+  'peers-differ',
+  'not-bootstrapped',
+]);
 
 export function diagnose(report: ClusterReport): ClusterHealth {
   const facts = toClusterFacts(report);
@@ -132,7 +136,7 @@ export function unhealthyReason(report: ClusterReport): string | null {
 }
 
 const REJECT_WRITES: ReadonlySet<FindingCause> = new Set([
-  'not-founded',
+  'not-bootstrapped',
   'no-quorum',
   'no-leader',
   'disk-full',

@@ -36,7 +36,7 @@ const TABLE = {
     check: 'fails',
     meaning: 'Nodes that wait for `quorate init` have different lists of peers, or different cluster names.',
   },
-  'not-founded': {
+  'not-bootstrapped': {
     level: 'critical',
     check: 'fails',
     meaning: 'All nodes that answer are empty and know of no cluster: they are new, or have lost their data.',

@@ -8,7 +8,7 @@ import { isLinked, type NodeStatus } from '../admin/status.ts';
 export function votersWithoutData({ present, report, leader }: ClusterFacts): readonly string[] {
   if (leader !== null) return [];
   const members = statusesOf(report.nodes).filter(({ clusterId }) => clusterId !== null);
-  // A founder that the members accept only lacks the record of the founding, which they send again.
+  // An initial member that the members accept only lacks the record of the bootstrap, which they send again.
   const isAccepted = (id: string): boolean => members.some((member) => isLinked(member, id));
   return present.flatMap(({ id, status }) =>
     (isEmpty(status) && !isAccepted(id)) || isStranded(status) ? id : [],

@@ -2,7 +2,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 export { startNode } from './node/start-node.ts';
 export type { EmbeddedNode, NodeOptions } from './node/start-node.ts';
-export type { InitOptions, InitResult } from './cluster/founding/init-requests.ts';
+export type { InitOptions, InitResult } from './cluster/bootstrap/init-requests.ts';
 export type { Logger } from './runtime/host/logger.ts';
 export type { NodeSettingOptions } from './config/setting-options.ts';
 export type { LogLevel } from './config/settings.ts';

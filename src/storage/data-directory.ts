@@ -376,7 +376,7 @@ export class DataDirectory {
    * successor's first snapshot must be stored and end behind the log. From then on the older snapshots belong to another
    * cluster and are ignored, and `openLog` replaces the log by that snapshot, as it does with a fetched one.
    */
-  async foundSuccessor(genesis: Genesis, snapshot: SnapshotManifest): Promise<void> {
+  async bootstrapSuccessor(genesis: Genesis, snapshot: SnapshotManifest): Promise<void> {
     const { id, last, membership } = snapshot;
     // The snapshot is about to become the only copy of the data.
     if (!(await this.#snapshots.isIntact(snapshot)))
@@ -541,7 +541,7 @@ export class DataDirectory {
     }).catch((error: unknown) => {
       throw wrapIfDiskFailure(handle.path, error);
     });
-    // If a founder's first snapshot is corrupt before it has replaced the log, the log is still the predecessor's.
+    // If an initial member's first snapshot is corrupt before it has replaced the log, the log is still the predecessor's.
     const { genesis, memberSince } = this.#identity;
     if (memberSince === 0 && this.#log.baseIndex <= (genesis?.succession?.lastIndex ?? -1))
       throw (

@@ -117,7 +117,7 @@ export const MAX_FIRST_RULES_BYTES: number = 256 * 1024;
 export const NODE_CERTIFICATE_UNIT = 'Quorate node';
 
 /**
- * How long every node must have run before `quorate init` founds a cluster. The members of an existing cluster greet a
+ * How long every node must have run before `quorate init` bootstraps a cluster. The members of an existing cluster greet a
  * missing node about once a second, so a node that has lost its data has heard of them by then.
  */
 export const INIT_MIN_UPTIME_MS = 3_000;

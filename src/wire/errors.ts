@@ -19,7 +19,7 @@ export const ERROR_CODES = {
   DRILL_REJECTED: { retryable: true, outcome: 'not-applied' },
   INIT_REJECTED: { retryable: false, outcome: 'not-applied' },
   RECOVERY_REJECTED: { retryable: false, outcome: 'not-applied' },
-  NOT_FOUNDED: { retryable: true, outcome: 'not-applied' },
+  NOT_BOOTSTRAPPED: { retryable: true, outcome: 'not-applied' },
   NOT_FOUND: { retryable: false, outcome: 'not-applied' },
   NO_QUORUM: { retryable: true, outcome: 'not-applied' },
   TRANSFER_REJECTED: { retryable: true, outcome: 'not-applied' },
@@ -90,10 +90,12 @@ export const ERROR_MEANINGS = {
   LOCK_LOST: 'The lock or leadership was lost while the function of withLock, or a command, was running.',
   DRILL_REJECTED:
     'The cluster could not tolerate a drill now, or drills are not allowed on this node (CLI and HTTP only).',
-  INIT_REJECTED: 'No cluster was founded, because an empty node knows of a cluster that exists (init only).',
+  INIT_REJECTED:
+    'No cluster was bootstrapped, because an empty node knows of a cluster that exists (init only).',
   RECOVERY_REJECTED:
-    'No successor was founded: the cluster can go on by itself, or writes could be lost (recover only).',
-  NOT_FOUNDED: 'No cluster has been founded yet: a node is missing, or has other settings (init only).',
+    'No successor was bootstrapped: the cluster can go on by itself, or writes could be lost (recover only).',
+  NOT_BOOTSTRAPPED:
+    'No cluster has been bootstrapped yet: a node is missing, or has other settings (init only).',
   NOT_FOUND: 'The key or fence does not exist (CLI and HTTP only).',
   NO_QUORUM: 'This node is not connected to a leader that has a majority.',
   TRANSFER_REJECTED:

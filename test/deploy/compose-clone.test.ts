@@ -92,7 +92,7 @@ test.each([
   { timeout: BUILD_TIMEOUT_MS },
   async (file, nodes) => {
     const addresses = await up(readText(file), nodes);
-    expect(await quorateIn('n1', 'init')).toContain('founded cluster');
+    expect(await quorateIn('n1', 'init')).toContain('bootstrapped cluster');
     await untilReady(addresses);
     await quorateIn('n1', 'transfer');
     await quorateIn('n1', 'status', '--check');

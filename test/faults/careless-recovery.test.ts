@@ -47,8 +47,8 @@ test(
     const retired = await waitFor('n3 is retired', () =>
       send(n3, { step: 'retire', clusterId, clients: [n3.client] }).catch(() => undefined),
     );
-    const founder = { id: retired?.member ?? '', address: n3.addresses.peer };
-    await send(n3, { step: 'choose', clusterId, founder, replaces: null });
+    const initialMember = { id: retired?.member ?? '', address: n3.addresses.peer };
+    await send(n3, { step: 'choose', clusterId, initialMember, replaces: null });
     await n3.kill9();
     await Promise.all(others.map((node) => node.start()));
     const db = await cluster.connect({ only: others });

@@ -187,10 +187,10 @@ test.for(['without a kill', 'with a kill at each step'])(
     if (variant === 'with a kill at each step') {
       for (const step of ['retire', 'choose'] as const)
         await relaunch(await killAt(step, sites.nodesIn('b')));
-      const founder = await killAt('found', sites.nodesIn('b'));
+      const initialMember = await killAt('found', sites.nodesIn('b'));
       expect(await sites.quorate('recover', '--accept-loss')).toMatchObject({ code: 4 });
-      await relaunch(founder);
-      const joiner = sites.nodesIn('b').find((node) => node !== founder) ?? founder;
+      await relaunch(initialMember);
+      const joiner = sites.nodesIn('b').find((node) => node !== initialMember) ?? initialMember;
       await waitFor(
         'a survivor has moved its data',
         async () => (await joiner.status()).clusterId !== clusterId || undefined,

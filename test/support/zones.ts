@@ -27,7 +27,7 @@ export interface ZoneOptions {
   readonly args?: readonly string[];
 }
 
-/** Each letter of `layout` is the zone of one node. All nodes are founders, and vote until there is a placement. */
+/** Each letter of `layout` is the zone of one node. All nodes are initial members, and vote until there is a placement. */
 export async function startZones(layout: string, options: ZoneOptions = {}): Promise<Zones> {
   const zones = layout.split('');
   const cluster = await startCluster(withFaults({ nodes: zones.length, zones, args: options.args ?? [] }));

@@ -32,21 +32,21 @@ const RESPONSE_GRACE_MS = 2_000;
 /** The errors of a node that is starting or restarting. */
 const TRANSIENT_CODES: ReadonlySet<string> = new Set(['UNAVAILABLE', 'SHUTTING_DOWN', 'TIMEOUT']);
 
-/** Founds a cluster, or returns the one that exists. Waits until the deadline for nodes that are starting. */
+/** Bootstraps a cluster, or returns the one that exists. Waits until the deadline for nodes that are starting. */
 export async function initCluster(
   connection: ConnectionSettings,
   options: InitClusterOptions,
 ): Promise<InitResult> {
   const untilMs = performance.now() + options.timeoutMs;
-  for (let mayHaveFounded = false; ; ) {
+  for (let mayHaveBootstrapped = false; ; ) {
     const responses = await fetchEndpointStatuses(connection);
     const result = await tryInit(connection, responses, options, untilMs);
     // After a lost response, the cluster that the nodes now have is the one that this command has asked for.
-    if (!QuorateError.is(result)) return { ...result, isNew: result.isNew || mayHaveFounded };
-    mayHaveFounded ||= result.outcome === 'unknown' && !responses.some(knowsOfCluster);
+    if (!QuorateError.is(result)) return { ...result, isNew: result.isNew || mayHaveBootstrapped };
+    mayHaveBootstrapped ||= result.outcome === 'unknown' && !responses.some(knowsOfCluster);
     const isOver = performance.now() + RETRY_DELAY_MS >= untilMs || options.signal?.aborted === true;
     if (isOver || !TRANSIENT_CODES.has(result.code))
-      throw mayHaveFounded
+      throw mayHaveBootstrapped
         ? withOutcome(result, 'unknown', result.details.hint ?? ROUTES.init.unknownHint)
         : result;
     await sleep(RETRY_DELAY_MS);
@@ -82,7 +82,7 @@ async function tryInit(
       `the endpoints belong to different clusters (${[clusterId, ...others].join(', ')})`,
     );
   if (clusterId !== undefined && options.access === undefined) return { clusterId, isNew: false };
-  // A member tells whether its cluster was founded with these rules.
+  // A member tells whether its cluster was bootstrapped with these rules.
   const member = responses.find(({ status }) => (status?.clusterId ?? null) !== null);
   const target = member?.client ?? chooseInitEndpoint(connection, responses);
   if (QuorateError.is(target)) return target;
@@ -123,7 +123,7 @@ function chooseInitEndpoint(
   const difference = describePeerMismatch(open.map(({ status }) => status));
   if (difference !== null) {
     const details = { hint: 'start all nodes with the same --peers, and repeat init' };
-    return new QuorateError('NOT_FOUNDED', `cannot bootstrap a cluster: ${difference}`, { details });
+    return new QuorateError('NOT_BOOTSTRAPPED', `cannot bootstrap a cluster: ${difference}`, { details });
   }
   // More endpoints than peers suggest that the cluster has grown since `--peers` was written.
   if (

@@ -11,8 +11,8 @@ import { QuorateError } from '../../wire/errors.ts';
 export interface DemoDirectory {
   readonly path: string;
   readonly temporary: boolean;
-  /** False until the demo has founded a cluster in this directory. It never founds a second one. */
-  readonly isFounded: boolean;
+  /** False until the demo has bootstrapped a cluster in this directory. It never bootstraps a second one. */
+  readonly isBootstrapped: boolean;
 }
 
 /** The file that marks a demo's data directory. It stores the layout of the nodes, and whether they have had `init`. */
@@ -20,7 +20,7 @@ const MARKER_FILE = 'demo.json';
 const markerSchema = v.object({
   nodes: v.pipe(v.number(), v.integer(), v.minValue(1)),
   hasSites: v.optional(v.boolean(), false),
-  isFounded: v.optional(v.boolean(), true),
+  isBootstrapped: v.optional(v.boolean(), true),
 });
 
 export type MarkerFileContent = v.InferOutput<typeof markerSchema>;
@@ -52,7 +52,7 @@ export async function prepareDataDirectory(
     if (kept === undefined) await rm(dir, { recursive: true, force: true });
     throw unusableDirectoryError(dir, cause instanceof Error ? cause.message : String(cause), cause);
   }
-  return { path: dir, temporary: kept === undefined, isFounded: marker.isFounded };
+  return { path: dir, temporary: kept === undefined, isBootstrapped: marker.isBootstrapped };
 }
 
 export async function writeMarkerFile(dir: string, marker: MarkerFileContent): Promise<void> {

@@ -78,7 +78,7 @@ export class DemoCluster {
     await Promise.all(this.nodes.map((node) => node.start(this.#env)));
   }
 
-  /** Does the same for nodes that have never had a cluster, and founds it, with the placement of `SITES` if they have zones. */
+  /** Does the same for nodes that have never had a cluster, and bootstraps it, with the placement of `SITES` if they have zones. */
   async startAndInit(): Promise<void> {
     const ended = new AbortController();
     // The data directories are known to be new, so the nodes need not wait for the greeting of an older cluster.

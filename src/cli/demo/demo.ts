@@ -31,7 +31,7 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   const { nodes, hasSites } = layout;
   const plans = assignPorts(nodes, flags.port ?? DEFAULT_CLIENT_PORT);
   await assertPortsFree(plans);
-  const dir = await prepareDataDirectory(flags.data, marker ?? { ...layout, isFounded: false });
+  const dir = await prepareDataDirectory(flags.data, marker ?? { ...layout, isBootstrapped: false });
   let printNotice = (line: string): void => void io.stderr.write(`${line}\n`);
   let started = false;
   const cluster = new DemoCluster({
@@ -66,18 +66,18 @@ export async function runDemo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   }
 }
 
-/** Starts the nodes, and founds their cluster unless the directory has had one. Resolves when all serve. */
+/** Starts the nodes, and bootstraps their cluster unless the directory has had one. Resolves when all serve. */
 async function startCluster(
   cluster: DemoCluster,
   dir: DemoDirectory,
   printNotice: (line: string) => void,
 ): Promise<void> {
-  if (!dir.isFounded) {
+  if (!dir.isBootstrapped) {
     await cluster.startAndInit();
     return await writeMarkerFile(dir.path, {
       nodes: cluster.nodes.length,
       hasSites: cluster.hasZones,
-      isFounded: true,
+      isBootstrapped: true,
     });
   }
   const printed = new Set<string>();

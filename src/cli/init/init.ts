@@ -1,4 +1,4 @@
-/** `runInit`: founds a cluster, waits for its first leader, and prints the result. */
+/** `runInit`: bootstraps a cluster, waits for its first leader, and prints the result. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchEndpointStatuses, initCluster } from '../cluster/init-cluster.ts';
 import type { ConnectionSettings } from '../cluster/connection.ts';
@@ -9,7 +9,7 @@ import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { parseText, readTextBytes } from '../terminal/text-input.ts';
 
-/** How long to wait for a leader after the founding, so that the next command of a script finds one. */
+/** How long to wait for a leader after the bootstrap, so that the next command of a script finds one. */
 const LEADER_WAIT_MS = 5_000;
 const POLL_INTERVAL_MS = 50;
 
@@ -32,7 +32,7 @@ export async function runInit({
   const { clusterId, isNew } = await initCluster(connection, { timeoutMs, access });
   const statuses = await waitForLeader(connection, isNew);
   const line = isNew
-    ? `founded cluster ${clusterId}`
+    ? `bootstrapped cluster ${clusterId}`
     : `cluster ${clusterId} exists already; nothing was changed`;
   await out.printOne({ json: { clusterId, isNew }, raw: line, cells: [line] });
   if (statuses === null) return;
@@ -49,7 +49,7 @@ async function readRules(file: string, io: Io): Promise<string> {
   const bytes = await withInputFile(io, file, null, (input) => readTextBytes(input, 'the rules of --access'));
   return parseText(bytes, { name: inputName(file) }, (text) => {
     parseRulesFile(text, file);
-    // An empty body would found a cluster without rules.
+    // An empty body would bootstrap a cluster without rules.
     return `${text}\n`;
   });
 }

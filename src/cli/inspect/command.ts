@@ -82,7 +82,7 @@ export function addInspectCommands(parent: Command, io: Io): void {
   add(
     'identity',
     'show the node and the cluster',
-    "Print the node's id, its incarnation (the id of its data directory), its cluster, and the founding members.",
+    "Print the node's id, its incarnation (the id of its data directory), its cluster, and the initial members.",
     '<DIR>',
     (actions, out, path) => actions.inspectIdentity(out, path),
   );

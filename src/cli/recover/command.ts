@@ -44,7 +44,7 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
     .summary('make a working cluster of the nodes that are left after a lost majority')
     .description(
       'Make a working cluster of the nodes that are left after the loss of a majority. They must be running. The one ' +
-        'with the newest log founds a successor cluster, and the others join it. Clients follow without a restart. ' +
+        'with the newest log bootstraps a successor cluster, and the others join it. Clients follow without a restart. ' +
         'The command and the survivors first ask all members. If they find a leader or a majority, no flag makes it go on. ' +
         'If it was interrupted, repeat it.',
     )

@@ -98,7 +98,7 @@ function describeLoss(
   return [`Acknowledged writes may be lost. ${known}`, others];
 }
 
-/** `before` is null if an earlier command had founded the successor. */
+/** `before` is null if an earlier command had bootstrapped the successor. */
 export async function printResult(
   { out, repeatedFlags }: { readonly out: Output; readonly repeatedFlags: string },
   result: RecoveryResult,
@@ -109,7 +109,7 @@ export async function printResult(
   if (result.kind === 'possible') {
     const flag = before === null ? '' : flagsFor(before);
     return await printLines(out, [
-      `Nothing was changed. quorate recover${flag}${repeatedFlags} founds a successor on ${before?.chosen?.id}.`,
+      `Nothing was changed. quorate recover${flag}${repeatedFlags} bootstraps a successor on ${before?.chosen?.id}.`,
     ]);
   }
   const { clusterId, members, succession, outlook } = result;
@@ -124,9 +124,9 @@ export async function printResult(
   ]);
 }
 
-function flagsFor({ isLossless, otherHalf, missingFounders, absences }: Assessment): string {
+function flagsFor({ isLossless, otherHalf, missingInitialMembers, absences }: Assessment): string {
   const leftOut = absences.flatMap(({ id, why }) => (why === 'left-out' ? id : []));
-  const without = [...new Set([...otherHalf, ...missingFounders, ...leftOut])].join(',');
+  const without = [...new Set([...otherHalf, ...missingInitialMembers, ...leftOut])].join(',');
   return `${without === '' ? '' : ` --without ${without}`}${isLossless ? '' : ' --accept-loss'}`;
 }
 
@@ -149,7 +149,7 @@ function toJson(result: RecoveryResult, before: Assessment | null): object {
     survivors,
     missing: before?.missing,
     absences: before?.absences,
-    founder: before?.chosen?.id,
+    initialMember: before?.chosen?.id,
     ...loss,
   };
 }

@@ -40,7 +40,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   DUPLICATE_KEY: EXIT.usage,
   TOO_MANY_OPERATIONS: EXIT.usage,
   NO_QUORUM: EXIT.unavailable,
-  NOT_FOUNDED: EXIT.unavailable,
+  NOT_BOOTSTRAPPED: EXIT.unavailable,
   TRANSFER_REJECTED: EXIT.unavailable,
   IMPORTING: EXIT.unavailable,
   TOO_STALE: EXIT.unavailable,

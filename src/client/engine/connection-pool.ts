@@ -6,7 +6,7 @@
  *
  * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has answered
  * or failed once, or `SEED_WAIT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
- * A successor, which `quorate recover` has founded, is no second cluster: the client switches to it for good.
+ * A successor, which `quorate recover` has bootstrapped, is no second cluster: the client switches to it for good.
  */
 import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';

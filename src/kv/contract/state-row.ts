@@ -23,7 +23,7 @@ export interface ScalarsRow {
   readonly origin: ClusterOrigin;
 }
 
-/** What a cluster fixes when it begins, by founding or by a restore (new-cluster.ts). */
+/** What a cluster fixes when it begins, by bootstrapping or by a restore (new-cluster.ts). */
 export interface ClusterOrigin {
   /** The revision at which the cluster began. It has issued every higher fencing token, and no other. */
   readonly revision: Revision;

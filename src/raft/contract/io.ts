@@ -230,7 +230,7 @@ export interface DurableState {
   readonly terms: readonly TermRun[];
   /**
    * The memberships in the log, in index order. The first element is the membership that applied at `base`, the last
-   * compacted entry. If its index is 0, it is the membership with which the cluster was founded.
+   * compacted entry. If its index is 0, it is the membership with which the cluster was bootstrapped.
    */
   readonly memberships: readonly MembershipAt[];
   /** A lower bound for the commit index; 0 if unknown. Never above `last.index`. */

@@ -74,7 +74,7 @@ export interface LogOutline {
   readonly committed: LogIndex;
   /** The voters of the newest committed membership. */
   readonly voters: readonly MemberId[];
-  /** The log index at which `voters` took effect; 0 for the founders. It may be too high if that entry is compacted. */
+  /** The log index at which `voters` took effect; 0 for the initial members. It may be too high if that entry is compacted. */
   readonly votersIndex: LogIndex;
   /** Whether the node leads or follows, and has heard from its majority or its leader within an election timeout. */
   readonly hasLeader: boolean;

@@ -72,7 +72,7 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = 
   },
 
   async init(params, { admin, caller, body, onHangUp }) {
-    // End the request with its connection. Otherwise a command that was interrupted could found a cluster later.
+    // End the request with its connection. Otherwise a command that was interrupted could bootstrap a cluster later.
     const hungUp = new AbortController();
     onHangUp(() => hungUp.abort());
     const record = { operation: 'init', target: admin.status().cluster };

@@ -26,7 +26,7 @@ import type { AccessRight } from '../../kv/access/required-rights.ts';
 import type { AuditSink, AuditRecord } from '../runtime/host/audit.ts';
 import type { RequestRejection } from '../access/authorization/rejections.ts';
 import type { TransferOutcome } from '../runtime/core/loop-types.ts';
-import type { InitOptions, InitResult } from '../cluster/founding/init-requests.ts';
+import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { formatMetrics } from '../runtime/metrics/exposition.ts';
 import { collectMetrics } from '../status/metric-definitions.ts';
 import type { GrpcTraffic } from '../runtime/metrics/grpc-metrics.ts';

@@ -103,7 +103,7 @@ export class JoinResponder {
     if (genesis === null) {
       const message = `${self} is empty, and does not know ${name}; if that is a node of its cluster, add it to --peers of ${self}`;
       if (clusterId !== null) links.warn({ kind: 'rejected', peer: name, code: 'WRONG_NODE', message });
-      return { type: 'reject', code: 'NOT_FOUNDED', message };
+      return { type: 'reject', code: 'NOT_BOOTSTRAPPED', message };
     }
     if (memberSince === null) return { type: 'reject', code: 'WRONG_NODE', message: notAMemberMessage(name) };
     const isOwnHistory = clusterId === genesis.clusterId && outline !== null && forks.covers(outline);

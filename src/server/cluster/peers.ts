@@ -1,4 +1,4 @@
-/** Manages this node's peers: the connections to them, the founding of the cluster, and the membership. */
+/** Manages this node's peers: the connections to them, the bootstrap of the cluster, and the membership. */
 import type { EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts';
@@ -18,7 +18,7 @@ import type {
 } from '../../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
 import { type Fork, ForkDetector } from './divergence/fork-detector.ts';
-import { BootstrapRunner } from './founding/bootstrap-runner.ts';
+import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';
 import type { CertifiedPeer } from '../runtime/host/listening.ts';
 import type { HostClock, NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import { createDecisionLogger } from '../runtime/host/logger.ts';
@@ -53,7 +53,7 @@ export interface PeersOwner {
   /** Returns the Raft core, which also runs while `core` serves nothing; null while the log is not open. */
   raft(): Raft | null;
   /** Called once, when the cluster's genesis record (cluster id and first voters) is durable on this node. */
-  founded(genesis: Genesis): void;
+  bootstrapped(genesis: Genesis): void;
   /** A cluster has accepted this node as a member. */
   admitted(genesis: Genesis, membership: MembershipAt): void;
   /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
@@ -84,7 +84,7 @@ export class Peers {
   readonly members: ClusterMembers;
   readonly leaderRequests: LeaderRequests;
   readonly relay: Relay;
-  readonly founding: BootstrapRunner;
+  readonly bootstrapping: BootstrapRunner;
   readonly forks: ForkDetector;
   readonly canvasser: Canvasser;
   /** The connected nodes with their client addresses, except for those that have another history. */
@@ -196,7 +196,7 @@ export class Peers {
       alarm: (fork) => this.#logAlarm(fork),
       returns: (...given) => effects.returned(...given),
     });
-    this.founding = new BootstrapRunner({
+    this.bootstrapping = new BootstrapRunner({
       self: options.self,
       links: this.#links,
       newClusterId: randomId(),
@@ -204,7 +204,7 @@ export class Peers {
       effects: {
         linkFailureOf: (peer) => this.#linkFailures.get(peer) ?? this.#joinScheduler.lastRejectionBy(peer),
         store: (genesis) => directory.saveGenesis(genesis),
-        founded: (genesis) => effects.founded(genesis),
+        bootstrapped: (genesis) => effects.bootstrapped(genesis),
         failed: (error) => effects.failed(error),
       },
     });
@@ -261,7 +261,7 @@ export class Peers {
   get waitingFor(): string {
     const { replaces } = this.#identity;
     const { rejection } = this.#joinScheduler;
-    const { awaitsInit, waitingFor } = this.founding;
+    const { awaitsInit, waitingFor } = this.bootstrapping;
     if (replaces === null && rejection !== null)
       return awaitsInit ? `${rejection}; ${waitingFor}` : rejection;
     if (replaces === null) return waitingFor;
@@ -271,14 +271,15 @@ export class Peers {
   start(): void {
     const { nodeId, genesis, replaces } = this.#identity;
     this.#links.start();
-    this.founding.start(genesis);
-    // A data directory that replaces a lost one must rejoin its cluster; it must not found a new one.
-    if (replaces !== null) this.founding.recordExistingCluster(nodeId);
-    if (this.founding.awaitsInit && this.#isStandalone) {
+    this.bootstrapping.start(genesis);
+    // A data directory that replaces a lost one must rejoin its cluster; it must not bootstrap a new one.
+    if (replaces !== null) this.bootstrapping.recordExistingCluster(nodeId);
+    if (this.bootstrapping.awaitsInit && this.#isStandalone) {
       this.#recentEvents.log.info({ event: 'empty' }, NEW_CLUSTER_NOTICE);
-      this.founding.attemptInit(0);
+      this.bootstrapping.attemptInit(0);
     }
-    if (this.founding.awaitsInit) this.#recentEvents.log.info({ event: 'empty' }, this.founding.waitingFor);
+    if (this.bootstrapping.awaitsInit)
+      this.#recentEvents.log.info({ event: 'empty' }, this.bootstrapping.waitingFor);
     this.forks.start();
     this.canvasser.start();
     this.#joinScheduler.start();
@@ -339,7 +340,7 @@ export class Peers {
    */
   #onAdmitted(genesis: Genesis, membership: MembershipAt, clients: readonly NamedAddress[]): void {
     this.#rememberClients(clients.filter(({ id }) => !this.lastClients.has(id)));
-    if (this.#identity.genesis === null && this.founding.isFresh)
+    if (this.#identity.genesis === null && this.bootstrapping.isFresh)
       return this.#effects.admitted(genesis, membership);
     this.members
       .adoptMembership(membership, this.#links)
@@ -415,7 +416,7 @@ export class Peers {
     this.#recentEvents.linkUp(name, hello.client);
     this.#metrics.recordLinkUp(name, hello.processId, this.#clock.now());
     this.forks.linkUp(peer);
-    this.founding.linkUp(hello);
+    this.bootstrapping.linkUp(hello);
     this.#effects.post({ type: 'peerUp', peer, client: hello.client });
   }
 
@@ -429,7 +430,7 @@ export class Peers {
     this.#supportedLevels.linkDown(peer);
     this.#disconnectedAt.set(peer, this.#clock.now());
     this.#recentEvents.log.info({ event: 'link-down', peer: name, reason }, 'link down');
-    this.founding.linkDown(name);
+    this.bootstrapping.linkDown(name);
     if (wasLinked) this.#effects.post({ type: 'peerDown', peer, closed: reason === 'closed' });
   }
 
@@ -455,7 +456,7 @@ export class Peers {
     const now = this.#clock.now();
     for (const message of messages) {
       this.#metrics.recordReceived(name, message, now);
-      this.founding.receive(name, message);
+      this.bootstrapping.receive(name, message);
       this.leaderRequests.receive(peer, message);
       this.relay.receive(peer, message);
       if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.core());
@@ -464,9 +465,9 @@ export class Peers {
   }
 
   #onExistingClusterFound(member: string): void {
-    const didAwaitInit = this.founding.awaitsInit;
-    this.founding.recordExistingCluster(member);
-    if (didAwaitInit) this.#recentEvents.log.info({ event: 'empty' }, this.founding.waitingFor);
+    const didAwaitInit = this.bootstrapping.awaitsInit;
+    this.bootstrapping.recordExistingCluster(member);
+    if (didAwaitInit) this.#recentEvents.log.info({ event: 'empty' }, this.bootstrapping.waitingFor);
   }
 
   #broadcastJoinRequest(request: JoinRequest): void {
@@ -515,7 +516,7 @@ function standingStateOf({
   retired,
 }: IdentityRecord): Standing['state'] {
   if (retired === null) return genesis !== null && forked === null ? 'running' : 'idle';
-  return retired.kind === 'survivor' && retired.founder?.id === memberId(nodeId, incarnation)
+  return retired.kind === 'survivor' && retired.initialMember?.id === memberId(nodeId, incarnation)
     ? 'chosen'
     : 'idle';
 }

@@ -13,7 +13,7 @@ export interface NodeSettingOptions {
    * @default this node alone
    */
   readonly peers?: Readonly<Record<string, string>> | string | undefined;
-  /** Runs as the only node, which founds its cluster if `data` is empty. @default true without `peers` */
+  /** Runs as the only node, which bootstraps its cluster if `data` is empty. @default true without `peers` */
   readonly standalone?: boolean | undefined;
   /** Name of the site, data center or rack of this node. */
   readonly zone?: string | undefined;

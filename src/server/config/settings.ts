@@ -9,7 +9,7 @@ export interface NodeSettings {
   /** All voters of the cluster, including this node; sorted by id. */
   readonly peers: readonly PeerAddress[];
   /**
-   * The node founds its cluster by itself and stays its only member. It opens no peer port.
+   * The node bootstraps its cluster by itself and stays its only member. It opens no peer port.
    * @default false
    */
   readonly standalone?: boolean;

@@ -83,7 +83,7 @@ export function receivePeerMessages(
       case 'snapshot':
       case 'partRequest':
       case 'part':
-        // The event loop ignores these messages. Other components handle them: peer connections, cluster founding,
+        // The event loop ignores these messages. Other components handle them: peer connections, cluster bootstrapping,
         // membership, snapshots and state comparison.
         break;
     }

@@ -47,7 +47,7 @@ export interface StatusSources {
     | 'clientAddressOf'
     | 'forks'
     | 'members'
-    | 'founding'
+    | 'bootstrapping'
     | 'settingMismatches'
     | 'rejectedPeers'
     | 'copies'
@@ -104,7 +104,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     level: featureLevelOf(sources),
     phase: sources.phase,
     waitingFor: sources.waitingFor,
-    awaitsInit: sources.peers?.founding.awaitsInit ?? false,
+    awaitsInit: sources.peers?.bootstrapping.awaitsInit ?? false,
     cluster: settings.clusterName,
     clusterId: identity?.genesis?.clusterId ?? null,
     predecessors: identity?.genesis?.succession?.predecessors ?? [],

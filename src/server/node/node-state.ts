@@ -38,7 +38,7 @@ export type NodeTransition =
   | { readonly type: 'open'; readonly done: Promise<void> }
   | { readonly type: 'directoryOpened'; readonly directory: NodeDirectory }
   | { readonly type: 'join'; readonly peers: Peers }
-  | { readonly type: 'founded'; readonly lifecycle: CoreLifecycle }
+  | { readonly type: 'bootstrapped'; readonly lifecycle: CoreLifecycle }
   | { readonly type: 'stop' }
   | { readonly type: 'rejoin'; readonly done: Promise<void> }
   | { readonly type: 'close'; readonly done: Promise<void> };
@@ -61,7 +61,7 @@ export function nextState(state: NodeState, transition: NodeTransition): NodeSta
     case 'join':
       if ((state.type !== 'opening' && state.type !== 'rejoining') || state.directory === null) break;
       return { type: 'joining', directory: state.directory, peers: transition.peers };
-    case 'founded':
+    case 'bootstrapped':
       if (state.type !== 'joining') break;
       return { ...state, type: 'member', lifecycle: transition.lifecycle };
     case 'stop':

@@ -4,7 +4,7 @@
  *
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. If it has
  * another history than its cluster, it keeps its data and only tells its peers so (divergence/fork-detector.ts). A
- * recovery retires the node, and then makes it the founder or a new member of a successor (server/restore/recovery). The node
+ * recovery retires the node, and then makes it the initial member or a new member of a successor (server/restore/recovery). The node
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
 import type { OpenConnection } from '../../api/connection.ts';
@@ -18,7 +18,7 @@ import { encodeFirstRules } from '../access/authorization/first-rules.ts';
 import { leaderTasksOf, reportToPeer } from '../admin/call-route.ts';
 import { ReconnectDelays } from '../loop/clients/reconnect-delays.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
-import { type InitOptions, InitRequests, type InitResult } from '../cluster/founding/init-requests.ts';
+import { type InitOptions, InitRequests, type InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { openNodeDirectory } from '../cluster/node-directory.ts';
 import { Peers } from '../cluster/peers.ts';
 import { withBoundPorts } from '../config/bound-ports.ts';
@@ -152,7 +152,7 @@ export class RunningNode {
     );
     this.#inits = new InitRequests(host.clock, {
       identity: () => this.#directory?.identity ?? null,
-      founding: () => this.#peers?.founding ?? null,
+      bootstrapping: () => this.#peers?.bootstrapping ?? null,
       encodeFirstRules: (text) => encodeFirstRules(text, this.#access),
     });
     this.#protocols = createClientProtocols({
@@ -276,11 +276,11 @@ export class RunningNode {
   }
 
   /**
-   * Founds a new cluster of all nodes in the setting `peers`, as `quorate init` does. Call it once, on any one of them,
-   * and never at every start: a node that has lost its data would found a second cluster. Resolves when this node has
+   * Bootstraps a new cluster of all nodes in the setting `peers`, as `quorate init` does. Call it once, on any one of them,
+   * and never at every start: a node that has lost its data would bootstrap a second cluster. Resolves when this node has
    * stored the cluster id; if it had one before, nothing changes.
    *
-   * Rejects with INIT_REJECTED if one of the nodes has heard of an existing cluster, and with NOT_FOUNDED if one is
+   * Rejects with INIT_REJECTED if one of the nodes has heard of an existing cluster, and with NOT_BOOTSTRAPPED if one is
    * missing. After any other error, repeating the call finishes what has begun.
    */
   async init(options: InitOptions = {}): Promise<InitResult> {
@@ -391,7 +391,7 @@ export class RunningNode {
       recentEvents: this.#recentEvents,
       effects: {
         post: (event) => this.#lifecycle?.post(event),
-        founded: (genesis) => this.#onFounded(directory, genesis, peers),
+        bootstrapped: (genesis) => this.#onBootstrapped(directory, genesis, peers),
         core: () => this.core,
         raft: () => this.#lifecycle?.raft ?? null,
         admitted: (...admission) => this.#rejoinCluster(peers, () => directory.completeJoin(...admission)),
@@ -453,7 +453,7 @@ export class RunningNode {
     this.#disconnectAll(interruptionError('behind'));
   }
 
-  #onFounded(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
+  #onBootstrapped(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
     const { forked, retired } = directory.identity;
     if (!isConnected(this.#state) || this.#state.peers !== peers) return;
     if (forked !== null || retired !== null) return;
@@ -478,7 +478,7 @@ export class RunningNode {
         failed: (error) => this.#fail(error),
       },
     });
-    this.#transition({ type: 'founded', lifecycle });
+    this.#transition({ type: 'bootstrapped', lifecycle });
     lifecycle.open();
   }
 

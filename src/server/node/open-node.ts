@@ -24,7 +24,7 @@ export interface OpenOptions {
  * `quorate start`, `startNode` and `startTestCluster` all start their nodes here.
  *
  * Rejects with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED or
- * CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's founding members, or if a
+ * CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's initial members, or if a
  * certificate is wrong. Rejects with RESOURCE_UNAVAILABLE if an address, a host
  * name or a file is not usable yet; call it again later. After a rejection nothing is left open.
  *

@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import type { InitOptions, InitResult } from '../cluster/founding/init-requests.ts';
+import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';
 import { resolveForMachine } from '../config/machine-memory.ts';
 import type { NodeSettingOptions } from '../config/setting-options.ts';
@@ -13,7 +13,7 @@ import type { RunningNode } from '../node/node.ts';
 import { openNode } from '../node/open-node.ts';
 import type { NodeStatus } from '../../admin/status.ts';
 import { checkLogOptions, openStderrLog } from './embedded-log.ts';
-import { foundAndAwaitReady } from './founding.ts';
+import { bootstrapAndAwaitReady } from './bootstrap.ts';
 
 export interface NodeOptions extends NodeSettingOptions {
   /** The port for clients on 127.0.0.1; 0 takes a free one. Short for `client: '127.0.0.1:PORT'`. @default 7400 */
@@ -33,8 +33,8 @@ export interface EmbeddedNode extends AsyncDisposable {
   /** Resolves with the error if the node fails, as after a failed write to its disk. It has stopped by then. */
   readonly failed: Promise<QuorateError>;
   /**
-   * Founds a new cluster of all nodes in `peers`, as `quorate init` does. Call it once, on any one of them, and never
-   * at every start: nodes that have lost their data would found a second cluster.
+   * Bootstraps a new cluster of all nodes in `peers`, as `quorate init` does. Call it once, on any one of them, and never
+   * at every start: nodes that have lost their data would bootstrap a second cluster.
    */
   init(options?: InitOptions): Promise<InitResult>;
   status(): NodeStatus;
@@ -66,7 +66,7 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   const settings = resolveForMachine(input);
   const node = await openNode(settings, { log: log ?? (await openStderrLog(settings)) });
   try {
-    if (settings.standalone === true) await foundAndAwaitReady(node);
+    if (settings.standalone === true) await bootstrapAndAwaitReady(node);
   } catch (error) {
     await node.close();
     throw error;

@@ -41,7 +41,7 @@ const OPEN_PATHS: ReadonlySet<string> = new Set([
 const DATA_PATH = /^\/v1\/(?:kv\/|(?:snapshot|log)(?:\?|$))/u;
 
 /** The paths that `quorate init` asks. */
-const FOUNDING_PATH = /^\/v1\/(?:init|status)(?:\?|$)/u;
+const BOOTSTRAP_PATH = /^\/v1\/(?:init|status)(?:\?|$)/u;
 
 /** `/v1/access`, and the methods of etcd's Auth service except those that only read. */
 const ACCESS_CHANGE_PATH =
@@ -163,10 +163,10 @@ export class ClientGate {
       this.#authenticator.identify({
         certificate: this.#certificateOf(request),
         token,
-        isFounding:
+        isBootstrapping:
           this.#authenticator.access.source === 'none' &&
           request.headers.upgrade === undefined &&
-          FOUNDING_PATH.test(request.url ?? ''),
+          BOOTSTRAP_PATH.test(request.url ?? ''),
         address: this.#proxies.addressOf(request),
       });
     if (typeof identity === 'string') return identity;

@@ -58,9 +58,9 @@ export class AccessInvariants {
   readonly #senders = new Map<string, Login>();
   readonly #admittedAt = new Map<MemberId, LogIndex>();
 
-  constructor(now: () => number, founders: readonly MemberId[]) {
+  constructor(now: () => number, initialMembers: readonly MemberId[]) {
     this.#now = now;
-    for (const member of founders) this.#admittedAt.set(member, 0);
+    for (const member of initialMembers) this.#admittedAt.set(member, 0);
   }
 
   /** The highest index that a node has applied. */

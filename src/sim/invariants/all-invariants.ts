@@ -114,7 +114,7 @@ function groupByEventType(
     invariants.filter((invariant) => invariant.eventTypes.includes(type));
   return {
     opened: subscribersOf('opened'),
-    founded: subscribersOf('founded'),
+    bootstrapped: subscribersOf('bootstrapped'),
     started: subscribersOf('started'),
     restored: subscribersOf('restored'),
     ended: subscribersOf('ended'),

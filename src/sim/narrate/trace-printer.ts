@@ -93,7 +93,7 @@ export class TracePrinter {
         this.#addEffect(turn, describeDiskWrite(observation.write));
         break;
       case 'opened':
-      case 'founded':
+      case 'bootstrapped':
       case 'answered':
       case 'read':
         break;

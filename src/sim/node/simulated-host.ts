@@ -194,7 +194,7 @@ function observedDirectory(
     saveLastClients: (clients) => directory.saveLastClients(clients),
     checkReopening: () => Promise.reject(new Error('only the local disk can be checked')),
     retire: (record) => directory.retire(record),
-    foundSuccessor: (...beginning) => directory.foundSuccessor(...beginning),
+    bootstrapSuccessor: (...beginning) => directory.bootstrapSuccessor(...beginning),
     get keptDirectories() {
       return directory.keptDirectories;
     },
@@ -215,7 +215,7 @@ function observedDirectory(
     close: () => directory.close(),
     openLog: async (membership) => {
       const { node, cluster, ...rest } = identityOf(directory);
-      if (cluster !== null) observe({ type: 'founded', node, ...rest, cluster });
+      if (cluster !== null) observe({ type: 'bootstrapped', node, ...rest, cluster });
       const log = await directory.openLog(membership);
       const entries = await readRecoveredEntries(log);
       observe({ type: 'started', node, recovered: log.recovered, entries });

@@ -4,7 +4,7 @@
  */
 import { describeMemberChange } from '../../server/cluster/members/member-change-plans.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
-import type { InitOptions } from '../../server/cluster/founding/init-requests.ts';
+import type { InitOptions } from '../../server/cluster/bootstrap/init-requests.ts';
 import { isCoreReady } from '../../server/node/describe-node.ts';
 import { RunningNode } from '../../server/node/node.ts';
 import type { Logger } from '../../server/runtime/host/logger.ts';
@@ -290,13 +290,13 @@ export class SimulatedNode {
   }
 
   /**
-   * Asks this node to found a cluster, as `quorate init` does. `done` gets the cluster id, or null after a rejection.
+   * Asks this node to bootstrap a cluster, as `quorate init` does. `done` gets the cluster id, or null after a rejection.
    */
   init(options: InitOptions, done: (cluster: string | null) => void = () => {}): void {
     const process = this.#process;
     this.#world.kernel.expectMicrotasks();
     process?.self.run(() => {
-      this.#world.note(() => `${this.id} is asked to found a cluster`);
+      this.#world.note(() => `${this.id} is asked to bootstrap a cluster`);
       const respond = (cluster: string | null, words: string): void => {
         if (!process.self.isAlive) return;
         this.#world.note(() => `${this.id} answers init: ${words}`);

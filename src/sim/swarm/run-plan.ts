@@ -20,7 +20,7 @@ const SCENARIOS = [
 export async function runPlan(plan: RunPlan, options: RunOptions = {}): Promise<RunResult> {
   const faults = plan.faults.filter(({ spec }) => !SCENARIOS.some(([kind]) => kind === spec.kind));
   if (faults.length === plan.faults.length) return await simulate(plan, options);
-  // Without other faults the first run would show nothing, so it only founds the cluster and ends.
+  // Without other faults the first run would show nothing, so it only bootstraps the cluster and ends.
   let result = await simulate(
     { ...plan, faults, ...(faults.length === 0 ? { rounds: [SHORT_ROUND] } : {}) },
     options,

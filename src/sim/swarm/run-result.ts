@@ -28,7 +28,7 @@ export interface RunResult {
 
 /** The situations at the edges of a cluster's life that a run can reach. */
 export const LIFECYCLE_EVENTS = [
-  'clusters founded by one node',
+  'clusters bootstrapped by one node',
   'clusters that grew',
   'clusters that lost their majority',
   'runs beyond what Raft tolerates',

@@ -1,5 +1,5 @@
 /**
- * Runs one simulation. An operator founds the cluster, and clients send requests. Phases with faults alternate with
+ * Runs one simulation. An operator bootstraps the cluster, and clients send requests. Phases with faults alternate with
  * fault-free phases, in which the cluster must recover. An invariant violation ends the run with an error.
  *
  * checks/fork-tolerant-checks.ts applies throughout. checks/single-history-checks.ts applies until the faults make a
@@ -132,16 +132,16 @@ class Simulation {
     const settings = nodeSettingsOf(plan);
     this.nodes = settings.map((each) => new SimulatedNode(each, plan, this));
     for (const node of this.nodes) node.onReady.add(() => this.#onNodeReady(node));
-    const founders = this.nodes.slice(0, plan.size);
+    const initialMembers = this.nodes.slice(0, plan.size);
     this.#singleHistory = new SingleHistoryChecks(
       plan,
-      founders.map(({ member }) => member),
+      initialMembers.map(({ member }) => member),
     );
     this.#forkTolerant = new ForkTolerantChecks(this.nodes, {
       isInitRunning: () => this.#inits.isRunning,
       isLost: (member) => this.#corrupt.isLost(member),
     });
-    this.#inits = new InitOperator(this.kernel, founders, (cluster) =>
+    this.#inits = new InitOperator(this.kernel, initialMembers, (cluster) =>
       this.#runCheck(() => this.#forkTolerant.creation.onInitResponse(cluster, this.kernel.now())),
     );
     this.#corrupt = new CorruptNodes(this.nodes, () => this.#currentArchives);
@@ -163,11 +163,11 @@ class Simulation {
     this.#clients = createPlanClients(plan, this, { endpoints, isMember }, this.#locks, this.#recording);
     // The simulator checks that healthy nodes answer probe requests in time. With membership changes (`plan.spares >
     // 0`) there is no fixed majority to check. All nodes then count as unhealthy, and are probed only at the end of the
-    // run. `init` needs every founder, so no node has to serve before all of them have joined.
+    // run. `init` needs every initial member, so no node has to serve before all of them have joined.
     const isImpaired = (node: SimulatedNode): boolean =>
       plan.spares > 0 ||
       this.#singleHistory.tolerance !== 'intact majority' ||
-      !this.#forkTolerant.creation.haveJoined(founders.length) ||
+      !this.#forkTolerant.creation.haveJoined(initialMembers.length) ||
       this.#corrupt.isRepairing(node) ||
       this.#injector.isImpaired(node);
     this.#availability = new AvailabilityAudit(
@@ -346,7 +346,7 @@ class Simulation {
       this.#recoveries?.observe(seen);
       this.#forkTolerant.observe(seen, nowMs);
     });
-    if (this.#forkTolerant.creation.foundedClusterCount > 1)
+    if (this.#forkTolerant.creation.bootstrappedClusterCount > 1)
       this.#endSingleHistoryChecks('all directories were lost during init, and it was repeated');
     const isJudged = !isOlder && !this.#isBeyondRaft;
     const checks = this.#checksOf(seen.node);
@@ -457,7 +457,8 @@ class Simulation {
   /** Returns whether the cluster has one history and an intact majority, and notes when it has lost that majority. */
   #recheckIntactMajority(): boolean {
     if (this.#singleHistory.tolerance !== 'intact majority') return false;
-    if (this.#forkTolerant.creation.foundedClusterCount === 0 || this.#corrupt.hasIntactMajority) return true;
+    if (this.#forkTolerant.creation.bootstrappedClusterCount === 0 || this.#corrupt.hasIntactMajority)
+      return true;
     this.note(() => 'a majority of the voters has lost its data: the cluster need not serve any more');
     this.#countLifecycleEvent('clusters that lost their majority');
     this.#singleHistory.onMajorityLost(this.kernel.now());
@@ -533,7 +534,7 @@ class Simulation {
 
   #buildResult({ leases, limitEvents }: FinalStats): RunResult {
     const { size } = this.#plan;
-    this.#countLifecycleEvent('clusters founded by one node', Number(size === 1));
+    this.#countLifecycleEvent('clusters bootstrapped by one node', Number(size === 1));
     this.#countLifecycleEvent('clusters that grew', Number(this.#singleHistory.archive.voters.length > size));
     this.#countLifecycleEvent(
       'restored clusters that served',

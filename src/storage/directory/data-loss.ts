@@ -31,11 +31,11 @@ export function isDataLoss(error: unknown): error is QuorateError {
  */
 export function hasOtherVoters(identity: IdentityRecord | null, hasPeers: boolean): boolean {
   if (identity === null || identity.genesis === null) return hasPeers;
-  const founders = identity.genesis.voters.map(({ id, incarnation }) => memberId(id, incarnation));
+  const initialMembers = identity.genesis.voters.map(({ id, incarnation }) => memberId(id, incarnation));
   // One voter other than this node is enough. This node may be a learner in a cluster with a single voter, and can then
   // fetch the data from that voter.
   const self = memberId(identity.nodeId, identity.incarnation);
-  return (identity.membership?.membership.voters ?? founders).some((id) => id !== self);
+  return (identity.membership?.membership.voters ?? initialMembers).some((id) => id !== self);
 }
 
 /** Describes the newest old directory whose identity is readable, for storing in the new identity file. */
@@ -57,6 +57,6 @@ export function replacedBySuccessor(
   { successor, roster }: { readonly successor: Genesis; readonly roster: readonly MemberRecord[] },
 ): ReplacedDirectory {
   const { clusterId, voters } = successor;
-  const reason = `quorate recover has replaced its cluster by ${clusterId}, founded on ${voters[0]?.id}`;
+  const reason = `quorate recover has replaced its cluster by ${clusterId}, bootstrapped on ${voters[0]?.id}`;
   return { reason, incarnation, clusterId, roster, successor };
 }

@@ -20,9 +20,9 @@ export interface IdentityRecord {
   readonly nodeId: string;
   /** The random id of this directory, as 32 hex digits. A node with a new directory counts as a new member. */
   readonly incarnation: string;
-  /** The record with which the cluster was founded: its id and initial voters. Null until the node has joined. */
+  /** The record with which the cluster was bootstrapped: its id and initial voters. Null until the node has joined. */
   readonly genesis: Genesis | null;
-  /** The log index of the committed membership with which this node joined the cluster; 0 for a founding member. */
+  /** The log index of the committed membership with which this node joined the cluster; 0 for a initial member. */
   readonly memberSince: LogIndex;
   /**
    * Describes this node's previous data directory, if that was discarded as unusable. Reset to null when the node has
@@ -68,8 +68,8 @@ export interface SurvivorRecord {
   readonly kind: 'survivor';
   /** The client addresses of all survivors. */
   readonly clients: readonly string[];
-  /** The survivor that was chosen to found the successor; null until one is. */
-  readonly founder: MemberRecord | null;
+  /** The survivor that was chosen to bootstrap the successor; null until one is. */
+  readonly initialMember: MemberRecord | null;
   /** The log has every write that was acknowledged before this time; null if no such time is known. */
   readonly completeUntilMs: number | null;
   /** When the node lost its leader; null if it had seen none since it started. */
@@ -117,7 +117,7 @@ const retirementSchema = v.variant('kind', [
   v.object({
     kind: v.literal('survivor'),
     clients: v.array(v.string()),
-    founder: v.nullable(memberSchema),
+    initialMember: v.nullable(memberSchema),
     completeUntilMs: v.nullable(v.number()),
     leaderLostAtMs: v.nullable(v.number()),
     outageMs: v.exactOptional(count),
@@ -207,7 +207,7 @@ export function decodeIdentity(record: Uint8Array, path: string): IdentityRecord
   return identity;
 }
 
-/** Copies the cluster's founding record with its fields in a fixed order, so that records can be compared as JSON. */
+/** Copies the cluster's bootstrapping record with its fields in a fixed order, so that records can be compared as JSON. */
 export function normalizeGenesis({
   clusterId,
   clusterName,
@@ -215,11 +215,11 @@ export function normalizeGenesis({
   succession,
   firstRules,
 }: Genesis): Genesis {
-  const founders = voters.map(({ id, incarnation }) => ({ id, incarnation }));
+  const initialMembers = voters.map(({ id, incarnation }) => ({ id, incarnation }));
   return {
     clusterId,
     clusterName,
-    voters: founders,
+    voters: initialMembers,
     ...(succession === undefined ? {} : { succession }),
     ...(firstRules === undefined ? {} : { firstRules }),
   };

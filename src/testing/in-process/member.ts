@@ -4,7 +4,7 @@ import type { NodeSettings } from '../../server/config/settings.ts';
 import { openStderrLog } from '../../server/node/embedded-log.ts';
 import type { NodeHost } from '../../server/runtime/host/node-host.ts';
 import { isCoreReady } from '../../server/node/describe-node.ts';
-import { foundAndAwaitReady } from '../../server/node/founding.ts';
+import { bootstrapAndAwaitReady } from '../../server/node/bootstrap.ts';
 import { machineHost } from '../../server/node/machine-host.ts';
 import type { RunningNode } from '../../server/node/node.ts';
 import { openNode } from '../../server/node/open-node.ts';
@@ -68,7 +68,7 @@ export class LocalMember implements Member {
   }
 
   async found(): Promise<void> {
-    if (this.#node !== null) await foundAndAwaitReady(this.#node);
+    if (this.#node !== null) await bootstrapAndAwaitReady(this.#node);
   }
 
   /** Keeps this node from dialing these peers, also after a restart. */

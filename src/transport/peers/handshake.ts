@@ -23,7 +23,7 @@
  *   | the peer has a cluster id, and we have none                           | accept             |
  *
  * A peer that gets MEMBER_UNKNOWN must ask to join (join-requester.ts). A member without a cluster id has missed
- * the cluster's founding record, and is sent the record again (server/cluster/founding/bootstrap.ts). In the last row the
+ * the cluster's bootstrapping record, and is sent the record again (server/cluster/bootstrap/bootstrap.ts). In the last row the
  * decision is left to the peer, which rejects us if we are not a member of its cluster.
  *
  * The feature level is checked first, because it defines the meaning of all other fields of the hello.
@@ -43,7 +43,7 @@ export type PeerIdentity = Omit<PeerHello, 'type' | 'expects' | 'clusterId'>;
 
 export interface HandshakeContext {
   readonly self: PeerIdentity;
-  /** The record with which this node's cluster was founded; null while the node belongs to no cluster. */
+  /** The record with which this node's cluster was bootstrapped; null while the node belongs to no cluster. */
   readonly genesis: Genesis | null;
   /** @default the members in the genesis record */
   readonly members?: MemberIncarnations | null;
@@ -108,14 +108,14 @@ export function shouldDial(from: string, to: string): boolean {
 
 export function createHello(side: Pick<HandshakeContext, 'self' | 'genesis'>, expects: string): PeerHello {
   const clusterId = side.genesis?.clusterId ?? null;
-  return { type: 'hello', ...side.self, clusterId, voters: foundingVoters(side), expects };
+  return { type: 'hello', ...side.self, clusterId, voters: initialVoters(side), expects };
 }
 
 /**
- * Returns the voters with which the cluster was founded, or the configured voters if it is not founded yet. The hello
+ * Returns the voters with which the cluster was bootstrapped, or the configured voters if it is not bootstrapped yet. The hello
  * message carries this list instead of the current members, because this list never changes.
  */
-function foundingVoters({ self, genesis }: Pick<HandshakeContext, 'self' | 'genesis'>): readonly string[] {
+function initialVoters({ self, genesis }: Pick<HandshakeContext, 'self' | 'genesis'>): readonly string[] {
   return genesis?.voters.map(({ id }) => id) ?? self.voters;
 }
 
@@ -253,7 +253,7 @@ function checkNodeIds(own: HandshakeContext, other: PeerHello): HandshakeRejecte
 function checkSameVoters(side: HandshakeContext, other: PeerHello): HandshakeRejected | null {
   const { self, genesis } = side;
   if (genesis !== null || other.clusterId !== null) return null;
-  const own = foundingVoters(side).toSorted();
+  const own = initialVoters(side).toSorted();
   const theirs = other.voters.toSorted();
   if (own.length === theirs.length && own.every((id, at) => id === theirs[at])) return null;
   return handshakeRejection(

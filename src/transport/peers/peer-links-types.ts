@@ -41,7 +41,7 @@ export interface KnownMembers {
 
 export interface PeerLinksOptions {
   readonly self: PeerIdentity;
-  /** The record with which the cluster was founded, as stored at startup; null if this node has no cluster yet. */
+  /** The record with which the cluster was bootstrapped, as stored at startup; null if this node has no cluster yet. */
   readonly genesis: Genesis | null;
   /** The addresses of the peers, at least one for each voter. May include this node itself. */
   readonly peers: readonly PeerEndpoint[];

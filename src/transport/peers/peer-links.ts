@@ -157,7 +157,7 @@ export class PeerLinks {
   }
 
   /**
-   * Sets the cluster's founding record, whose cluster id goes into this node's hello messages. Closes the connections
+   * Sets the cluster's bootstrapping record, whose cluster id goes into this node's hello messages. Closes the connections
    * to peers that are not members of that cluster.
    */
   setGenesis(genesis: Genesis): void {

@@ -201,7 +201,7 @@ export interface Topology {
   readonly term: number;
   readonly leader: string | null;
   /**
-   * The index of the log entry that defines these members; 0 for the founding members. Of two member lists, the list
+   * The index of the log entry that defines these members; 0 for the initial members. Of two member lists, the list
    * with the higher index is newer.
    */
   readonly membersIndex: number;

@@ -28,7 +28,7 @@ import { RESOURCES } from './peer-protocol.ts';
 import type {
   ForwardResult,
   Genesis,
-  FoundingVoter,
+  InitialVoter,
   ClusterInitObjection,
   LogTail,
   NamedAddress,
@@ -139,7 +139,7 @@ const hexId: Shape<string> = {
   },
 };
 
-const founders = list(record<FoundingVoter>({ id: name, incarnation: hexId }));
+const initialMembers = list(record<InitialVoter>({ id: name, incarnation: hexId }));
 
 const runs = list(record<TermRun>({ from: count, term: count, id: count }));
 
@@ -163,22 +163,22 @@ const genesis: Shape<Genesis> = {
   toWire: (value) => [
     value.clusterId,
     value.clusterName,
-    founders.toWire(value.voters),
+    initialMembers.toWire(value.voters),
     ...(value.succession === undefined ? [] : [succession.toWire(value.succession)]),
     ...(value.firstRules === undefined ? [] : [null, firstRules.toWire(value.firstRules)]),
   ],
   read: (from) => {
     const length = from.enterList();
     if (length < 3 || length > 5) throw new SchemaMismatchError('a genesis record must have 3 to 5 fields');
-    const founding = {
+    const bootstrapping = {
       clusterId: hexId.read(from),
       clusterName: name.read(from),
-      voters: founders.read(from),
+      voters: initialMembers.read(from),
     };
     if (length === 5 && nullable(succession).read(from) !== null)
       throw new SchemaMismatchError('a successor has no first rules');
     const value = {
-      ...founding,
+      ...bootstrapping,
       ...(length === 4 ? { succession: succession.read(from) } : {}),
       ...(length === 5 ? { firstRules: firstRules.read(from) } : {}),
     };
@@ -365,7 +365,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   reject: { tag: 11, fields: { code: errorCode, message: freeText } },
   initPoll: { tag: 40, fields: { round: count, minUptimeMs: count } },
   initResponse: { tag: 41, fields: { round: count, objection: nullable(initObjection) } },
-  initAgreed: { tag: 42, fields: { voters: founders, firstRules: nullable(firstRules) } },
+  initAgreed: { tag: 42, fields: { voters: initialMembers, firstRules: nullable(firstRules) } },
   genesis: { tag: 12, fields: { genesis } },
   raft: { tag: 13, fields: { message: raftMessage } },
   forward: { tag: 14, fields: { batch, requests: forwardedRequests } },

@@ -43,12 +43,12 @@ export type PeerMessage =
       /** The last client addresses that the sender knows. A new node cannot ask a member that is down for its own. */
       readonly clients: readonly NamedAddress[];
     }
-  /** Answers a `joinRequest` from a predecessor of the cluster that `genesis` has founded. The receiver must retire. */
+  /** Answers a `joinRequest` from a predecessor of the cluster that `genesis` has bootstrapped. The receiver must retire. */
   | { readonly type: 'successor'; readonly genesis: Genesis }
   | Standing
   | ClusterInitMessage
   /**
-   * Carries the cluster's founding record: its id and first voters. When a cluster is created, the node with the
+   * Carries the cluster's bootstrapping record: its id and first voters. When a cluster is created, the node with the
    * smallest id sends this message to every voter. Later, any member sends it to voters that missed it.
    */
   | { readonly type: 'genesis'; readonly genesis: Genesis }
@@ -141,7 +141,7 @@ export type PeerMessage =
    */
   | { readonly type: 'arriving' };
 
-/** The messages with which empty nodes carry out `quorate init` (server/cluster/founding/bootstrap.ts). */
+/** The messages with which empty nodes carry out `quorate init` (server/cluster/bootstrap/bootstrap.ts). */
 export type ClusterInitMessage =
   /** Asks whether the receiver objects to a new cluster. It must object if it has run for less than `minUptimeMs`. */
   | { readonly type: 'initPoll'; readonly round: number; readonly minUptimeMs: number }
@@ -149,7 +149,7 @@ export type ClusterInitMessage =
   /** Tells the node with the smallest id that none of these data directories has objected. */
   | {
       readonly type: 'initAgreed';
-      readonly voters: readonly FoundingVoter[];
+      readonly voters: readonly InitialVoter[];
       readonly firstRules: string | null;
     };
 
@@ -209,7 +209,7 @@ export interface Standing {
   /** The id of the sender's cluster, followed by those of its predecessors; empty if the sender has no data. */
   readonly lineage: readonly string[];
   /**
-   * `running`: the sender runs its log, or is opening it. `chosen`: it is retired, and may found a successor. `idle`: it
+   * `running`: the sender runs its log, or is opening it. `chosen`: it is retired, and may bootstrap a successor. `idle`: it
    * is empty, forked, or retired and not chosen.
    */
   readonly state: 'running' | 'chosen' | 'idle';
@@ -258,15 +258,15 @@ export interface PeerHello {
 }
 
 /**
- * A cluster's founding record: its id, name and first voters. It is created once, by `quorate init`, a restore or a
+ * A cluster's bootstrapping record: its id, name and first voters. It is created once, by `quorate init`, a restore or a
  * recovery. A node persists it before its first vote.
  */
 export interface Genesis {
   readonly clusterId: string;
   readonly clusterName: string;
-  /** The founding voters, sorted by id. */
-  readonly voters: readonly FoundingVoter[];
-  /** Absent unless `quorate recover` has founded the cluster. */
+  /** The initial voters, sorted by id. */
+  readonly voters: readonly InitialVoter[];
+  /** Absent unless `quorate recover` has bootstrapped the cluster. */
   readonly succession?: Succession;
   /**
    * The rules of `quorate init --access`: encoded access changes, in base64. They are part of the state before the
@@ -293,13 +293,13 @@ export interface Succession extends TakenOver {
   readonly predecessors: readonly string[];
   /** What earlier recoveries have taken over from the second and each further one of `predecessors`. */
   readonly earlier: readonly TakenOver[];
-  /** The names of the founder and of the nodes that it has invited, sorted. */
+  /** The names of the initial member and of the nodes that it has invited, sorted. */
   readonly survivors: readonly string[];
   /** The peer addresses of the predecessors' members, the newest first. Another successor may run there. */
   readonly formerPeers: readonly NamedAddress[];
 }
 
-export interface FoundingVoter {
+export interface InitialVoter {
   readonly id: string;
   readonly incarnation: string;
 }

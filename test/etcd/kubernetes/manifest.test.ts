@@ -68,7 +68,7 @@ beforeEach(() => {
   });
 });
 
-test('three pods wait until quorate init, through a forwarded port, founds the cluster', async () => {
+test('three pods wait until quorate init, through a forwarded port, bootstraps the cluster', async () => {
   await applyShipped('quorate.yaml');
   await untilPods(3, ({ status }) => status.phase === 'Running');
   await reserveProcessors(5);

@@ -282,7 +282,7 @@ test('keeps the directory given with --data, and can start from it again', { tag
   }
 });
 
-test('founds no second cluster in a directory whose nodes have lost their data', {
+test('bootstraps no second cluster in a directory whose nodes have lost their data', {
   tags: ['long'],
 }, async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-demo-emptied-'));

@@ -50,7 +50,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   DRILL_REJECTED: 'test/process/cli/drill.test.ts',
   INIT_REJECTED: 'test/process/node/second-cluster.test.ts',
   RECOVERY_REJECTED: 'test/process/cli/recover.test.ts',
-  NOT_FOUNDED: 'test/process/cli/init.test.ts',
+  NOT_BOOTSTRAPPED: 'test/process/cli/init.test.ts',
   TRANSFER_REJECTED: 'test/process/cli/transfer.test.ts',
   NO_QUORUM: 'test/faults/minority.test.ts',
   NO_SPACE: 'test/process/node/disk-space.test.ts',

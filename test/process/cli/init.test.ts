@@ -81,7 +81,7 @@ test('empty nodes wait and print both cases, two inits at once found one cluster
   });
 });
 
-test('init names a node that is missing or has another list of peers, and founds nothing later', async () => {
+test('init names a node that is missing or has another list of peers, and bootstraps nothing later', async () => {
   await using cluster = await planCluster();
   const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
   for (const node of [n1, n2]) node.launch();
@@ -89,7 +89,7 @@ test('init names a node that is missing or has another list of peers, and founds
   expect(await at([n2], 'init', '--timeout', '1s')).toMatchObject({
     code: 5,
     err: expect.stringMatching(
-      /^error\[NOT_FOUNDED\]: cannot bootstrap a cluster: n2 is not connected to n3\nhint: start/,
+      /^error\[NOT_BOOTSTRAPPED\]: cannot bootstrap a cluster: n2 is not connected to n3\nhint: start/,
     ),
   });
 
@@ -119,13 +119,13 @@ test('init waits for a single node that starts after it', async () => {
   cluster.node('n1').launch();
   expect(await init.ended).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/^founded cluster \w{32}\n$/),
+    out: expect.stringMatching(/^bootstrapped cluster \w{32}\n$/),
     err: '',
   });
   expect(await cluster.node('n1').status()).toMatchObject({ role: 'leader', awaitsInit: false });
 });
 
-test('init knows that it has founded the cluster if the node was still starting, and its response is lost', async () => {
+test('init knows that it has bootstrapped the cluster if the node was still starting, and its response is lost', async () => {
   await using cluster = await planCluster({ nodes: 1 });
   const node = cluster.node('n1');
   node.launch();
@@ -137,7 +137,7 @@ test('init knows that it has founded the cluster if the node was still starting,
   });
   const [address = ''] = await freeAddresses(1);
   await once(proxy.listen(parseEndpoint(address)), 'listening');
-  expect((await quorate(['init', '--endpoints', address])).out).toMatch(/^founded cluster/u);
+  expect((await quorate(['init', '--endpoints', address])).out).toMatch(/^bootstrapped cluster/u);
 });
 
 test('with TLS, init needs a certificate, takes the first rules, and is in the audit trail', async () => {
@@ -149,7 +149,7 @@ test('with TLS, init needs a certificate, takes the first rules, and is in the a
   );
   await quorate(['certs', '--dir', certs, '--clients', 'app,none']);
   await Promise.all(['tls.crt', 'tls.key'].map((name) => rm(path.join(certs, 'none', name))));
-  // The request goes to a node that is not the founder, so the rules have to travel.
+  // The request goes to a node that is not the initial member, so the rules have to travel.
   const asked = cluster.node('n3');
   for (const node of nodes) node.launch([...node.args, ...(node === asked ? ['--audit-file', trail] : [])]);
   await waiting(nodes);
@@ -164,10 +164,10 @@ test('with TLS, init needs a certificate, takes the first rules, and is in the a
   expect((await at([asked], 'init', '--timeout', '1s', ...as('none'))).err).toContain('client certificate');
   expect(await clusterIds(cluster)).toEqual([null]);
 
-  expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('founded cluster') });
+  expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('bootstrapped cluster') });
   expect(await init('root')).toMatchObject({ code: 0, out: expect.stringContaining('exists already') });
   await writeFile(rules, 'user app  all\n');
-  expect((await init('root')).err).toMatch(/INIT_REJECTED.*not founded with these rules/);
+  expect((await init('root')).err).toMatch(/INIT_REJECTED.*not bootstrapped with these rules/);
 
   await asked.stop();
   await asked.start();
@@ -232,7 +232,7 @@ test('init waits for a slow disk on another node', { tags: ['cc'] }, async () =>
   await launchWithSlowDisk(cluster, 800);
   expect(await at([cluster.node('n2')], 'init')).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/^founded cluster/u),
+    out: expect.stringMatching(/^bootstrapped cluster/u),
   });
 });
 

@@ -39,7 +39,7 @@ interface Case {
 }
 
 const CHANGING: Readonly<Record<string, Case>> = {
-  init: { args: '--timeout 30s', prints: /^founded/u },
+  init: { args: '--timeout 30s', prints: /^bootstrapped/u },
   recover: { nodes: 3, args: loseMajority },
   transfer: { nodes: 3 },
   drill: { nodes: 3, args: 'leader-pause --for 100ms' },

@@ -62,10 +62,10 @@ test('for every problem that prevents a node from joining, the printed command r
     '--tls',
     path.join(backend.dir, 'certs', node.id),
   ];
-  const founders = cluster.nodes.filter((node) => node !== n4);
-  const peers = founders.map(({ id, peer }) => `${id}=${peer}`).join();
+  const initialMembers = cluster.nodes.filter((node) => node !== n4);
+  const peers = initialMembers.map(({ id, peer }) => `${id}=${peer}`).join();
   await shell.type(`quorate certs --dir certs --peers ${peers}`);
-  await Promise.all(founders.map((node) => node.start(argsOf(node))));
+  await Promise.all(initialMembers.map((node) => node.start(argsOf(node))));
   await shell.type('quorate put kept "through all of it"');
 
   // The node first has no certificate, and then is not a member.
@@ -86,8 +86,8 @@ test('for every problem that prevents a node from joining, the printed command r
   n4.launch(argsOf(n4).map((word) => (word === backend.name ? 'other' : word)));
   const name = await printed(n4, /belongs to cluster "(\w+)", not to "other"/u);
   await n4.exit;
-  const [n1] = founders;
-  if (n1 === undefined) expect.unreachable('there are founders');
+  const [n1] = initialMembers;
+  if (n1 === undefined) expect.unreachable('there are initial members');
   n4.launch(argsOf(n4).map((word) => (word === n4.dataDir ? n1.dataDir : word)));
   await printed(n4, /(name the data directory of n4)/u);
   await n4.exit;
@@ -101,7 +101,7 @@ test('for every problem that prevents a node from joining, the printed command r
   expect(await shell.type(await printed(n4, /(quorate recover --dry-run)/u))).not.toBe('');
   const endpoints = `--endpoints ${cluster.nodes.map(({ client }) => client).join()}`;
   const dryRun = await shell.type(`quorate recover --dry-run --bump-revision 5000000 ${endpoints}`);
-  const [recover = ''] = /quorate recover .*(?= founds a successor)/u.exec(dryRun) ?? [];
+  const [recover = ''] = /quorate recover .*(?= bootstraps a successor)/u.exec(dryRun) ?? [];
   expect(recover).toContain(`--bump-revision 5000000 ${endpoints}`);
   await shell.type(recover);
   await Promise.all(cluster.nodes.map((node) => node.ready()));

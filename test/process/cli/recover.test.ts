@@ -191,6 +191,6 @@ test('with TLS and access rules, nodes that have lost their disks join the succe
   const recovered = await run(cluster.nodes, 'recover', '--accept-loss', '-o', 'json', ...tls);
   expect(JSON.parse(recovered.out)).toMatchObject({ members: ['n1', 'n2', 'n3'] });
   await cluster.node('n3').kill9();
-  await db.put('without', 'the founder', { timeoutMs: 30_000 });
+  await db.put('without', 'the initial member', { timeoutMs: 30_000 });
   expect(await lostPuts(db, load)).toEqual([]);
 });

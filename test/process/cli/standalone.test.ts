@@ -17,7 +17,7 @@ import { freeAddresses, freePorts, isFree } from '../../support/harness/free-por
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { type Ended, quorate, Running } from './cli-process.ts';
 
-const NEW_CLUSTER = /founds a new cluster with a new id.*fencing tokens are unrelated/u;
+const NEW_CLUSTER = /bootstraps a new cluster with a new id.*fencing tokens are unrelated/u;
 const EMBEDDED = { cluster: 'standalone', port: 0, logLevel: 'silent' } as const;
 
 let dir: string;
@@ -66,7 +66,7 @@ async function changeIdentity(change: Partial<IdentityRecord>): Promise<void> {
   await writeFile(path.join(data, IDENTITY_FILE), encodeIdentity({ ...(await readIdentity()), ...change }));
 }
 
-/** Leaves the directory as a crash before the founding does. */
+/** Leaves the directory as a crash before the bootstrap does. */
 async function createEmptyDirectory(): Promise<void> {
   const [peer = ''] = await freeAddresses(1);
   const node = await startNode({ ...EMBEDDED, id: 'n1', data, peers: { n1: peer } });
@@ -84,7 +84,7 @@ test('a standalone node keeps its data, and says that an empty directory makes a
 });
 
 test.each(['before', 'after'])(
-  'a founding that ended just %s the cluster id was stored is finished at the next start',
+  'a bootstrap that ended just %s the cluster id was stored is finished at the next start',
   async (when) => {
     await createEmptyDirectory();
     const { incarnation } = await readIdentity();

@@ -167,10 +167,10 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     tags: ['long'],
   }, async () => {
     await using there = await place();
-    await using founder = new Running(there.args);
-    await initWhile(there, founder.prints(/"event":"ready"/));
-    founder.signal('SIGTERM');
-    await founder.ended;
+    await using initialMember = new Running(there.args);
+    await initWhile(there, initialMember.prints(/"event":"ready"/));
+    initialMember.signal('SIGTERM');
+    await initialMember.ended;
     const [moved = '', other = ''] = await freeAddresses(2);
     await using again = new Running([...there.args, '--peers', `n2=${other},n1=${moved}`]);
     await again.prints(/"event":"ready"/);
@@ -178,10 +178,10 @@ describe('invalid input ends with a code, an error message and a hint, and chang
 
   test('the data of another cluster', { tags: ['long'] }, async () => {
     await using there = await place();
-    await using founder = new Running(there.args);
-    await initWhile(there, founder.prints(/"event":"ready"/));
-    founder.signal('SIGTERM');
-    await founder.ended;
+    await using initialMember = new Running(there.args);
+    await initWhile(there, initialMember.prints(/"event":"ready"/));
+    initialMember.signal('SIGTERM');
+    await initialMember.ended;
     const { code, out, err } = await quorate([...there.args, '--cluster', 'staging']);
     expect(err).toMatch(/^error\[WRONG_CLUSTER\]: .* belongs to cluster "one", not to "staging"\nhint: /m);
     expect({ code, out }).toEqual({ code: 1, out: '' });

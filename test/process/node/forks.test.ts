@@ -70,65 +70,65 @@ test.each(FORKS)('after an older copy has lost $name, the nodes that have them s
 });
 
 test.each(['a1', 'z1'])(
-  'an old copy of the founder from when it was alone stops for good when the members, named %s and the like, reach it',
+  'an old copy of the initial member from when it was alone stops for good when the members, named %s and the like, reach it',
   async (name) => {
     await using cluster = await startCluster({ nodes: 1 });
-    const founder = await copiedFounder(cluster);
+    const initialMember = await copiedInitialMember(cluster);
     const others = [await cluster.backend.newcomer(name), await cluster.backend.newcomer(`${name}2`)];
     for (const node of others) {
       node.launch();
-      expect((await quorate(['member', 'add', node.id, '--endpoints', founder.client])).code).toBe(0);
+      expect((await quorate(['member', 'add', node.id, '--endpoints', initialMember.client])).code).toBe(0);
       await node.ready();
     }
     await putKeys(others, 'later', 5);
-    await founder.stop();
-    await putBack(founder);
+    await initialMember.stop();
+    await putBack(initialMember);
 
-    founder.launch();
-    await expectStopped(cluster, [founder], others);
+    initialMember.launch();
+    await expectStopped(cluster, [initialMember], others);
 
     // Without the others, it would elect itself again if it did not remember the fork.
     await Promise.all(cluster.nodes.map((node) => node.kill9()));
-    founder.launch();
-    await stopped(founder);
+    initialMember.launch();
+    await stopped(initialMember);
   },
 );
 
-test('an old copy of the founder stops beside a single other member, and the newer directory serves again', async () => {
+test('an old copy of the initial member stops beside a single other member, and the newer directory serves again', async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const founder = await copiedFounder(cluster);
+  const initialMember = await copiedInitialMember(cluster);
   const second = await cluster.backend.newcomer('n2');
   second.launch();
-  expect((await quorate(['member', 'add', second.id, '--endpoints', founder.client])).code).toBe(0);
+  expect((await quorate(['member', 'add', second.id, '--endpoints', initialMember.client])).code).toBe(0);
   await putKeys([second], 'later', 5);
-  await founder.stop();
-  const newer = `${founder.dataDir}.newer`;
-  await cp(founder.dataDir, newer, { recursive: true });
-  await putBack(founder);
-  founder.launch();
-  await stopped(founder);
+  await initialMember.stop();
+  const newer = `${initialMember.dataDir}.newer`;
+  await cp(initialMember.dataDir, newer, { recursive: true });
+  await putBack(initialMember);
+  initialMember.launch();
+  await stopped(initialMember);
 
-  await founder.stop();
-  await rm(founder.dataDir, { recursive: true });
-  await cp(newer, founder.dataDir, { recursive: true });
-  await founder.start();
+  await initialMember.stop();
+  await rm(initialMember.dataDir, { recursive: true });
+  await cp(newer, initialMember.dataDir, { recursive: true });
+  await initialMember.start();
   await using db = await cluster.connect();
   expect((await db.get('later/4'))?.text()).toBe('later');
 });
 
-test('no client or command chooses between a cluster and the old copy of a removed founder, which no node dials', async () => {
+test('no client or command chooses between a cluster and the old copy of a removed initial member, which no node dials', async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const founder = await copiedFounder(cluster);
+  const initialMember = await copiedInitialMember(cluster);
   const heir = await cluster.backend.newcomer('n2');
   heir.launch();
-  expect((await quorate(['member', 'add', heir.id, '--endpoints', founder.client])).code).toBe(0);
-  expect((await quorate(['member', 'remove', founder.id, '--endpoints', heir.client])).code).toBe(0);
-  await founder.stop();
-  await putBack(founder);
-  await founder.start();
+  expect((await quorate(['member', 'add', heir.id, '--endpoints', initialMember.client])).code).toBe(0);
+  expect((await quorate(['member', 'remove', initialMember.id, '--endpoints', heir.client])).code).toBe(0);
+  await initialMember.stop();
+  await putBack(initialMember);
+  await initialMember.start();
   await waitFor('n2 leads', async () => ((await heir.status()).role === 'leader' ? true : undefined));
 
-  const endpoints = `${founder.client},${heir.client}`;
+  const endpoints = `${initialMember.client},${heir.client}`;
   for (const command of [['doctor'], ['status', '--check']]) {
     const { code, out, err } = await quorate([...command, '--endpoints', endpoints]);
     expect(out + err).toContain('two clusters have the same id');
@@ -146,12 +146,12 @@ test('no client or command chooses between a cluster and the old copy of a remov
 });
 
 /** Saves a copy of the only node's directory, and returns that node. */
-async function copiedFounder({ nodes: [founder] }: Cluster): Promise<LocalNode> {
-  if (founder === undefined) expect.unreachable('there is a founder');
-  await founder.stop();
-  await cp(founder.dataDir, copyOf(founder), { recursive: true });
-  await founder.start();
-  return founder;
+async function copiedInitialMember({ nodes: [initialMember] }: Cluster): Promise<LocalNode> {
+  if (initialMember === undefined) expect.unreachable('there is an initial member');
+  await initialMember.stop();
+  await cp(initialMember.dataDir, copyOf(initialMember), { recursive: true });
+  await initialMember.start();
+  return initialMember;
 }
 
 /**

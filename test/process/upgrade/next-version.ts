@@ -31,9 +31,9 @@ export const NEXT_VERSION: readonly Edit[] = [
   },
   {
     file: 'src/server/cluster/peers.ts',
-    find: "import { BootstrapRunner } from './founding/bootstrap-runner.ts';",
+    find: "import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';",
     replace: `import { cluster } from '../../wire/log/envelope.ts';
-import { BootstrapRunner } from './founding/bootstrap-runner.ts';`,
+import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';`,
   },
   {
     file: 'src/server/cluster/peers.ts',

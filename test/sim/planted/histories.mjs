@@ -8,15 +8,15 @@ function simulated(kinds, size) {
 /** @type {readonly import('./bug.mjs').Bug[]} */
 export const HISTORIES = [
   {
-    name: 'history-empty-founders-found',
+    name: 'history-empty-initial-members-found',
     effect:
-      'Founders that have lost their directories found a second cluster without init, and serve an empty store.',
-    file: 'src/server/cluster/founding/bootstrap-runner.ts',
+      'Initial members that have lost their directories bootstrap a second cluster without init, and serve an empty store.',
+    file: 'src/server/cluster/bootstrap/bootstrap-runner.ts',
     find: "this.#step({ type: 'start', stored });",
     replace: "this.#step({ type: 'start', stored }); this.attemptInit(0);",
     also: [
       {
-        file: 'src/server/cluster/founding/bootstrap-runner.ts',
+        file: 'src/server/cluster/bootstrap/bootstrap-runner.ts',
         find: "this.#step({ type: 'linkUp', hello });",
         replace: "this.#step({ type: 'linkUp', hello }); this.attemptInit(0);",
       },

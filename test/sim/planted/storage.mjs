@@ -40,7 +40,7 @@ export const STORAGE = [
   {
     name: 'storage-genesis-not-awaited',
     effect:
-      'A genesis record counts as saved before it is durable. After a crash, a founder does not know its cluster.',
+      'A genesis record counts as saved before it is durable. After a crash, an initial member does not know its cluster.',
     file: 'src/storage/data-directory.ts',
     find: 'await this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
     replace: 'void this.#parts.handle.files.replace(IDENTITY_FILE, encodeIdentity(identity));',

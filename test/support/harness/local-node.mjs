@@ -11,7 +11,7 @@ import { SupervisedProcess } from './supervised-process.mjs';
  * @property {string} peer
  * @property {string} dataDir
  * @property {readonly string[]} args
- * @property {{ isNew: boolean }} [founding] shared by the nodes of a cluster; `isNew` until one of them has been ready
+ * @property {{ isNew: boolean }} [bootstrapping] shared by the nodes of a cluster; `isNew` until one of them has been ready
  * @property {string | undefined} [proxy] HOST:PORT at which clients reach the node, if that is not `client`
  * @property {string | undefined} [main] another program than the `quorate` of this tree
  * @property {Readonly<Record<string, string>>} [env] more variables
@@ -62,7 +62,7 @@ export class LocalNode extends SupervisedProcess {
 
   /** Starts the process without waiting for it. @param {readonly string[]} [args] instead of those it was made with */
   launch(args = this.args) {
-    const { cgroup, env, machine, founding } = this.#plan;
+    const { cgroup, env, machine, bootstrapping } = this.#plan;
     const command = [process.execPath, ONE_V8_THREAD, this.#main, 'start', ...args];
     const [program = '', ...rest] =
       cgroup === undefined ? command : ['/bin/sh', '-c', ENTER_AND_RUN, cgroup, ...command];
@@ -71,7 +71,7 @@ export class LocalNode extends SupervisedProcess {
     machine?.clearCrash();
     this.spawn({ program, args: rest, env: { ...machine?.env, ...env } }, (line) => {
       this.#isReady ||= eventOf(line) === 'ready';
-      if (this.#isReady && founding !== undefined) founding.isNew = false;
+      if (this.#isReady && bootstrapping !== undefined) bootstrapping.isNew = false;
     });
     this.#isReady = false;
   }
@@ -83,7 +83,7 @@ export class LocalNode extends SupervisedProcess {
   async ready() {
     const ready = this.untilReady(() => this.#isReady);
     const tls = this.#clientKeys === undefined ? undefined : path.join(this.#clientKeys, '..', 'root');
-    await (this.#plan.founding?.isNew === true
+    await (this.#plan.bootstrapping?.isNew === true
       ? initWhile({ client: this.addresses.client, tls }, ready)
       : ready);
   }

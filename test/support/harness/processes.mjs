@@ -57,7 +57,7 @@ export class Processes {
   /** @type {Map<string, ProcessHost>} */
   #hosts = new Map();
   #strangers = 0;
-  #founding = { isNew: true };
+  #bootstrapping = { isNew: true };
 
   /** @param {ProcessGroup} group @param {ProcessFaults | null} faults @param {ProcessOptions} options */
   constructor(group, faults, options) {
@@ -158,7 +158,14 @@ export class Processes {
     ];
     const below = { proxy: wiring?.proxy, machine: wiring?.machine, env: { ...wiring?.env, ...env }, cgroup };
     const node = new LocalNode(
-      { ...plan, ...below, founding: this.#founding, args, main, tls: this.clientKeys ?? undefined },
+      {
+        ...plan,
+        ...below,
+        bootstrapping: this.#bootstrapping,
+        args,
+        main,
+        tls: this.clientKeys ?? undefined,
+      },
       this.#group,
     );
     this.#hosts.set(id, new ProcessHost(node, wiring));

@@ -97,13 +97,13 @@ describe('the data directory of a demo', () => {
     const kept = path.join(place.path, 'deep', 'demo');
     expect(await readMarkerFile(kept)).toBe(null);
     await deleteDirectoryIfTemporary(
-      await prepareDataDirectory(kept, { nodes: 5, hasSites: false, isFounded: false }),
+      await prepareDataDirectory(kept, { nodes: 5, hasSites: false, isBootstrapped: false }),
     );
-    expect(await readMarkerFile(kept)).toEqual({ nodes: 5, hasSites: false, isFounded: false });
+    expect(await readMarkerFile(kept)).toEqual({ nodes: 5, hasSites: false, isBootstrapped: false });
   });
 
   test('is temporary if the user named none, and is deleted at the end', async () => {
-    const dir = await prepareDataDirectory(undefined, { nodes: 3, hasSites: false, isFounded: false });
+    const dir = await prepareDataDirectory(undefined, { nodes: 3, hasSites: false, isBootstrapped: false });
     expect(dir.temporary).toBe(true);
     await deleteDirectoryIfTemporary(dir);
     await expect(readdir(dir.path)).rejects.toMatchObject({ code: 'ENOENT' });
@@ -111,7 +111,7 @@ describe('the data directory of a demo', () => {
 
   test('causes DATA_DIR_UNUSABLE if it is temporary and cannot be created', async () => {
     vi.stubEnv('TMPDIR', '/nowhere');
-    const opening = prepareDataDirectory(undefined, { nodes: 3, hasSites: false, isFounded: false });
+    const opening = prepareDataDirectory(undefined, { nodes: 3, hasSites: false, isBootstrapped: false });
     vi.unstubAllEnvs();
     await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   });

@@ -103,7 +103,7 @@ const FILLED = { shortOfMemory: ['n2'], heap: { liveBytes: 200 * MIB, limitBytes
 describe('the doctor reports each problem, and nothing for a similar healthy cluster', () => {
   test.each<[string, Case, readonly string[], Case]>([
     ['no quorum', { n1: ALONE, n2: GONE, n3: GONE }, ['no-quorum n2 n3', 'node-gone n2', 'node-gone n3'], {}],
-    ['empty nodes', all(EMPTY), ['not-founded n1 n2 n3'], {}],
+    ['empty nodes', all(EMPTY), ['not-bootstrapped n1 n2 n3'], {}],
     [
       'empty nodes beside a member',
       { ...all(EMPTY), n3: { ...withoutLinksTo('n1', 'n2'), leader: null } },
@@ -155,13 +155,13 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'empty nodes with different peers',
       { ...all(EMPTY), n3: { ...EMPTY, ...partsOf({ n2: 'voter', n3: 'voter' }) } },
-      ['peers-differ n3', 'not-founded n1 n2 n3'],
+      ['peers-differ n3', 'not-bootstrapped n1 n2 n3'],
       {},
     ],
     [
       'empty nodes that reject the peers of a node out of our reach',
       { n1: EMPTY, n2: { ...EMPTY, ...LOST, ...rejects('WRONG_CLUSTER') }, n3: GONE },
-      ['peers-differ', 'not-founded n1 n2'],
+      ['peers-differ', 'not-bootstrapped n1 n2'],
       {},
     ],
     [

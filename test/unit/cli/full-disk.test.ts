@@ -21,9 +21,11 @@ test('a demo without enough disk space leaves no directory behind', async () => 
   const parent = await temporaryDirectory();
   vi.stubEnv('TMPDIR', parent);
   vi.mocked(writeFile).mockRejectedValueOnce(new Error('ENOSPC: no space left on device'));
-  const opening = prepareDataDirectory(undefined, { nodes: 3, hasSites: false, isFounded: false }).finally(
-    () => vi.unstubAllEnvs(),
-  );
+  const opening = prepareDataDirectory(undefined, {
+    nodes: 3,
+    hasSites: false,
+    isBootstrapped: false,
+  }).finally(() => vi.unstubAllEnvs());
   await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   expect(await readdir(parent)).toEqual([]);
 });

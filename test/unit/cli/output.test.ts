@@ -155,7 +155,7 @@ describe('a failure', () => {
     ['TIMEOUT', 'not-applied', EXIT.unavailable],
     ['TIMEOUT', 'unknown', EXIT.unknown],
     ['UNAVAILABLE', 'unknown', EXIT.unknown],
-    ['NOT_FOUNDED', 'unknown', EXIT.unknown],
+    ['NOT_BOOTSTRAPPED', 'unknown', EXIT.unknown],
     ['CONFLICT', 'unknown', EXIT.unknown],
     ['UNAUTHENTICATED', 'unknown', EXIT.unknown],
     ['LOCK_LOST', 'unknown', EXIT.lockLost],

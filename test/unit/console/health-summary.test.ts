@@ -165,9 +165,9 @@ function membersWith(parts: Readonly<Record<string, MemberStatus['role']>>): Mem
 }
 
 test('a silent learner does not reduce the reported fault tolerance, and a removed node is no longer listed', () => {
-  const founders = { n1: 'voter', n2: 'voter', n3: 'voter' } as const;
+  const initialMembers = { n1: 'voter', n2: 'voter', n3: 'voter' } as const;
   const cluster = clusterOf(
-    reportOf('n1', { members: membersWith({ ...founders, n4: 'learner' }) }),
+    reportOf('n1', { members: membersWith({ ...initialMembers, n4: 'learner' }) }),
     reportOf('n2'),
     reportOf('n3'),
   );

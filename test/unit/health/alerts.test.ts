@@ -18,7 +18,7 @@ const ALERTS = new Map(
 
 /** The findings that explain each alert. */
 const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
-  NoLeader: ['no-quorum', 'no-leader', 'writes-stalled', 'not-founded', 'peers-differ'],
+  NoLeader: ['no-quorum', 'no-leader', 'writes-stalled', 'not-bootstrapped', 'peers-differ'],
   WritesRejected: ['disk-full', 'memory-full'],
   ImportUnfinished: ['importing'],
   HistoryForked: ['history-forked'],

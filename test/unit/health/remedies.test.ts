@@ -67,7 +67,7 @@ describe('the majority is called lost', () => {
     ['one disk is empty and one node is down', { n1: SURVIVOR, n2: EMPTY, n3: GONE }],
     ['two nodes are still opening their directories', { n1: SURVIVOR, n2: opening, n3: opening }],
     ['restarted voters do not know yet what is committed', { n1: restarted, n2: restarted, n3: restarted }],
-    ['two founders wait for the record of the founding', { n1: LEADERLESS, n2: EMPTY, n3: EMPTY }],
+    ['two initial members wait for the record of the bootstrap', { n1: LEADERLESS, n2: EMPTY, n3: EMPTY }],
     ['empty nodes have heard of a member that they do not list', { n1: EMPTY, n2: EMPTY, n3: EMPTY }],
     ['only empty nodes answer', { n1: GONE, n2: EMPTY, n3: EMPTY }],
     ['a node that is down may repair the others', { n1: GONE, n2: corrupt, n3: corrupt }],

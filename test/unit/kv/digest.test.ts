@@ -7,7 +7,7 @@ import { hashScalars, RecordHasher } from '../../../src/kv/digest/state-hash.ts'
 import { KvState, type KvTables } from '../../../src/kv/state/state.ts';
 import { ALL, bytes, compact, increment, one, put, remove, Store } from './store.ts';
 
-const FOUNDED = { revision: 1, idOffset: 0n };
+const BOOTSTRAPPED = { revision: 1, idOffset: 0n };
 
 /** Returns the four lanes in the order of the reference implementation: 16 bytes, little-endian. */
 function murmur(input: Uint8Array, seed: number): Uint8Array {
@@ -97,11 +97,11 @@ test('the digest includes the revision and the cluster time, not the log index',
   ];
   expect(new Set(digests).size).toBe(digests.length);
   const scalars = [
-    hashScalars(1, 2, 3, FOUNDED),
-    hashScalars(2, 1, 3, FOUNDED),
-    hashScalars(1, 3, 2, FOUNDED),
-    hashScalars(1, 2, 3, { ...FOUNDED, revision: 2 }),
-    hashScalars(1, 2, 3, { ...FOUNDED, idOffset: 1n }),
+    hashScalars(1, 2, 3, BOOTSTRAPPED),
+    hashScalars(2, 1, 3, BOOTSTRAPPED),
+    hashScalars(1, 3, 2, BOOTSTRAPPED),
+    hashScalars(1, 2, 3, { ...BOOTSTRAPPED, revision: 2 }),
+    hashScalars(1, 2, 3, { ...BOOTSTRAPPED, idOffset: 1n }),
   ];
   expect(new Set(scalars.map(({ a, b, c, d }) => [a, b, c, d].join())).size).toBe(scalars.length);
   const store = new Store();
@@ -135,7 +135,7 @@ test('equal states with equal histories have equal digests, whatever operations 
 
 test('replaced, incremented and deleted records do not affect the digest after their history is compacted', () => {
   const empty = new SetDigest();
-  empty.add(hashScalars(10, 0, 10, FOUNDED));
+  empty.add(hashScalars(10, 0, 10, BOOTSTRAPPED));
   const store = new Store();
   store.run(
     put('a', 'one'),

@@ -123,13 +123,13 @@ export class Authenticator implements Authentication {
     return { principal: `user:${found.user}`, credential: tokenCredential(found.hash), address, endsAtMs };
   }
 
-  #identifyCertificate({ certificate, address, isFounding = false }: Presented): Identity | string {
+  #identifyCertificate({ certificate, address, isBootstrapping = false }: Presented): Identity | string {
     if (certificate.kind !== 'valid') return describeCertificateProblem(certificate);
     const { name, node, serials, isFromPeerCa, endsAt } = certificate;
     if (name === null) return 'the certificate has neither a common name nor a URI name, so it names no user';
     const isNode =
       node !== null && (certificate.isMarkedAsNode === true || this.#parts.isNodeName?.(node) === true);
-    if (isNode && !isFounding)
+    if (isNode && !isBootstrapping)
       return `the certificate of node ${name} is only for connections between nodes: make one for clients with quorate certs --clients NAME`;
     const isRoot = (name === ROOT || isNode) && isFromPeerCa;
     const credential = certificateCredential(isRoot ? 'root' : 'certificate', serials);

@@ -78,7 +78,7 @@ export class NodeAccess {
     const { source, state } = this.#known;
     // Without TLS there is no certificate root, and anyone who reaches the node can also act as its peer.
     const isTrusted = !this.hasTls || isRootCertificate(sender.credential ?? '');
-    // A node that has run a core belongs to a cluster, so `init` founds nothing there.
+    // A node that has run a core belongs to a cluster, so `init` bootstraps nothing there.
     if (operation === 'init' && source !== 'core' && !isTrusted) return INIT_NEEDS_ROOT;
     if (state !== null) return describeDenial(sender, state.rightsOf(sender)?.check([right]) ?? null);
     return isTrusted || right.right === 'observe' || operation === 'survey' ? null : NO_STATE;

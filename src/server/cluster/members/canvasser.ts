@@ -108,7 +108,7 @@ export class Canvasser {
   #considerReturn(canvass: Canvass): void {
     const { retired, nodeId } = this.#options.identity;
     const couldBefore = this.#couldReturn;
-    this.#couldReturn = retired?.kind === 'survivor' && mayReturn(canvass, retired.founder?.id ?? null);
+    this.#couldReturn = retired?.kind === 'survivor' && mayReturn(canvass, retired.initialMember?.id ?? null);
     if (couldBefore && this.#couldReturn)
       this.#options.returns(
         `quorate recover had retired ${nodeId}, but its cluster serves without it`,

@@ -90,7 +90,7 @@ export class ClusterMembers {
    */
   #latestCommitted: MembershipAt | null;
   /** The membership of the genesis record, once there is one. Every write asks for its feature level. */
-  #founders: MembershipAt | null = null;
+  #initialMembers: MembershipAt | null = null;
   readonly #moved = new MovedMembers();
   /** The addresses of the members that have greeted this node while it was empty, by name. */
   readonly #greeters = new Map<string, string>();
@@ -113,8 +113,8 @@ export class ClusterMembers {
   /** The newest committed membership; null while this node is not a member of a cluster. */
   get #committedMembership(): MembershipAt | null {
     if (this.#latestCommitted !== null) return this.#latestCommitted;
-    this.#founders ??= this.#genesis === null ? null : genesisMembership(this.#genesis);
-    return this.#founders;
+    this.#initialMembers ??= this.#genesis === null ? null : genesisMembership(this.#genesis);
+    return this.#initialMembers;
   }
 
   /** The newest membership, which may be uncommitted; null while this node is not a member of a cluster. */
@@ -380,7 +380,7 @@ export class ClusterMembers {
       );
     if (genesis === null || committed === null)
       return reject(
-        'NOT_FOUNDED',
+        'NOT_BOOTSTRAPPED',
         `${self} is empty, and its list of peers is ${this.#settings.peers.map(({ id }) => id).join(', ')}`,
       );
     if (clusterId !== null && clusterId !== genesis.clusterId)
@@ -464,9 +464,10 @@ export class ClusterMembers {
 
   get #memberRecords(): readonly MemberRecord[] {
     const { replaces, retired } = this.#directory.identity;
-    const founder = retired?.kind === 'survivor' && retired.founder !== null ? [retired.founder] : [];
+    const initialMember =
+      retired?.kind === 'survivor' && retired.initialMember !== null ? [retired.initialMember] : [];
     return [
-      ...founder,
+      ...initialMember,
       ...this.#memberships.flatMap(({ roster }) => roster ?? []),
       ...(replaces?.roster ?? []),
     ];

@@ -202,7 +202,7 @@ export class JoinScheduler {
     if (this.#isStopped) return;
     this.#empty.delete(peer);
     // Any node can answer WRONG_CLUSTER, because the cluster name is compared first. Only members give the other codes.
-    if (code === 'NOT_FOUNDED') this.#empty.set(peer, reason);
+    if (code === 'NOT_BOOTSTRAPPED') this.#empty.set(peer, reason);
     else if (code !== 'WRONG_CLUSTER') this.#effects.onMemberFound(peer);
     if (code === 'MEMBER_REPLACED') return this.#effects.replaced(reason);
     if (code === 'MEMBER_RUNNING') return this.#onDuplicateReported(reason);
@@ -210,7 +210,7 @@ export class JoinScheduler {
     // Nodes before 0.3 say that with PROTOCOL_MISMATCH.
     if (code === 'FORMAT_UNSUPPORTED' || code === 'PROTOCOL_MISMATCH')
       return this.#effects.failed(new QuorateError('FORMAT_UNSUPPORTED', reason));
-    if (code === 'NO_QUORUM' || code === 'NOT_FOUNDED') this.#rejections.delete(peer);
+    if (code === 'NO_QUORUM' || code === 'NOT_BOOTSTRAPPED') this.#rejections.delete(peer);
     else this.#recordRejection(peer, reason);
   }
 

@@ -9,7 +9,7 @@ import type { NodeSettings } from '../../config/settings.ts';
 export interface MemberInfo {
   /** The node's name. */
   readonly id: string;
-  /** The member id: the node's name and the random id of its data directory. null before the cluster is founded. */
+  /** The member id: the node's name and the random id of its data directory. null before the cluster is bootstrapped. */
   readonly member: MemberId | null;
   readonly peer: string;
   readonly zone: string | null;
@@ -42,7 +42,7 @@ export function listMembers(
   return { members, invited, registrations, placement };
 }
 
-/** Returns the member list that is shown before the cluster is founded: the peers in the settings. */
+/** Returns the member list that is shown before the cluster is bootstrapped: the peers in the settings. */
 export function configuredMembers({ id: self, peers, zone = null }: NodeSettings): MemberList {
   const members = peers.map(
     ({ id, address }): MemberInfo => ({

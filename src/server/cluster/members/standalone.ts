@@ -1,5 +1,5 @@
 /**
- * The rules for a standalone node. Such a node founds a cluster whenever its data directory is empty. That is safe only
+ * The rules for a standalone node. Such a node bootstraps a cluster whenever its data directory is empty. That is safe only
  * while no other node has its data, so the node must be, and must stay, the only member. Each check returns null for a
  * node that is not standalone.
  */
@@ -13,7 +13,7 @@ import type { NodeSettings } from '../../config/settings.ts';
 import { genesisMembership } from './genesis-members.ts';
 
 export const NEW_CLUSTER_NOTICE =
-  'the data directory is empty, so this standalone node founds a new cluster with a new id and no access rules. ' +
+  'the data directory is empty, so this standalone node bootstraps a new cluster with a new id and no access rules. ' +
   'Its revisions and fencing tokens are unrelated to those of any earlier cluster';
 
 /** Returns an error if the directory belongs to a cluster that has other nodes. */

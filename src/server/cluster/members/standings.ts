@@ -25,17 +25,17 @@ export function obstacleToRecovery(canvass: Canvass): string | null {
 
 /**
  * Whether a retired node may give up its log and join its old cluster as a new member. That cluster must have a leader
- * and a majority without it. If another node is on record as `founder`, a successor may exist that waits for this node.
- * Then the founder must say that it is no longer chosen, or the cluster must have removed it.
+ * and a majority without it. If another node is on record as `initialMember`, a successor may exist that waits for this node.
+ * Then the initial member must say that it is no longer chosen, or the cluster must have removed it.
  */
-export function mayReturn(canvass: Canvass, founder: MemberId | null): boolean {
+export function mayReturn(canvass: Canvass, initialMember: MemberId | null): boolean {
   const { own, heard } = canvass;
   const leader = leaderIn(canvass);
   if (leader === undefined || runningMajority({ ...canvass, busy: [] }) === null) return false;
   if (heard.some((each) => succeeds(each, own))) return false;
-  if (founder === null || founder === own.member) return true;
-  const withdrawn = heard.some(({ member, state }) => member === founder && state === 'idle');
-  return withdrawn || ![...leader.voterLists.flat(), ...leader.learners].includes(founder);
+  if (initialMember === null || initialMember === own.member) return true;
+  const withdrawn = heard.some(({ member, state }) => member === initialMember && state === 'idle');
+  return withdrawn || ![...leader.voterLists.flat(), ...leader.learners].includes(initialMember);
 }
 
 /**

@@ -121,7 +121,7 @@ export function dataLossError({ nodeId, replaces }: IdentityRecord): QuorateErro
   );
 }
 
-/** The empty membership, used to open the log of a directory whose cluster was never founded. */
+/** The empty membership, used to open the log of a directory whose cluster was never bootstrapped. */
 export const EMPTY_MEMBERSHIP: Membership = { voters: [], outgoing: [], learners: [] };
 
 /** Runs the checks of a real start on the directory, and returns whether the node would start. */

@@ -44,8 +44,8 @@ export interface Assessment extends Outlook {
   readonly otherHalf: readonly string[];
   /** Why the cluster must not be replaced; null if no node has given a reason. */
   readonly obstacle: string | null;
-  /** The names of nodes that an earlier attempt has chosen as founder, and that do not answer with their log. */
-  readonly missingFounders: readonly string[];
+  /** The names of nodes that an earlier attempt has chosen as initial member, and that do not answer with their log. */
+  readonly missingInitialMembers: readonly string[];
   readonly leader: string | null;
   /** True if the survivors that are not retired are a majority of the voters. */
   readonly hasMajority: boolean;
@@ -65,9 +65,9 @@ export function assess(
   const { names = [], voterLists = [] } = survivors[0]?.state.log ?? {};
   const running = survivors.flatMap(({ member, state }) => (state.kind === 'running' ? member : []));
   const canJoin = (each: Answer): boolean => each.state.kind === 'empty' || each.clusterId !== clusterId;
-  const founders = new Set(survivors.flatMap((each) => founderOf(each) ?? []));
-  const missingFounders = [...founders].filter(
-    (founder) => !survivors.some(({ member }) => member === founder),
+  const initialMembers = new Set(survivors.flatMap((each) => initialMemberOf(each) ?? []));
+  const missingInitialMembers = [...initialMembers].filter(
+    (initialMember) => !survivors.some(({ member }) => member === initialMember),
   );
   const outlook = outlookOf(chosen, survivors);
   const missing = names.filter((name) => !answers.some(({ id }) => id === name)).toSorted();
@@ -88,10 +88,10 @@ export function assess(
     leader:
       survivors.flatMap(({ state }) => (state.kind === 'running' ? (state.leader ?? []) : []))[0] ?? null,
     hasMajority: voterLists.at(-1)?.every((voters) => 2 * countIn(voters, running) > voters.length) ?? false,
-    missingFounders: namesOfMembers(missingFounders),
+    missingInitialMembers: namesOfMembers(missingInitialMembers),
     ...outlook,
-    // A missing founder may have acknowledged writes as the leader of a successor.
-    isLossless: outlook.isLossless && missingFounders.length === 0,
+    // A missing initial member may have acknowledged writes as the leader of a successor.
+    isLossless: outlook.isLossless && missingInitialMembers.length === 0,
   };
   return { ...found, obstacle: obstacleOf(found, bystanders) };
 }
@@ -128,16 +128,16 @@ function namesOfMembers(members: readonly string[]): readonly string[] {
 }
 
 /**
- * False for a node that has joined, but has not fetched its first snapshot yet. It would found an empty successor, for
+ * False for a node that has joined, but has not fetched its first snapshot yet. It would bootstrap an empty successor, for
  * which it and every other node would then delete their former data.
  */
 export function hasData({ last }: LogSummary): boolean {
   return last.index > 0;
 }
 
-/** Returns the member id of the founder that a survivor has on record; null if it has none. */
-export function founderOf({ state }: LogHolder): string | null {
-  return state.kind === 'retired' ? state.founder : null;
+/** Returns the member id of the initial member that a survivor has on record; null if it has none. */
+export function initialMemberOf({ state }: LogHolder): string | null {
+  return state.kind === 'retired' ? state.initialMember : null;
 }
 
 function newestClusterOf(answers: readonly Answer[]): string | null {

@@ -3,8 +3,8 @@
  * reports still call for, and asks again. So it can be repeated after an interruption at any point.
  *
  *   retire   every survivor stops for good. Only from then on is its log final
- *   choose   every survivor records the one with the newest log, so that no later attempt founds a second successor
- *   found    that one founds the successor, and invites the others
+ *   choose   every survivor records the one with the newest log, so that no later attempt bootstraps a second successor
+ *   found    that one bootstraps the successor, and invites the others
  *   join     the procedure waits until they vote
  *
  * The conditions are checked before every step. `retire` and `found` cannot be undone, so a search directly precedes
@@ -16,7 +16,7 @@ import type { Millis } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { Succession } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
-import { type Answer, assess, type Assessment, founderOf, type LogHolder } from './assessment.ts';
+import { type Answer, assess, type Assessment, initialMemberOf, type LogHolder } from './assessment.ts';
 import { search } from './search.ts';
 import { notNeededError, type Outlook, type RecoveryRequest, type RecoveryStep } from './steps.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
@@ -60,7 +60,7 @@ export type RecoveryResult =
       readonly clusterId: string;
       readonly succession: Succession;
       readonly members: readonly string[];
-      /** What the founder was told; null if an earlier command has founded the successor. */
+      /** What the initial member was told; null if an earlier command has bootstrapped the successor. */
       readonly outlook: Outlook | null;
     };
 
@@ -79,11 +79,11 @@ class Recovery {
   readonly #deadline: Millis;
   /** The nodes that have answered a search. If one falls silent, the procedure waits, since its log may be the best. */
   #participants: readonly Answer[] = [];
-  #founding: { readonly predecessor: string; readonly outlook: Outlook } | null = null;
+  #bootstrapping: { readonly predecessor: string; readonly outlook: Outlook } | null = null;
   #isAssessed = false;
   /** Whether the current answers come from a search, or the next ones must. */
   #searchState: 'fresh' | 'stale' | 'due' = 'due';
-  #hasDroppedFounder = false;
+  #hasDroppedInitialMember = false;
   #activity = '';
 
   constructor(options: RecoveryOptions, ports: RecoveryPorts) {
@@ -163,15 +163,16 @@ class Recovery {
     if (this.#options.isDryRun) return { kind: 'possible' };
     if (!assessment.isLossless && !this.#options.acceptsLoss) throw lossError(assessment);
     requireOtherHalfOff(assessment, this.#options);
-    this.#hasDroppedFounder ||= assessment.missingFounders.length > 0;
+    this.#hasDroppedInitialMember ||= assessment.missingInitialMembers.length > 0;
     const isTaken = await this.#takeStep(assessment, chosen, assessment.clusterId ?? '');
     if (!isTaken) await this.#ports.sleep(POLL_MS);
     return null;
   }
 
-  /** Whether the cluster is the successor that this command has founded, or one that only the survivors have joined. */
+  /** Whether the cluster is the successor that this command has bootstrapped, or one that only the survivors have joined. */
   #isRecovered({ survivors, hasMajority }: Assessment, succession: Succession): boolean {
-    if (this.#founding !== null && succession.predecessors.includes(this.#founding.predecessor)) return true;
+    if (this.#bootstrapping !== null && succession.predecessors.includes(this.#bootstrapping.predecessor))
+      return true;
     const names = survivors[0]?.state.log.names ?? [];
     return hasMajority && names.every((name) => succession.survivors.includes(name));
   }
@@ -185,7 +186,13 @@ class Recovery {
     if (leading?.kind !== 'running') return await this.#wait('waiting until the successor has a leader');
     const members = leading.log.names.toSorted();
     if (leading.isSettled || this.#options.isDryRun)
-      return { kind: 'recovered', clusterId, succession, members, outlook: this.#founding?.outlook ?? null };
+      return {
+        kind: 'recovered',
+        clusterId,
+        succession,
+        members,
+        outlook: this.#bootstrapping?.outlook ?? null,
+      };
     const lost = missing.find((name) => this.#options.without.includes(name));
     if (lost !== undefined) throw lostSurvivorError(clusterId, lost);
     const silent = missing.length === 0 ? '' : `. No answer from ${missing.join(', ')}`;
@@ -203,28 +210,30 @@ class Recovery {
       const clients = this.#participants.map(({ client }) => client);
       return await this.#askAll(running, () => ({ step: 'retire', clusterId, clients }));
     }
-    const undecided = survivors.filter((each) => founderOf(each) !== chosen.member);
+    const undecided = survivors.filter((each) => initialMemberOf(each) !== chosen.member);
     if (undecided.length > 0) {
       this.#report(`choosing the log of ${chosen.id}`);
-      // An earlier founder withdraws first. Until it has, the others must remember that it may have founded.
-      const earlier = undecided.filter(({ member }) => survivors.some((each) => founderOf(each) === member));
-      const founder = { id: chosen.member, address: chosen.peer };
+      // An earlier initial member withdraws first. Until it has, the others must remember that it may have bootstrapped.
+      const earlier = undecided.filter(({ member }) =>
+        survivors.some((each) => initialMemberOf(each) === member),
+      );
+      const initialMember = { id: chosen.member, address: chosen.peer };
       const choose = (each: LogHolder): RecoveryStep => ({
         step: 'choose',
         clusterId,
-        founder,
-        replaces: founderOf(each),
+        initialMember,
+        replaces: initialMemberOf(each),
       });
       return await this.#askAll(earlier.length > 0 ? earlier : undecided, choose);
     }
-    this.#report(`founding the successor on ${chosen.id}`);
+    this.#report(`bootstrapping the successor on ${chosen.id}`);
     const outlook = {
-      isLossless: isLossless && !this.#hasDroppedFounder,
+      isLossless: isLossless && !this.#hasDroppedInitialMember,
       completeUntilMs,
       leaderLostAtMs,
       outageMs,
     };
-    this.#founding = { predecessor: clusterId, outlook };
+    this.#bootstrapping = { predecessor: clusterId, outlook };
     const invited = [...survivors, ...empty].flatMap(({ id, zone }) =>
       id === chosen.id ? [] : { id, zone },
     );
@@ -247,7 +256,7 @@ class Recovery {
   async #ask(client: string, step: RecoveryStep): Promise<SurvivorReport | null> {
     const isQuick = step.step === 'choose' || (step.step === 'survey' && step.asksPeers !== true);
     const answerMs = isQuick ? ANSWER_MS : CANVASS_MS;
-    // Founding takes as long as the state is large, and only its response says why it has failed.
+    // Bootstrapping takes as long as the state is large, and only its response says why it has failed.
     const timeoutMs =
       step.step === 'found' ? Math.max(answerMs, this.#deadline - this.#ports.now()) : answerMs;
     try {
@@ -279,15 +288,15 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
   'REPAIRING',
 ]);
 
-/** Returns the survivor that must found the successor. Throws RECOVERY_REJECTED if no recovery may take place. */
+/** Returns the survivor that must bootstrap the successor. Throws RECOVERY_REJECTED if no recovery may take place. */
 function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions): LogHolder {
-  const { chosen, obstacle, missingFounders } = assessment;
+  const { chosen, obstacle, missingInitialMembers } = assessment;
   if (obstacle !== null) throw notNeededError(obstacle);
   if (chosen === null) throw noDataError(assessment);
-  const name = missingFounders.find((each) => !without.includes(each));
+  const name = missingInitialMembers.find((each) => !without.includes(each));
   if (name !== undefined)
     throw rejection(
-      `an earlier attempt chose ${name}, which may have founded a successor and does not answer with its data`,
+      `an earlier attempt chose ${name}, which may have bootstrapped a successor and does not answer with its data`,
       `start ${name} and repeat the command. If it is lost for good, keep it off and add --without ${name} --accept-loss`,
     );
   return chosen;
@@ -297,7 +306,7 @@ function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions
 function isChoosing({ survivors, chosen }: Assessment): boolean {
   return (
     survivors.every(({ state }) => state.kind === 'retired') &&
-    survivors.some((each) => founderOf(each) !== chosen?.member)
+    survivors.some((each) => initialMemberOf(each) !== chosen?.member)
   );
 }
 

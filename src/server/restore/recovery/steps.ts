@@ -23,7 +23,7 @@ function shortList<Item>(item: v.GenericSchema<Item>): v.GenericSchema<readonly 
 }
 
 /** The member id and the peer address of the survivor with the chosen log. */
-const founderSchema = v.object({ id: memberId, address });
+const initialMemberSchema = v.object({ id: memberId, address });
 
 /** What the survivors together know about the loss. */
 const outlookSchema = v.object({
@@ -43,14 +43,14 @@ const stepSchema = v.variant('step', [
   v.object({ step: v.literal('survey'), asksPeers: v.optional(v.boolean()) }),
   // Stops the node for good, unless it finds a working majority. `clients` are the client addresses of all survivors.
   v.object({ step: v.literal('retire'), clusterId, clients: shortList(address) }),
-  // Records the founder, if the one on record is still `replaces`. So two commands cannot choose different ones.
+  // Records the initial member, if the one on record is still `replaces`. So two commands cannot choose different ones.
   v.object({
     step: v.literal('choose'),
     clusterId,
-    founder: founderSchema,
+    initialMember: initialMemberSchema,
     replaces: v.nullable(v.string()),
   }),
-  // Founds the successor on the node that was chosen, unless it finds a working majority.
+  // Bootstraps the successor on the node that was chosen, unless it finds a working majority.
   v.object({
     step: v.literal('found'),
     clusterId,
@@ -64,7 +64,7 @@ const stepSchema = v.variant('step', [
 /** `timeOfDayMs` is the clock of the command, in milliseconds since 1970. All times of a recovery are by that clock. */
 const requestSchema = v.intersect([v.object({ timeOfDayMs: time }), stepSchema]);
 
-export type Founder = v.InferOutput<typeof founderSchema>;
+export type InitialMember = v.InferOutput<typeof initialMemberSchema>;
 export type Outlook = v.InferOutput<typeof outlookSchema>;
 export type RecoveryStep = v.InferOutput<typeof stepSchema>;
 export type FoundStep = Extract<RecoveryStep, { step: 'found' }>;

@@ -1,7 +1,7 @@
 /**
  * A node's side of `quorate recover`. Every change is durable before the node reports it:
  *
- *   running ── retire ──► retired ── choose ──► retired, with a founder ── found ──► running in the successor
+ *   running ── retire ──► retired ── choose ──► retired, with an initial member ── found ──► running in the successor
  *
  * Before `retire` and `found` the node asks its peers, and rejects if they show a working majority.
  *
@@ -30,7 +30,7 @@ import type { Logger } from '../../runtime/host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
 import type { LeaderView } from '../../runtime/core/leader-view.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
-import { foundSuccessor } from './found-successor.ts';
+import { bootstrapSuccessor } from './bootstrap-successor.ts';
 import { type FoundStep, notNeededError, type RecoveryRequest } from './steps.ts';
 import type {
   LogSummary,
@@ -87,7 +87,7 @@ export class Survivor {
 
   /**
    * Rejects with CONFLICT or UNAVAILABLE if the step does not fit the node's state, with RECOVERY_REJECTED if the
-   * cluster works, or as `foundSuccessor` does.
+   * cluster works, or as `bootstrapSuccessor` does.
    */
   async handle(request: RecoveryRequest): Promise<SurvivorReport> {
     const { clock } = this.#node.host;
@@ -116,12 +116,15 @@ export class Survivor {
       return;
     }
     if (retired?.kind !== 'survivor') throw new QuorateError('CONFLICT', `${id} is not retired`);
-    const chosen = retired.founder?.id ?? null;
+    const chosen = retired.initialMember?.id ?? null;
     if (chosen !== (request.step === 'choose' ? request.replaces : memberId(id, incarnation)))
-      throw new QuorateError('CONFLICT', `${id} has another founder on record`);
+      throw new QuorateError('CONFLICT', `${id} has another initial member on record`);
     if (request.step === 'found') return await this.#found(directory, genesis, request, timeOfDayMs);
-    const founder = { id: asMemberId(request.founder.id), address: request.founder.address };
-    await this.#node.restart(() => directory.retire({ ...retired, founder }));
+    const initialMember = {
+      id: asMemberId(request.initialMember.id),
+      address: request.initialMember.address,
+    };
+    await this.#node.restart(() => directory.retire({ ...retired, initialMember }));
   }
 
   async #retire(
@@ -137,7 +140,7 @@ export class Survivor {
     const record: SurvivorRecord = {
       kind: 'survivor',
       clients,
-      founder: null,
+      initialMember: null,
       completeUntilMs,
       leaderLostAtMs,
       ...(outageMs === null ? {} : { outageMs }),
@@ -175,7 +178,16 @@ export class Survivor {
     let rejection: unknown = null;
     await this.#node.restart(async () => {
       try {
-        await foundSuccessor({ settings, host, log, directory, predecessor, step, timeOfDayMs, interrupt });
+        await bootstrapSuccessor({
+          settings,
+          host,
+          log,
+          directory,
+          predecessor,
+          step,
+          timeOfDayMs,
+          interrupt,
+        });
       } catch (error) {
         if (!QuorateError.is(error) || error.code === 'IO_FAILED') throw error;
         rejection = error;
@@ -215,11 +227,11 @@ export class Survivor {
     const isTrusted = distrusted === null;
     if (retired?.kind === 'survivor') {
       if (typeof this.#retiredLog === 'string') return { kind: 'unusable', reason: this.#retiredLog };
-      const { completeUntilMs, leaderLostAtMs, founder } = retired;
+      const { completeUntilMs, leaderLostAtMs, initialMember } = retired;
       const retiredMs = Math.floor(this.#node.host.clock.now() - this.#retiredSince);
       const outageMs = retired.outageMs === undefined ? null : retired.outageMs + retiredMs;
       const log = { ...this.#retiredLog, revision: 0, isTrusted, completeUntilMs, leaderLostAtMs, outageMs };
-      return { kind: 'retired', log, founder: founder?.id ?? null };
+      return { kind: 'retired', log, initialMember: initialMember?.id ?? null };
     }
     if (forked !== null)
       return { kind: 'unusable', reason: `its history has forked at index ${forked.index}` };
@@ -261,12 +273,14 @@ function findingsOf(canvass: Canvass): PeerFindings {
 }
 
 function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['retired']>): string {
-  const founder =
-    retired.kind === 'survivor' && retired.founder !== null ? nodeNameOf(retired.founder.id) : nodeId;
+  const initialMember =
+    retired.kind === 'survivor' && retired.initialMember !== null
+      ? nodeNameOf(retired.initialMember.id)
+      : nodeId;
   const condition =
-    founder === nodeId
+    initialMember === nodeId
       ? ''
-      : `, once ${founder}, which may have founded a successor, answers or is removed with quorate member remove ${founder}`;
+      : `, once ${initialMember}, which may have bootstrapped a successor, answers or is removed with quorate member remove ${initialMember}`;
   return `If that command was interrupted, repeat it. If the cluster serves again, ${nodeId} joins it by itself${condition}`;
 }
 

@@ -46,7 +46,7 @@ export interface Presented {
   readonly certificate: CertificateCheckResult;
   readonly token: string | null;
   /** True for a request of `quorate init` to a node without rules. A node's certificate then counts as root. */
-  readonly isFounding?: boolean;
+  readonly isBootstrapping?: boolean;
   readonly address: string;
 }
 

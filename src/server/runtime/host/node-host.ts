@@ -118,7 +118,7 @@ export type NodeDirectory = Pick<
   | 'keepOnlyTrustedSnapshot'
   | 'saveForkPoint'
   | 'retire'
-  | 'foundSuccessor'
+  | 'bootstrapSuccessor'
   | 'yieldToSuccessor'
   | 'returnToCluster'
   | 'keptDirectories'

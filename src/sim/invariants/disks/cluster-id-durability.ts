@@ -1,6 +1,6 @@
 /**
  * Invariant: a data directory never forgets which cluster it has joined. A node must sync the genesis record (the
- * cluster id and the first voters) before it votes. A node that lost this record could help to found a second cluster
+ * cluster id and the first voters) before it votes. A node that lost this record could help to bootstrap a second cluster
  * and so use its votes twice.
  *
  *   n1 creates the directory d1, joins cluster c, and crashes
@@ -12,18 +12,18 @@ import { type Invariant, InvariantViolation, type Observation } from '../model/i
 
 export class ClusterIdDurability implements Invariant {
   readonly name = 'a node remembers its cluster';
-  readonly eventTypes = ['opened', 'founded'] as const;
+  readonly eventTypes = ['opened', 'bootstrapped'] as const;
   /** The id of the cluster that each data directory has joined, by directory. */
   readonly #clusters = new Map<string, string>();
 
   observe(observation: Observation, nowMs: number): void {
-    if (observation.type !== 'opened' && observation.type !== 'founded') return;
+    if (observation.type !== 'opened' && observation.type !== 'bootstrapped') return;
     const { node, directory, cluster } = observation;
     const known = this.#clusters.get(directory);
     if (known !== undefined && known !== cluster) {
       const detail = `it took part in cluster ${known}, and its directory knows ${cluster ?? 'none'}`;
       throw new InvariantViolation(this.name, node, nowMs, detail);
     }
-    if (observation.type === 'founded') this.#clusters.set(directory, observation.cluster);
+    if (observation.type === 'bootstrapped') this.#clusters.set(directory, observation.cluster);
   }
 }

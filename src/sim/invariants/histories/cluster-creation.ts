@@ -1,8 +1,8 @@
 /**
- * Invariant: a cluster begins only by `init` or by a restore. However often `init` runs, it founds a second cluster
+ * Invariant: a cluster begins only by `init` or by a restore. However often `init` runs, it bootstraps a second cluster
  * only if every directory of the first one was lost before the operator saw it succeed.
  *
- *   init founds cluster c; n1, n2 and n3 are emptied; n1 opens a log of cluster d         <- broken
+ *   init bootstraps cluster c; n1, n2 and n3 are emptied; n1 opens a log of cluster d         <- broken
  *   init runs on n1 and n2 at once; n1 opens a log of cluster c, and n2 one of cluster d  <- broken
  */
 import type { MemberId } from '../../../raft/index.ts';
@@ -16,19 +16,19 @@ export interface ClusterCreationFacts {
 
 export class ClusterCreation implements Invariant {
   readonly name = 'a cluster begins only by init or a restore';
-  readonly eventTypes = ['founded'] as const;
+  readonly eventTypes = ['bootstrapped'] as const;
   readonly #facts: ClusterCreationFacts;
   readonly #clusters = new Set<string>();
   readonly #members = new Map<MemberId, string>();
-  #founded = 0;
+  #bootstrapped = 0;
 
   constructor(facts: ClusterCreationFacts) {
     this.#facts = facts;
   }
 
-  /** The number of clusters that `init` has founded. */
-  get foundedClusterCount(): number {
-    return this.#founded;
+  /** The number of clusters that `init` has bootstrapped. */
+  get bootstrappedClusterCount(): number {
+    return this.#bootstrapped;
   }
 
   /** Whether at least `count` directories have opened the log of a cluster. */
@@ -46,7 +46,7 @@ export class ClusterCreation implements Invariant {
   }
 
   observe(observation: Observation, nowMs: number): void {
-    if (observation.type !== 'founded') return;
+    if (observation.type !== 'bootstrapped') return;
     this.#checkCluster(observation.cluster, observation.node, nowMs);
     this.#members.set(observation.node, observation.cluster);
   }
@@ -62,10 +62,10 @@ export class ClusterCreation implements Invariant {
       );
     const [member, other] = [...this.#members].find(([each]) => !this.#facts.isLost(each)) ?? [];
     if (member !== undefined) {
-      const detail = `init has founded cluster ${cluster}, although ${member} belongs to cluster ${other}`;
+      const detail = `init has bootstrapped cluster ${cluster}, although ${member} belongs to cluster ${other}`;
       throw new InvariantViolation(this.name, node, nowMs, detail);
     }
     this.#clusters.add(cluster);
-    this.#founded += 1;
+    this.#bootstrapped += 1;
   }
 }

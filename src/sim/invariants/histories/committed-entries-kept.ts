@@ -25,7 +25,7 @@ class TrackedNode {
 
 export class CommittedEntriesKept implements Invariant {
   readonly name = 'a node keeps its committed entries';
-  readonly eventTypes = ['opened', 'founded', 'started', 'restored', 'applied', 'ended'] as const;
+  readonly eventTypes = ['opened', 'bootstrapped', 'started', 'restored', 'applied', 'ended'] as const;
   readonly #tree = new HistoryTree();
   readonly #nodes = new Map<string, TrackedNode>();
   readonly #markOf: (name: string) => string;
@@ -59,7 +59,7 @@ export class CommittedEntriesKept implements Invariant {
   observe(observation: Observation, nowMs: number): void {
     const name = nodeNameOf(observation.node);
     const node = this.#trackedNode(name);
-    if (observation.type === 'opened' || observation.type === 'founded') {
+    if (observation.type === 'opened' || observation.type === 'bootstrapped') {
       if (observation.node !== node.member) this.#checkDirectoryDiscard(node, nowMs);
       node.member = observation.node;
       node.cluster = observation.cluster;

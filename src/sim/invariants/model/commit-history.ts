@@ -68,7 +68,7 @@ export class CommitHistory {
       case 'applied':
         return this.#recordApplied(node, observation.entry.index, observation.entry.term);
       case 'opened':
-      case 'founded':
+      case 'bootstrapped':
       case 'answered':
       case 'read':
       case 'started':

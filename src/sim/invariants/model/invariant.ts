@@ -28,7 +28,7 @@ export type Observation =
     }
   /** The node's data directory has become part of the cluster with the id `cluster`. */
   | {
-      readonly type: 'founded';
+      readonly type: 'bootstrapped';
       readonly node: MemberId;
       readonly directory: string;
       readonly cluster: string;

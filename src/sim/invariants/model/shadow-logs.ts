@@ -157,7 +157,7 @@ export class ShadowLogs {
         if (observation.status.role === 'leader') shadow.markLeader(observation.status.term);
         return;
       case 'opened':
-      case 'founded':
+      case 'bootstrapped':
       case 'answered':
       case 'read':
       case 'applied':

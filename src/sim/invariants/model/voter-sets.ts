@@ -17,13 +17,13 @@ import type {
 import type { CommitHistory } from './commit-history.ts';
 
 export class VoterSets {
-  #founders: Membership;
+  #initialMembers: Membership;
   readonly #history: CommitHistory;
   /** All membership entries that any node has written to its disk, keyed by "index@term". */
   readonly #changes = new Map<string, MembershipEntry>();
 
-  constructor(founders: readonly MemberId[], history: CommitHistory) {
-    this.#founders = { voters: founders, outgoing: [], learners: [] };
+  constructor(initialMembers: readonly MemberId[], history: CommitHistory) {
+    this.#initialMembers = { voters: initialMembers, outgoing: [], learners: [] };
     this.#history = history;
   }
 
@@ -33,7 +33,7 @@ export class VoterSets {
    * cluster has formed.
    */
   loadInitialVoters({ memberships: [first] }: DurableState): void {
-    if (first?.index === 0) this.#founders = first.membership;
+    if (first?.index === 0) this.#initialMembers = first.membership;
   }
 
   recordWrite({ append }: LogWrite): void {
@@ -47,7 +47,7 @@ export class VoterSets {
    */
   voterSetsFor(index: LogIndex): readonly (readonly MemberId[])[] {
     const last = this.#committedMemberships(0, index).at(-1);
-    const { voters, outgoing } = last?.membership ?? this.#founders;
+    const { voters, outgoing } = last?.membership ?? this.#initialMembers;
     return last?.index === index && outgoing.length > 0 ? [voters, outgoing] : [voters];
   }
 

@@ -54,7 +54,7 @@ export class LogMatching implements Invariant {
         return this.#checkEntries(node, 'sends', message.entries, message.prev.term, nowMs);
       }
       case 'opened':
-      case 'founded':
+      case 'bootstrapped':
       case 'answered':
       case 'read':
       case 'ended':

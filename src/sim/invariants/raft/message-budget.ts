@@ -48,9 +48,9 @@ export class MessageBudget implements Invariant {
   #tokens: number;
   #refilledAtMs = 0;
 
-  constructor(founders: number, options: MessageBudgetOptions) {
+  constructor(initialMembers: number, options: MessageBudgetOptions) {
     const { heartbeatMs, minElectionTimeoutMs, others = 0, windowMs = 2_000, messagesPerEntry = 6 } = options;
-    const nodes = founders + others;
+    const nodes = initialMembers + others;
     const peers = Math.max(1, nodes - 1);
     this.#round = 2 * peers;
     this.#messagesPerEntry = messagesPerEntry;

@@ -129,7 +129,7 @@ export class Liveness {
       case 'turned':
         return this.#onTurn(observation.node, seen, observation.status, nowMs);
       case 'opened':
-      case 'founded':
+      case 'bootstrapped':
       case 'answered':
       case 'restored':
       case 'read':

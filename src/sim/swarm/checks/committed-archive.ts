@@ -10,7 +10,7 @@ import { mayLackVote } from '../../../wire/names/registrations.ts';
 export class CommittedArchive {
   readonly #committed: EntryWithTimes[] = [];
   #membership: Membership | null = null;
-  #founders: readonly MemberId[] = [];
+  #initialMembers: readonly MemberId[] = [];
   readonly #confirmed = new Set<MemberId>();
   /** The membership entries that any node has written beyond the last committed entry. */
   #proposed: readonly MembershipEntry[] = [];
@@ -28,14 +28,14 @@ export class CommittedArchive {
     return this.#membership;
   }
 
-  /** The voters of the last committed membership; empty until a founder has opened its log. */
+  /** The voters of the last committed membership; empty until an initial member has opened its log. */
   get voters(): readonly MemberId[] {
-    return this.#membership?.voters ?? this.#founders;
+    return this.#membership?.voters ?? this.#initialMembers;
   }
 
   /** The voters and replicas of the last committed membership. A learner that replaces a voter is not among them. */
   get settledMembers(): readonly MemberId[] {
-    return this.#membership === null ? this.#founders : settledMembersOf(this.#membership);
+    return this.#membership === null ? this.#initialMembers : settledMembersOf(this.#membership);
   }
 
   /**
@@ -49,7 +49,7 @@ export class CommittedArchive {
 
   /** Whether a committed membership that is not joint has ever had this voter or replica. */
   wasEverSettled(member: MemberId): boolean {
-    return this.#founders.includes(member) || this.#confirmed.has(member);
+    return this.#initialMembers.includes(member) || this.#confirmed.has(member);
   }
 
   /** Notes when entries are first written to a log, which their leader does before or as it sends them. */
@@ -88,7 +88,7 @@ export class CommittedArchive {
     }
     if (observation.type !== 'started') return observation;
     const [first] = observation.recovered.memberships;
-    if (first?.index === 0) this.#founders = first.membership.voters;
+    if (first?.index === 0) this.#initialMembers = first.membership.voters;
     if (observation.recovered.base.index === 0) return observation;
     const compacted = this.#committed.slice(0, observation.recovered.base.index).map(({ entry }) => entry);
     return { ...observation, entries: [...compacted, ...observation.entries] };

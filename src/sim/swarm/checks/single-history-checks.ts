@@ -37,12 +37,12 @@ export class SingleHistoryChecks {
   readonly #faultFreePeriods: FaultFreePeriod[] = [];
   #tolerance: FaultToleranceState = { type: 'intact majority' };
 
-  constructor(plan: RunPlan, founders: readonly MemberId[]) {
+  constructor(plan: RunPlan, initialMembers: readonly MemberId[]) {
     this.#plan = plan;
     const boundedAge = new BoundedStaleness((fromMs, toMs) => maxClockLossMs(plan, fromMs, toMs));
     const hasRemovals = plan.faults.some(({ spec }) => spec.kind === 'other members');
     const placed = new PlacedVoters({ zones: zonesOf(plan), hasRemovals });
-    this.#invariants = new Invariants(founders, { ...plan.timing, others: plan.spares }, [
+    this.#invariants = new Invariants(initialMembers, { ...plan.timing, others: plan.spares }, [
       new ClaimedRegistrations(),
       boundedAge,
       placed,

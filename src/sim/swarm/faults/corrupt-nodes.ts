@@ -16,7 +16,7 @@ const REJECTIONS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORT
 const LOSSES: ReadonlySet<string> = new Set(['CORRUPT', 'REPAIRING']);
 
 export interface VoterView {
-  /** The voters of the last committed membership; empty until the cluster is founded. */
+  /** The voters of the last committed membership; empty until the cluster is bootstrapped. */
   readonly voters: readonly MemberId[];
   /** Those voters, and the replicas. */
   readonly settledMembers: readonly MemberId[];
@@ -52,7 +52,7 @@ export class CorruptNodes {
   }
 
   /**
-   * Whether the intact nodes of a founded cluster can elect a leader. Otherwise the cluster must stay safe, but need
+   * Whether the intact nodes of a bootstrapped cluster can elect a leader. Otherwise the cluster must stay safe, but need
    * not serve.
    */
   get hasIntactMajority(): boolean {

@@ -1,24 +1,28 @@
-/** Runs `init` as an operator does: at one founder, and again at the next until it has succeeded once. */
+/** Runs `init` as an operator does: at one initial member, and again at the next until it has succeeded once. */
 import type { RunningNode } from '../../../server/node/node.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
-/** Each request lasts longer than the pause before the next, so that two of them overlap when founding is slow. */
+/** Each request lasts longer than the pause before the next, so that two of them overlap when bootstrapping is slow. */
 const RETRY_MS = 500;
 const TIMEOUT_MS = 2_000;
 
 export class InitOperator {
   readonly #kernel: Kernel;
-  readonly #founders: readonly SimulatedNode[];
+  readonly #initialMembers: readonly SimulatedNode[];
   readonly #onSuccess: (cluster: string) => void;
   /** The requests without a response, each with the process that has it. */
   readonly #open = new Set<{ readonly node: SimulatedNode; readonly process: RunningNode | null }>();
   #hasSucceeded = false;
 
   /** `onSuccess` is called with the cluster id of each successful request. */
-  constructor(kernel: Kernel, founders: readonly SimulatedNode[], onSuccess: (cluster: string) => void) {
+  constructor(
+    kernel: Kernel,
+    initialMembers: readonly SimulatedNode[],
+    onSuccess: (cluster: string) => void,
+  ) {
     this.#kernel = kernel;
-    this.#founders = founders;
+    this.#initialMembers = initialMembers;
     this.#onSuccess = onSuccess;
   }
 
@@ -28,7 +32,7 @@ export class InitOperator {
   }
 
   retryInitUntilSuccess(turn: number): void {
-    const node = this.#founders[turn % this.#founders.length];
+    const node = this.#initialMembers[turn % this.#initialMembers.length];
     if (this.#hasSucceeded || node === undefined) return;
     this.sendInit(node);
     this.#kernel.schedule(RETRY_MS, () => this.retryInitUntilSuccess(turn + 1));

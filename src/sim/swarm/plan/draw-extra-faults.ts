@@ -25,7 +25,7 @@ const PERCENT = 30;
  */
 const PERCENT_OF: { readonly [kind in FaultKind]?: number } = { 'other members': 15, 'other version': 15 };
 /** The earliest start of the faults generated in this file, in milliseconds. It gives the cluster time to form. */
-const FOUNDED_MS = 3_000;
+const BOOTSTRAPPED_MS = 3_000;
 
 /**
  * Generates random faults of the kinds in `EXTRA_KINDS`. If `wanted` is given, only the kinds that it lists are used.
@@ -74,7 +74,7 @@ function drawRoundFaults(
   draws: RandomStream,
   size: number,
 ): readonly ScheduledFault[] {
-  const leastMs = Math.max(fromMs, FOUNDED_MS);
+  const leastMs = Math.max(fromMs, BOOTSTRAPPED_MS);
   // A 'broken transfer' fault lasts until the end of the fault phase. It starts in the first third of the phase, to
   // have time to act. Each phase gets only one, because several could take down a majority of the nodes.
   const isLong = kind === 'broken transfer';

@@ -1,5 +1,5 @@
 /**
- * Generates the faults at the edges of a cluster's life: its founding and growth, the loss of any of its directories,
+ * Generates the faults at the edges of a cluster's life: its bootstrap and growth, the loss of any of its directories,
  * restores and access rules. Like the kinds in draw-extra-faults.ts, each kind has its own random stream.
  */
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
@@ -23,14 +23,14 @@ const PERCENT_OF = [
 
 export const LIFECYCLE_KINDS: readonly FaultKind[] = PERCENT_OF.map(([kind]) => kind);
 
-/** A cluster is usually founded within this many milliseconds. */
-const FOUNDING_MS = 100;
-/** The earliest time for adding a node. By then the founders have usually served clients. */
+/** A cluster is usually bootstrapped within this many milliseconds. */
+const BOOTSTRAP_MS = 100;
+/** The earliest time for adding a node. By then the initial members have usually served clients. */
 const GROWTH_MS = 1_500;
 
 export interface LifecycleFaults {
   /** The number of nodes that found the cluster. */
-  readonly founders: number;
+  readonly initialMembers: number;
   /** The number of members after the cluster has grown. */
   readonly grown: number;
   readonly faults: readonly ScheduledFault[];
@@ -40,8 +40,8 @@ interface ClusterShape {
   readonly rounds: readonly FaultRound[];
   /** The number of nodes for which the other faults are drawn. */
   readonly size: number;
-  /** The number of founders, if the user has chosen it. */
-  readonly founders: number | undefined;
+  /** The number of initial members, if the user has chosen it. */
+  readonly initialMembers: number | undefined;
 }
 
 /** If `wanted` is given, only the kinds that it lists are used. Otherwise the kinds are chosen at random. */
@@ -53,20 +53,23 @@ export function drawLifecycleFaults(
   const { rounds, size } = shape;
   const chosen = PERCENT_OF.flatMap(([kind, percent]) => {
     const draws = source.stream(`edge ${kind}`);
-    const isDrawn = draws.chance(percent) || (kind === 'growth' && shape.founders === 1);
+    const isDrawn = draws.chance(percent) || (kind === 'growth' && shape.initialMembers === 1);
     return (wanted?.includes(kind) ?? isDrawn) ? [{ kind, draws }] : [];
   });
   const grows = chosen.some(({ kind }) => kind === 'growth');
-  const founders = shape.founders ?? (grows && source.stream('founders').chance(60) ? 1 : size);
-  const grown = grows && founders === size ? size + SPARES : size;
+  const initialMembers =
+    shape.initialMembers ?? (grows && source.stream('initialMembers').chance(60) ? 1 : size);
+  const grown = grows && initialMembers === size ? size + SPARES : size;
   const faults = chosen.flatMap(({ kind, draws }): readonly ScheduledFault[] => {
     if (kind === 'growth')
-      return rounds.flatMap((round) => drawMemberAdditions(round, draws, founders, grown));
+      return rounds.flatMap((round) => drawMemberAdditions(round, draws, initialMembers, grown));
     if (kind === 'other rules' || kind === 'import' || kind === 'queue')
       return [{ atMs: 0, forMs: 0, spec: { kind } }];
-    if (kind === 'second init') return [drawDuringBootstrap(kind, draws, founders)];
+    if (kind === 'second init') return [drawDuringBootstrap(kind, draws, initialMembers)];
     const early =
-      kind === 'emptied directories' && draws.chance(40) ? [drawDuringBootstrap(kind, draws, founders)] : [];
+      kind === 'emptied directories' && draws.chance(40)
+        ? [drawDuringBootstrap(kind, draws, initialMembers)]
+        : [];
     // These faults can end the checks that assume one history, so most of them come late in the run.
     const late = Array.from({ length: draws.between(1 - early.length, 2) }, () =>
       drawFaultInRound(
@@ -78,33 +81,33 @@ export function drawLifecycleFaults(
     );
     return [...early, ...late];
   });
-  return { founders, grown, faults };
+  return { initialMembers, grown, faults };
 }
 
 /** Adds every spare node. Each round does so, because other faults may prevent it or remove the node again. */
 function drawMemberAdditions(
   round: FaultRound,
   draws: RandomStream,
-  founders: number,
+  initialMembers: number,
   grown: number,
 ): readonly ScheduledFault[] {
   const fromMs = Math.max(round.fromMs, Math.min(GROWTH_MS, round.healAtMs / 2));
-  return Array.from({ length: grown - founders }, (_, position): ScheduledFault => {
+  return Array.from({ length: grown - initialMembers }, (_, position): ScheduledFault => {
     const atMs = fromMs + draws.below(Math.ceil((round.healAtMs - fromMs) / 4));
     return {
       atMs,
       forMs: round.healAtMs - atMs,
-      spec: drawFaultSpec('growth', draws, grown, founders + position),
+      spec: drawFaultSpec('growth', draws, grown, initialMembers + position),
     };
   });
 }
 
-function drawDuringBootstrap(kind: FaultKind, draws: RandomStream, founders: number): ScheduledFault {
-  const atMs = draws.below(draws.pick([FOUNDING_MS / 4, FOUNDING_MS, 4 * FOUNDING_MS]));
+function drawDuringBootstrap(kind: FaultKind, draws: RandomStream, initialMembers: number): ScheduledFault {
+  const atMs = draws.below(draws.pick([BOOTSTRAP_MS / 4, BOOTSTRAP_MS, 4 * BOOTSTRAP_MS]));
   return {
     atMs,
     forMs: draws.between(1, 400),
-    spec: drawFaultSpec(kind, draws, founders, draws.below(founders)),
+    spec: drawFaultSpec(kind, draws, initialMembers, draws.below(initialMembers)),
   };
 }
 

@@ -158,7 +158,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   const shape = source.stream('shape');
   const { watches = options.snapshots, locks = watches, extras = locks } = options;
   const zones = drawZones(source, extras === 'never' ? [] : options.kinds);
-  // A single founder grows to `size` nodes.
+  // A single initial member grows to `size` nodes.
   const size =
     options.size === undefined || options.size === 1 ? (zones?.size ?? shape.pick([3, 3, 5])) : options.size;
   const rounds = splitIntoFaultRounds(options.durationMs ?? DURATION_MS, zones?.kinds ?? []);
@@ -175,7 +175,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   const edges = drawLifecycleFaults(source, extras === 'never' ? [] : options.kinds, {
     rounds,
     size,
-    founders: options.size,
+    initialMembers: options.size,
   });
   const faults = [
     ...withMinorityOutage(drawn, source.stream('absence'), kinds, { rounds, size, timing }),
@@ -192,8 +192,8 @@ export function drawPlan(seed: number, options: PlanOptions = {}): RunPlan {
   return {
     ...(options.load === 'heavy' ? drawHeavyLoad(source.stream('heavy load')) : NOT_HEAVY),
     seed,
-    size: edges.founders,
-    spares: nodes - edges.founders,
+    size: edges.initialMembers,
+    spares: nodes - edges.initialMembers,
     zoning,
     timing,
     clients,
@@ -284,7 +284,7 @@ function drawFaults(
 }
 
 /** Faults that can affect a node before there is a leader. */
-const FOUNDING_KINDS: ReadonlySet<FaultKind> = new Set<FaultKind>([
+const BOOTSTRAP_KINDS: ReadonlySet<FaultKind> = new Set<FaultKind>([
   'crash',
   'crash at step',
   'stop',
@@ -300,7 +300,7 @@ function drawBootstrapFaults(
   all: readonly FaultKind[],
   size: number,
 ): readonly ScheduledFault[] {
-  const kinds = all.filter((kind) => FOUNDING_KINDS.has(kind));
+  const kinds = all.filter((kind) => BOOTSTRAP_KINDS.has(kind));
   if (kinds.length === 0) return [];
   return Array.from({ length: draws.between(2, 8) }, (): ScheduledFault => {
     const kind = draws.pick(kinds);

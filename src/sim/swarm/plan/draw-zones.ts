@@ -15,7 +15,7 @@ const PERCENT = 20;
 /** The percentage of those that have the careless operator. The others keep all checks of one history to their end. */
 const RECOVER_PERCENT = 60;
 /** By this time the cluster has usually formed. */
-const FOUNDED_MS = 1_000;
+const BOOTSTRAPPED_MS = 1_000;
 /** Every replication window that a run can draw carries its load over a link with this round trip. */
 const CARRIED_ROUND_TRIP_MS = 20;
 
@@ -95,7 +95,7 @@ export function drawZoneFaults(
         { length: draws.between(1, 2) },
         () => fromMs + draws.below(Math.ceil(healAtMs - fromMs)),
       );
-      if (round === 0 && kind === 'other placement') times.push(FOUNDED_MS);
+      if (round === 0 && kind === 'other placement') times.push(BOOTSTRAPPED_MS);
       return times.map((atMs) => faultAt(atMs, healAtMs));
     });
     return faults.filter(({ forMs }) => forMs > 0);

@@ -197,7 +197,7 @@ export type FaultSpec =
       readonly leaderZones: readonly number[];
       readonly replaceAfterMs: number;
     }
-  /** Adds a spare node with `member add`. The founders keep their original list of peers. */
+  /** Adds a spare node with `member add`. The initial members keep their original list of peers. */
   | { readonly kind: 'growth'; readonly target: FaultTarget }
   /** Runs `init` on this node while the first `init` has not finished. */
   | { readonly kind: 'second init'; readonly target: FaultTarget }

@@ -32,14 +32,14 @@ export function nodeSettingsOf(plan: RunPlan): readonly NodeSettings[] {
   const { nodes } = hostsOf(plan);
   const zones = zonesOf(plan);
   const all = nodes.map((id) => ({ id, address: { host: id, port: PEER_PORT } }));
-  const founders = all.slice(0, plan.size);
+  const initialMembers = all.slice(0, plan.size);
   return nodes.map((id, position) => ({
     id,
     dataDir: `/data/${id}`,
     clusterName: 'simulated',
     // A spare node, which joins later, lists all nodes as peers. It must reach the leader in order to join, and the
     // leader may be another spare node.
-    peers: position < plan.size ? founders : all,
+    peers: position < plan.size ? initialMembers : all,
     zone: zones.get(id) ?? null,
     join: position >= plan.size,
     clientListen: { host: id, port: CLIENT_PORT },

@@ -107,7 +107,7 @@ export class CarelessOperator {
   #drawLine({ host: near, nodes, draws }: Site, last: CommandOutcome | null): CommandLine {
     const host = draws.chance(70) ? near : OPERATOR_HOSTS.everywhere;
     const some = [draws.pick(nodes), ...this.#world.nodes.filter(() => draws.chance(25))];
-    const { missing = [], missingFounders = [] } = last?.assessment ?? {};
+    const { missing = [], missingInitialMembers = [] } = last?.assessment ?? {};
     const unseen = this.#world.members().flatMap((node) => (nodes.includes(node) ? [] : node.id));
     // Many commands are as the documentation says, so that both sides of a cut often finish in time.
     if (draws.chance(last === null ? 50 : 25))
@@ -116,7 +116,7 @@ export class CarelessOperator {
       host,
       endpoints: draws.chance(60) ? nodes : some,
       acceptsLoss: draws.chance(80),
-      without: draws.pick([[], unseen, unseen, missing, [...missing, ...missingFounders]]),
+      without: draws.pick([[], unseen, unseen, missing, [...missing, ...missingInitialMembers]]),
       killAfterSteps: draws.chance(40) ? draws.between(1, 2 * nodes.length + 1) : Infinity,
     };
   }

@@ -43,7 +43,7 @@ export class ClusterHistories {
     this.#first = first;
   }
 
-  /** All clusters, in the order of founding. */
+  /** All clusters, in the order of bootstrap. */
   get all(): readonly ClusterHistory[] {
     return [...this.#byId.values()];
   }
@@ -66,7 +66,7 @@ export class ClusterHistories {
   /** Takes every event before the checks do. Returns the successor that the event shows for the first time. */
   observe(seen: Observation, node: SimulatedNode): ClusterHistory | null {
     if (seen.type === 'started') this.#beginHistory(seen.node, seen.recovered);
-    if ((seen.type !== 'opened' && seen.type !== 'founded') || seen.cluster === null) return null;
+    if ((seen.type !== 'opened' && seen.type !== 'bootstrapped') || seen.cluster === null) return null;
     const { cluster } = seen;
     const succession = this.#byId.has(cluster) ? undefined : node.disk.identity?.genesis?.succession;
     if (this.#byId.size === 0) this.#byId.set(cluster, new ClusterHistory(cluster, this.#first, null));

@@ -77,7 +77,7 @@ export class LastCopies {
     } else if (seen.type === 'started') {
       const written = [...(this.#histories.of(seen.node)?.keys ?? [])];
       const compacted = written.filter(([, index]) => Math.max(1, index) <= seen.recovered.base.index);
-      // The keys of a successor are not known before its founder has loaded them.
+      // The keys of a successor are not known before its initial member has loaded them.
       copies.state = new Set(written.length === 0 ? copies.keys : compacted.map(([key]) => key));
       copies.log.clear();
       for (const entry of seen.entries) copies.log.set(entry.index, keysOfEntry(entry));

@@ -10,7 +10,7 @@ import type { RandomStream } from '../../kernel/random.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { BEGIN_MS } from '../faults/backup-restorer.ts';
 import { type MajorityWorld, ReachableMajority } from './reachable-majority.ts';
-import type { FoundingOrder, RecoveryInvariants } from './recovery-invariants.ts';
+import type { BootstrapOrder, RecoveryInvariants } from './recovery-invariants.ts';
 
 const COMMAND_MS = 30_000;
 /** How often the command looks whether the process that has its request is still there. */
@@ -146,17 +146,17 @@ export class RecoverCommand {
   }
 
   #orderFor(
-    founder: SimulatedNode,
+    initialMember: SimulatedNode,
     { clusterId, invited }: Extract<RecoveryRequest, { step: 'found' }>,
-  ): FoundingOrder {
+  ): BootstrapOrder {
     const { host } = this.#line;
-    const names = [founder.id, ...invited.map(({ id }) => id)];
+    const names = [initialMember.id, ...invited.map(({ id }) => id)];
     const survivors = [...this.#reports.values()].filter(
       (each) => each.state.kind === 'retired' && each.clusterId === clusterId && names.includes(each.id),
     );
     this.majority.update();
     const majorities = this.majority.reachedBy([host, ...survivors.map(({ id }) => id)]);
-    return { founder: founder.member, survivors, majorities };
+    return { initialMember: initialMember.member, survivors, majorities };
   }
 }
 

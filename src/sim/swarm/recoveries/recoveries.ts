@@ -29,7 +29,7 @@ import { RECOVERS, WayBack, type WayBackWorld } from './way-back.ts';
 /** What the summary of a run counts. */
 export const RECOVERY_EVENTS = [
   'runs of quorate recover',
-  'successors founded',
+  'successors bootstrapped',
   'rival successors',
   'recoveries checked to the end',
   'writes that only lost/ has',
@@ -155,12 +155,12 @@ export class Recoveries {
     });
   }
 
-  #onSuccessor(successor: ClusterHistory, founder: MemberId): void {
+  #onSuccessor(successor: ClusterHistory, initialMember: MemberId): void {
     const world = this.#world;
-    world.count('successors founded');
+    world.count('successors bootstrapped');
     world.forkTolerant.creation.onClusterRestored(successor.id);
     world.onSuccessor();
-    if (world.isJudged()) this.#invariants.onFounded(successor, founder);
+    if (world.isJudged()) this.#invariants.onBootstrapped(successor, initialMember);
   }
 
   #onFirstState(history: ClusterHistory, machine: StateMachine): void {

@@ -26,9 +26,9 @@ const WITHIN_AGE = 'a successor has every write from before the reported time';
 const WRITES_KEPT = 'a cluster keeps the writes that it has acknowledged or taken over';
 export const NEVER_RETURNS = 'a client never returns to a predecessor';
 
-/** The circumstances in which a command has told a node to found a successor. */
-export interface FoundingOrder {
-  readonly founder: MemberId;
+/** The circumstances in which a command has told a node to bootstrap a successor. */
+export interface BootstrapOrder {
+  readonly initialMember: MemberId;
   readonly survivors: readonly SurvivorReport[];
   /** The working majorities that the command or a survivor could reach since the command began. */
   readonly majorities: readonly Reach[];
@@ -36,7 +36,7 @@ export interface FoundingOrder {
 
 type LoggedOperation = ReturnType<typeof requestsOf>[number]['operation'];
 
-interface Founding extends FoundingOrder {
+interface Bootstrapping extends BootstrapOrder {
   readonly old: ClusterHistory;
   readonly log: DurableState;
   isLossless: boolean;
@@ -46,13 +46,13 @@ export class RecoveryInvariants {
   /** The invariants that a successor shares with a restored cluster: tokens and leases. */
   readonly restores: RestoreInvariants;
   /** The orders that no node has rejected. */
-  readonly orders = new Set<FoundingOrder>();
+  readonly orders = new Set<BootstrapOrder>();
   /** The nodes that the operator has ever named with `--without`. */
   readonly givenUp = new Set<string>();
   readonly #plan: RunPlan;
   readonly #histories: ClusterHistories;
   readonly #now: () => number;
-  readonly #foundings = new Map<ClusterHistory, Founding>();
+  readonly #foundings = new Map<ClusterHistory, Bootstrapping>();
   /** Each member together with a cluster that it has reported to have retired from. */
   readonly #retired = new Set<string>();
   readonly #registerCalls = new Map<string, ClientOperation[]>();
@@ -97,12 +97,12 @@ export class RecoveryInvariants {
   }
 
   /** Checks that this successor was allowed to begin. */
-  onFounded(successor: ClusterHistory, founder: MemberId): void {
+  onBootstrapped(successor: ClusterHistory, initialMember: MemberId): void {
     const old = this.#histories.withId(successor.succession?.predecessors[0]);
-    const order = [...this.orders].findLast((each) => each.founder === founder);
-    const log = old?.retiredLogs.get(founder);
+    const order = [...this.orders].findLast((each) => each.initialMember === initialMember);
+    const log = old?.retiredLogs.get(initialMember);
     if (old === undefined || order === undefined || log === undefined)
-      this.fail(RETIRED_FOR_GOOD, `${founder} founds without retiring`);
+      this.fail(RETIRED_FOR_GOOD, `${initialMember} bootstraps without retiring`);
     // A command cannot find nodes that have become members after the last entry of every survivor.
     const known = order.survivors.flatMap(({ state }) => ('log' in state ? state.log.names : []));
     for (const { host, member, reached } of order.majorities) {
@@ -110,49 +110,54 @@ export class RecoveryInvariants {
       if (this.#histories.of(member) === old && names.some((name) => known.includes(name)))
         this.fail(
           MAJORITY_STAYS,
-          `${founder} founds a successor, although ${host} could reach ${names.join(', ')} throughout`,
+          `${initialMember} bootstraps a successor, although ${host} could reach ${names.join(', ')} throughout`,
         );
     }
     const members = order.survivors.map(({ member }) => member);
     for (const other of this.#foundings.values()) {
       const common = other.survivors.find(({ member }) => members.includes(member));
-      const isGivenUp = [founder, other.founder].some((each) => this.givenUp.has(nodeNameOf(each)));
+      const isGivenUp = [initialMember, other.initialMember].some((each) =>
+        this.givenUp.has(nodeNameOf(each)),
+      );
       if (other.old === old && common !== undefined && !isGivenUp)
-        this.fail(ONE_SUCCESSOR, `${common.id} is a survivor for both ${other.founder} and ${founder}`);
+        this.fail(
+          ONE_SUCCESSOR,
+          `${common.id} is a survivor for both ${other.initialMember} and ${initialMember}`,
+        );
     }
     this.#foundings.set(successor, { ...order, old, log, isLossless: false });
   }
 
   /** Checks the first state of a successor. */
   onFirstState(successor: ClusterHistory, machine: StateMachine): void {
-    const founding = this.#foundings.get(successor);
-    if (founding === undefined) return;
-    const { old, log, founder } = founding;
+    const bootstrapping = this.#foundings.get(successor);
+    if (bootstrapping === undefined) return;
+    const { old, log, initialMember } = bootstrapping;
     if (machine.revision <= (old.revisions?.last ?? 0))
       this.fail(
         REVISIONS_ABOVE_OLD,
-        `${founder} begins at ${machine.revision}, not above ${old.revisions?.last}`,
+        `${initialMember} begins at ${machine.revision}, not above ${old.revisions?.last}`,
       );
     const { isLossless, completeUntilMs } = recordOf(old.id, machine);
-    founding.isLossless = isLossless;
+    bootstrapping.isLossless = isLossless;
     const last = old.checks.archive.committed.at(-1)?.entry;
     if (isLossless && last !== undefined && !contains(log, last.index, last.term))
-      this.fail(LOSSLESS, `${founder} lacks entry ${last.index}`);
+      this.fail(LOSSLESS, `${initialMember} lacks entry ${last.index}`);
     const kept = keysOfState(machine);
     for (const key of kept) successor.keys.set(key, 0);
-    const heldIndex = lastIndexHeld(founding);
+    const heldIndex = lastIndexHeld(bootstrapping);
     if ((successor.succession?.revision ?? 0) < (old.ofLeadersTerm.get(heldIndex) ?? 0))
-      this.fail(KEEPS_SURVIVORS_WRITES, `${founder} lacks the revision of entry ${heldIndex}`);
+      this.fail(KEEPS_SURVIVORS_WRITES, `${initialMember} lacks the revision of entry ${heldIndex}`);
     for (const [key, index] of old.keys)
       if (!kept.has(key) && (isLossless || index <= heldIndex))
         this.fail(
           isLossless ? LOSSLESS : KEEPS_SURVIVORS_WRITES,
-          `${founder} lacks ${key} of entry ${index}`,
+          `${initialMember} lacks ${key} of entry ${index}`,
         );
     const untilMs = (completeUntilMs ?? 0) - BEGIN_MS - maxClockLossMs(this.#plan, 0, this.#now());
     for (const [key, atMs] of old.acknowledged) {
       if (kept.has(key)) successor.acknowledged.set(key, atMs);
-      else if (atMs < untilMs) this.fail(WITHIN_AGE, `${founder} lacks ${key}`);
+      else if (atMs < untilMs) this.fail(WITHIN_AGE, `${initialMember} lacks ${key}`);
     }
   }
 
@@ -202,7 +207,7 @@ export class RecoveryInvariants {
 }
 
 /** Returns the last committed index that the newest of the survivors' logs must have. */
-function lastIndexHeld({ old, survivors }: Founding): LogIndex {
+function lastIndexHeld({ old, survivors }: Bootstrapping): LogIndex {
   const logs = survivors.flatMap(({ member, state }) =>
     'log' in state && state.log.isTrusted ? (old.retiredLogs.get(asMemberId(member)) ?? []) : [],
   );

@@ -128,8 +128,8 @@ export class WayBack {
 
   #recover(): void {
     const { operator, nodes, kernel } = this.#world;
-    const { missing = [], missingFounders = [] } = this.#last?.assessment ?? {};
-    const without = [...missing, ...missingFounders];
+    const { missing = [], missingInitialMembers = [] } = this.#last?.assessment ?? {};
+    const without = [...missing, ...missingInitialMembers];
     operator
       .run({
         host: OPERATOR_HOSTS.everywhere,

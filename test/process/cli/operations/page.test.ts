@@ -144,7 +144,7 @@ async function install(operator: Operator): Promise<void> {
   await operator.site.type(`touch quorate-${PACKAGE_VERSION}.tgz`);
   for (const id of ['n1', 'n2', 'n3']) await operator.addSettings(id, { drills: true });
   await operator.follow('Install', { step: 1 });
-  expect(await operator.follow('Install', { step: 2 })).toContain('founded cluster');
+  expect(await operator.follow('Install', { step: 2 })).toContain('bootstrapped cluster');
   await waitFor('a healthy cluster', () => operator.follow('Install', { step: 3 }));
 }
 

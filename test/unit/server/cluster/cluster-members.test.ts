@@ -36,8 +36,8 @@ class Node {
   identity: IdentityRecord;
   linked: KnownMembers | null = null;
 
-  constructor(id: string, founders: string, peers: string, membership: MembershipAt | null = null) {
-    const voters = namesIn(founders).map((each) => ({ id: each, incarnation: incarnationOf(each) }));
+  constructor(id: string, initialMembers: string, peers: string, membership: MembershipAt | null = null) {
+    const voters = namesIn(initialMembers).map((each) => ({ id: each, incarnation: incarnationOf(each) }));
     const genesis = { clusterId: 'c'.repeat(32), clusterName: 'test', voters };
     const marks = {
       memberSince: 0,
@@ -80,7 +80,7 @@ test('a new node stays connected to the current members while it replays older m
   expect(n4.linkedWith).toEqual(['n1', 'n2', 'n4']);
 });
 
-test('a founding node that missed membership changes stores the current members and connects to them', async () => {
+test('a initial node that missed membership changes stores the current members and connects to them', async () => {
   const n3 = new Node('n3', 'n1 n2 n3', 'n1 n2 n3');
   n3.becomes({ voters: namesIn('n1 n2 n3').map(idOf), outgoing: [], learners: [] }, 0);
   const told = { index: 40, membership: membershipOf('n1 n3 n4') };

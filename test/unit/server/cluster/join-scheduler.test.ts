@@ -150,7 +150,7 @@ test('a member without a leader asks its peers about its membership at the secon
 });
 
 test('a member with a leader greets a missing member within a second, then every second, and only while it is missing', () => {
-  const response: PeerMessage = { type: 'reject', code: 'NOT_FOUNDED', message: 'n2 is empty' };
+  const response: PeerMessage = { type: 'reject', code: 'NOT_BOOTSTRAPPED', message: 'n2 is empty' };
   const n1 = new Asking(response, { buildRequest: questionOfMember, everyMs: 3_000 });
   n1.clock.advance(10_001);
   expect(n1.dials).toBe(0);
@@ -169,7 +169,7 @@ test('a member with a leader greets a missing member within a second, then every
 
 test.for([
   ['NO_QUORUM', ['n2']],
-  ['NOT_FOUNDED', []],
+  ['NOT_BOOTSTRAPPED', []],
 ] as const)('the response %s shows an empty node these members of a cluster: %j', ([code, members]) => {
   const n1 = new Asking(
     { type: 'reject', code, message: '' },

@@ -11,7 +11,7 @@ import {
 // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a state only holds its parts
 const part = (): never => ({}) as never;
 const PARTS = { directory: part(), peers: part(), lifecycle: part(), done: Promise.resolve() };
-const TRANSITIONS = ['open', 'directoryOpened', 'join', 'founded', 'stop', 'rejoin', 'close'] as const;
+const TRANSITIONS = ['open', 'directoryOpened', 'join', 'bootstrapped', 'stop', 'rejoin', 'close'] as const;
 const OPENED = ['open', 'directoryOpened'] as const;
 
 function after(types: readonly NodeTransition['type'][]): NodeState {
@@ -23,14 +23,14 @@ test.each([
   [OPENED, ['join', 'close']],
   [
     [...OPENED, 'join'],
-    ['founded', 'rejoin', 'close'],
+    ['bootstrapped', 'rejoin', 'close'],
   ],
   [
-    [...OPENED, 'join', 'founded'],
+    [...OPENED, 'join', 'bootstrapped'],
     ['stop', 'rejoin', 'close'],
   ],
   [
-    [...OPENED, 'join', 'founded', 'stop'],
+    [...OPENED, 'join', 'bootstrapped', 'stop'],
     ['rejoin', 'close'],
   ],
   [

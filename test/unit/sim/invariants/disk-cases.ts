@@ -131,7 +131,7 @@ export const DISK_CASES: readonly InvariantCase[] = [
   {
     invariant: 'a node remembers its cluster',
     scenario: 'it has forgotten it when its directory is opened again',
-    given: (history) => history.opens('n1', 'd1', null).founds('n1', 'd1', 'c'),
+    given: (history) => history.opens('n1', 'd1', null).bootstraps('n1', 'd1', 'c'),
     broken: (history) => history.opens('n1', 'd1', null),
     legal: (history) => history.opens('n1', 'd1', 'c').opens('n1', 'd2', null),
     says: /took part in cluster c, and its directory knows none/,
@@ -139,9 +139,9 @@ export const DISK_CASES: readonly InvariantCase[] = [
   {
     invariant: 'a node remembers its cluster',
     scenario: 'it takes part in a second one',
-    given: (history) => history.opens('n1', 'd1', null).founds('n1', 'd1', 'c'),
-    broken: (history) => history.founds('n1', 'd1', 'e'),
-    legal: (history) => history.founds('n1', 'd1', 'c').founds('n2', 'd2', 'c'),
+    given: (history) => history.opens('n1', 'd1', null).bootstraps('n1', 'd1', 'c'),
+    broken: (history) => history.bootstraps('n1', 'd1', 'e'),
+    legal: (history) => history.bootstraps('n1', 'd1', 'c').bootstraps('n2', 'd2', 'c'),
     says: /took part in cluster c, and its directory knows e/,
   },
 ];

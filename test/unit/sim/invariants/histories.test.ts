@@ -68,7 +68,7 @@ describe('a node keeps its committed entries', () => {
 });
 
 describe('a cluster begins only by init or a restore', () => {
-  const twice = new History().founds('n1#1', 'd1', 'c').founds('n1#2', 'd2', 'd');
+  const twice = new History().bootstraps('n1#1', 'd1', 'c').bootstraps('n1#2', 'd2', 'd');
 
   test('is broken by a new cluster id while no init runs, unless a restore has drawn it', () => {
     const facts = { isInitRunning: () => false, isLost: () => true };
@@ -79,7 +79,7 @@ describe('a cluster begins only by init or a restore', () => {
     expect(judged(invariant, twice)).not.toThrow();
   });
 
-  test('lets init found a second cluster only if the first has lost all its directories', () => {
+  test('lets init bootstrap a second cluster only if the first has lost all its directories', () => {
     expect(judged(duringInit({ isLost: () => false }), twice)).toThrow('although n1#1 belongs to cluster c');
     expect(judged(duringInit({ isLost: () => true }), twice)).not.toThrow();
   });

@@ -71,8 +71,8 @@ export class History {
     return this.#add({ type: 'opened', node: nodeId(node), directory, cluster });
   }
 
-  founds(node: string, directory: string, cluster: string): this {
-    return this.#add({ type: 'founded', node: nodeId(node), directory, cluster });
+  bootstraps(node: string, directory: string, cluster: string): this {
+    return this.#add({ type: 'bootstrapped', node: nodeId(node), directory, cluster });
   }
 
   restores(node: string, last: string): this {

@@ -26,7 +26,7 @@ describe('a simulation plan', () => {
     expect(new Set(texts).size).toBe(SEEDS.length);
   });
 
-  test('has one, three or five founders by default, and every kind of fault over many seeds', () => {
+  test('has one, three or five initial members by default, and every kind of fault over many seeds', () => {
     const plans = SEEDS.map((seed) => drawPlan(seed));
     const unzoned = plans.filter(({ zoning }) => zoning === null);
     expect(new Set(unzoned.map(({ size }) => size))).toEqual(new Set([1, 3, 5]));
@@ -34,7 +34,7 @@ describe('a simulation plan', () => {
     expect(drawPlan(7, { size: 5 }).size).toBe(5);
   });
 
-  test('has zones and one, or four to six founders in about a fifth of the seeds', () => {
+  test('has zones and one, or four to six initial members in about a fifth of the seeds', () => {
     const zoned = SEEDS.map((seed) => drawPlan(seed)).filter(({ zoning }) => zoning !== null);
     expect(zoned.length).toBeGreaterThan(0.1 * SEEDS.length);
     expect(zoned.length).toBeLessThan(0.3 * SEEDS.length);
@@ -88,7 +88,7 @@ describe('a simulation plan', () => {
     expect(plans.filter(({ spares }) => spares > 0).length).toBeLessThan(0.5 * SEEDS.length);
   });
 
-  test('with one founder adds every other node, up to three or five', () => {
+  test('with one initial member adds every other node, up to three or five', () => {
     for (const seed of SEEDS) {
       const { size, spares, faults } = drawPlan(seed, { size: 1, kinds: ['growth'] });
       const added = new Set(faults.map(({ spec }) => (spec.kind === 'growth' ? spec.target : null)));

@@ -53,18 +53,18 @@ test.for([
 const SERVING = node('a', { ...LED, linked: ids('bc') });
 
 test.for([
-  ['no founder is chosen', true, [SERVING], null],
-  ['it is the founder itself', true, [SERVING], 'e'],
+  ['no initial member is chosen', true, [SERVING], null],
+  ['it is the initial member itself', true, [SERVING], 'e'],
   ['the leader has no majority', false, [node('a', LED)], null],
-  ['the founder is silent', false, [SERVING], 'd'],
-  ['the founder is still chosen', false, [SERVING, node('d', { state: 'chosen' })], 'd'],
-  ['the founder has withdrawn', true, [SERVING, node('d', { state: 'idle' })], 'd'],
-  ['the founder was removed', true, [{ ...SERVING, voterLists: [ids('abce')] }], 'd'],
+  ['the initial member is silent', false, [SERVING], 'd'],
+  ['the initial member is still chosen', false, [SERVING, node('d', { state: 'chosen' })], 'd'],
+  ['the initial member has withdrawn', true, [SERVING, node('d', { state: 'idle' })], 'd'],
+  ['the initial member was removed', true, [{ ...SERVING, voterLists: [ids('abce')] }], 'd'],
   ['a successor answers', false, [SERVING, node('d', { lineage: ['S', 'O'] })], null],
-] as const)('if %s, "a retired node returns" is %s', ([, expected, heard, founder]) => {
-  expect(mayReturn({ own: RETIRED, heard, busy: [] }, founder === null ? null : asMemberId(founder))).toBe(
-    expected,
-  );
+] as const)('if %s, "a retired node returns" is %s', ([, expected, heard, initialMember]) => {
+  expect(
+    mayReturn({ own: RETIRED, heard, busy: [] }, initialMember === null ? null : asMemberId(initialMember)),
+  ).toBe(expected);
 });
 
 const leading = (lineage: string): Standing => node('a', { ...LED, lineage: lineage.split('') });

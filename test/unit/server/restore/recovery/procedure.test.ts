@@ -42,9 +42,9 @@ function survivor(id: string, voters: string, last = '9@1', changes: Partial<Log
   };
 }
 
-function retired({ state, ...answer }: Answer, founder: string | null = null): Answer {
+function retired({ state, ...answer }: Answer, initialMember: string | null = null): Answer {
   return 'log' in state
-    ? { ...answer, state: { kind: 'retired', log: state.log, founder } }
+    ? { ...answer, state: { kind: 'retired', log: state.log, initialMember } }
     : expect.unreachable();
 }
 
@@ -87,7 +87,7 @@ test('a survivor with a wrong state is not chosen, and counts only if its log is
   expect(judge('10@1')).toMatchObject({ chosen: { id: 'b' }, isLossless: false });
 });
 
-/** Runs the procedure until it would found. `onRetire` returns the log with which a node retires. */
+/** Runs the procedure until it would bootstrap. `onRetire` returns the log with which a node retires. */
 async function stepsOf(
   answers: readonly Answer[],
   options: Partial<RecoveryOptions> = {},
@@ -103,9 +103,9 @@ async function stepsOf(
       ask: (client, request) => {
         const node = nodes.get(client) ?? expect.unreachable();
         if (request.step !== 'survey') steps.push(`${request.step} ${client}`);
-        if (request.step === 'found') return Promise.reject(new Error('founded'));
+        if (request.step === 'found') return Promise.reject(new Error('bootstrapped'));
         if (request.step === 'retire') nodes.set(client, retired(onRetire(node)));
-        if (request.step === 'choose') nodes.set(client, retired(node, request.founder.id));
+        if (request.step === 'choose') nodes.set(client, retired(node, request.initialMember.id));
         return Promise.resolve(nodes.get(client) ?? null);
       },
       sleep: (ms) => Promise.resolve(void (nowMs += ms)),
@@ -134,7 +134,7 @@ test('the log is chosen after the survivors have retired, because it can grow un
     'choose b',
     'choose a',
     'found b',
-    'founded',
+    'bootstrapped',
   ]);
 });
 
@@ -166,7 +166,12 @@ test.for([
     {},
     'different clusters',
   ],
-  ['a missing founder', HALF.map((each) => retired(each, 'c')), { acceptsLoss: true }, '--without|chose c'],
+  [
+    'a missing initial member',
+    HALF.map((each) => retired(each, 'c')),
+    { acceptsLoss: true },
+    '--without|chose c',
+  ],
 ] as const)('%s changes nothing', async ([, answers, options, message]) => {
   expect(await stepsOf(answers, options)).toEqual([expect.stringMatching(message)]);
 });
@@ -212,7 +217,7 @@ const SUCCESSION = {
   formerPeers: [],
 };
 
-test('a node that has joined a successor, but has not fetched its data, founds nothing', async () => {
+test('a node that has joined a successor, but has not fetched its data, bootstraps nothing', async () => {
   const joined = { ...survivor('b', 'a', '0@0'), succession: SUCCESSION };
   expect(await stepsOf([joined], { acceptsLoss: true })).toEqual([
     expect.stringContaining('no node that answers has the data of the successor'),
@@ -220,22 +225,22 @@ test('a node that has joined a successor, but has not fetched its data, founds n
 });
 
 test('the command names a survivor that is lost while it joins, and does not wait for it with --without', async () => {
-  const { state, ...founder } = survivor('a', 'a', '11@2', { names: ['a', 'b'] });
+  const { state, ...initialMember } = survivor('a', 'a', '11@2', { names: ['a', 'b'] });
   if (state.kind !== 'running') expect.unreachable();
   const answers = [
-    { ...founder, succession: SUCCESSION, state: { ...state, leader: 'a', isSettled: false } },
+    { ...initialMember, succession: SUCCESSION, state: { ...state, leader: 'a', isSettled: false } },
   ];
   expect(await stepsOf(answers)).toEqual([expect.stringContaining('No answer from b')]);
   expect(await stepsOf(answers, { without: ['b'] })).toEqual([expect.stringContaining('waits for b')]);
 });
 
-test('a missing founder can be given up, which counts as a loss', async () => {
+test('a missing initial member can be given up, which counts as a loss', async () => {
   const answers = HALF.map((each) => retired(each, 'c'));
   expect(await stepsOf(answers, { without: ['c'] })).toEqual([expect.stringContaining('may be lost')]);
   expect(await stepsOf(answers, { ...CONFIRMED, acceptsLoss: true })).toContain('found a');
 });
 
-test('if a newer log turns up, the earlier founder withdraws before the others forget it', async () => {
+test('if a newer log turns up, the earlier initial member withdraws before the others forget it', async () => {
   const answers = [
     retired(survivor('a', 'abcdef', '10@1')),
     ...['b', 'c'].map((id) => retired(survivor(id, 'abcdef'), 'c')),
@@ -245,7 +250,7 @@ test('if a newer log turns up, the earlier founder withdraws before the others f
     'choose a',
     'choose b',
     'found a',
-    'founded',
+    'bootstrapped',
   ]);
 });
 
@@ -256,7 +261,7 @@ test.for([
   ['retire', `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","clients":["no address"]}`],
   [
     'choose',
-    `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","founder":{"id":"n1","address":"a:1"},"replaces":null}`,
+    `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","initialMember":{"id":"n1","address":"a:1"},"replaces":null}`,
   ],
   ['found', `{"timeOfDayMs":1,"clusterId":"${CLUSTER}","invited":[{"id":"","zone":null}]}`],
 ] as const)('a node rejects the step %s with %s', ([step, json]) => {

@@ -1,5 +1,5 @@
 /** The parts of the simulation in bootstrap-world.ts: machines, connections and possible events. */
-import type { BootstrapState } from '../../../../../src/server/cluster/founding/bootstrap.ts';
+import type { BootstrapState } from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
 import type { Genesis, PeerHello, PeerMessage } from '../../../../../src/wire/messages/peer-protocol.ts';
 
 export interface Disk {

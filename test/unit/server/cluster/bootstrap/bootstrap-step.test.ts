@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 
-import { bootstrapStep, NOT_STARTED } from '../../../../../src/server/cluster/founding/bootstrap.ts';
+import { bootstrapStep, NOT_STARTED } from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
 import type {
   BootstrapState,
   BootstrapAction,
   BootstrapInput,
-} from '../../../../../src/server/cluster/founding/bootstrap.ts';
+} from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
 import type {
   Genesis,
   ClusterInitMessage,
@@ -69,7 +69,7 @@ describe('the bootstrap of a node', () => {
         { type: 'store', genesis },
       ],
       [
-        { type: 'founded', genesis },
+        { type: 'bootstrapped', genesis },
         { type: 'send', peer: 'b', genesis },
         { type: 'send', peer: 'c', genesis },
       ],
@@ -107,7 +107,7 @@ describe('the bootstrap of a node', () => {
     ['the response belongs to an earlier poll', [{ type: 'initAbandoned' }, init, agrees('b', 2)]],
     ['a node that had agreed has reconnected', [{ type: 'linkDown', peer: 'b' }, up('b')]],
     ['the node itself was greeted meanwhile', [greeted]],
-  ])('founds nothing on the last response if %s', ([, between]) => {
+  ])('bootstraps nothing on the last response if %s', ([, between]) => {
     const actions = feed('a', start, up('b'), up('c'), init, agrees('b'), ...between, agrees('c')).flat();
     expect(actions.map(({ type }) => type)).not.toContain('store');
   });
@@ -117,7 +117,7 @@ describe('the bootstrap of a node', () => {
     expect(feed('b', ...inputs).slice(-2)).toEqual([[{ type: 'sendInit', peer: 'a', message: agreed }], []]);
   });
 
-  test("founds on another node's poll only with the data directories that were polled", () => {
+  test("bootstraps on another node's poll only with the data directories that were polled", () => {
     expect(feed('a', start, up('b'), up('c'), from('b', agreed)).flat()).toContainEqual({
       type: 'store',
       genesis,
@@ -132,7 +132,7 @@ describe('the bootstrap of a node', () => {
     expect(feed('b', { type: 'start', stored: genesis }, up('a'), wiped, member)).toEqual([
       [
         { type: 'announce', genesis },
-        { type: 'founded', genesis },
+        { type: 'bootstrapped', genesis },
       ],
       [{ type: 'send', peer: 'a', genesis }],
       [],

@@ -1,5 +1,5 @@
 /**
- * The open requests to found a cluster (`quorate init`). Each request repeats its attempt (bootstrap.ts) until this
+ * The open requests to bootstrap a cluster (`quorate init`). Each request repeats its attempt (bootstrap.ts) until this
  * node has a cluster, a node objects for good, or the time is over. A request is never stored, so it ends with the
  * process.
  */
@@ -25,7 +25,7 @@ export interface InitOptions {
   readonly minUptimeMs?: number | undefined;
   /**
    * The rules with which the cluster begins, in the format of `quorate access apply`. If a cluster exists that was not
-   * founded with these rules, the request fails with INIT_REJECTED.
+   * bootstrapped with these rules, the request fails with INIT_REJECTED.
    */
   readonly access?: string | undefined;
   /** Ends the request with ABORTED. */
@@ -38,10 +38,10 @@ export interface InitResult {
   readonly isNew: boolean;
 }
 
-/** What the requests need of the node. `identity` and `founding` are null while it opens its data directory. */
+/** What the requests need of the node. `identity` and `bootstrapping` are null while it opens its data directory. */
 export interface InitNode {
   identity(): IdentityRecord | null;
-  founding(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit' | 'hasSentAgreement'> | null;
+  bootstrapping(): Pick<BootstrapRunner, 'attemptInit' | 'abandonInit' | 'hasSentAgreement'> | null;
   /** Returns the text of a rules file as `Genesis.firstRules`. Throws if a cluster cannot begin with these rules. */
   encodeFirstRules(text: string): string;
 }
@@ -50,14 +50,14 @@ const TIMEOUT_MS: Millis = 30_000;
 const ATTEMPT_EVERY_MS: Millis = 50;
 /**
  * How long a request still waits after a node has reported an existing cluster. That cluster may be the one that an
- * interrupted or concurrent `init` has founded, whose genesis record is on its way to this node.
+ * interrupted or concurrent `init` has bootstrapped, whose genesis record is on its way to this node.
  */
 const GENESIS_GRACE_MS: Millis = 1_000;
 
 const REJECTED_HINT =
   'an empty node rejoins its cluster by itself, and quorate status shows what it waits for. ' +
   'Only if that cluster is given up: stop all its nodes, start all nodes of the new one with empty data directories, and repeat init';
-const NOT_FOUNDED_HINT = 'start every node of --peers, all with the same list, and repeat init';
+const NOT_BOOTSTRAPPED_HINT = 'start every node of --peers, all with the same list, and repeat init';
 
 interface PendingInit {
   readonly result: Deferred<InitResult>;
@@ -138,14 +138,15 @@ export class InitRequests {
       const { clusterId, voters, firstRules } = identity.genesis;
       if (request.firstRules !== null && request.firstRules !== firstRules) return otherRulesError(clusterId);
       // A node that has joined an older cluster meanwhile is not listed in the genesis record.
-      const isFounder = voters.some(({ incarnation }) => incarnation === identity.incarnation);
-      return { clusterId, isNew: request.wasEmpty && isFounder };
+      const isInitialMember = voters.some(({ incarnation }) => incarnation === identity.incarnation);
+      return { clusterId, isNew: request.wasEmpty && isInitialMember };
     }
     request.wasEmpty ||= identity !== null;
-    const obstacle = this.#owner.founding()?.attemptInit(request.minUptimeMs, request.firstRules) ?? null;
+    const obstacle =
+      this.#owner.bootstrapping()?.attemptInit(request.minUptimeMs, request.firstRules) ?? null;
     const now = this.#clock.now();
     // After the agreement, an objection proves nothing: the genesis record may already be on another node's disk.
-    if (obstacle === null || this.#owner.founding()?.hasSentAgreement === true)
+    if (obstacle === null || this.#owner.bootstrapping()?.hasSentAgreement === true)
       return now >= request.deadline ? timeoutError(obstacle) : null;
     if (obstacle.isFinal) request.rejectedAt ??= now;
     const isRejected = obstacle.isFinal && now - (request.rejectedAt ?? now) >= GENESIS_GRACE_MS;
@@ -158,7 +159,7 @@ export class InitRequests {
     else request.result.resolve(outcome);
     if (this.#open.size > 0) return;
     this.#cancelAttempt();
-    this.#owner.founding()?.abandonInit();
+    this.#owner.bootstrapping()?.abandonInit();
   }
 }
 
@@ -171,12 +172,12 @@ function timeoutError(obstacle: InitFailureReason | null): QuorateError {
 function initError(obstacle: InitFailureReason): QuorateError {
   const [code, hint] = obstacle.isFinal
     ? (['INIT_REJECTED', REJECTED_HINT] as const)
-    : (['NOT_FOUNDED', NOT_FOUNDED_HINT] as const);
+    : (['NOT_BOOTSTRAPPED', NOT_BOOTSTRAPPED_HINT] as const);
   return new QuorateError(code, `cannot bootstrap a cluster: ${obstacle.message}`, { details: { hint } });
 }
 
 function otherRulesError(clusterId: string): QuorateError {
-  const message = `nothing was changed: cluster ${clusterId} exists already, and was not founded with these rules`;
+  const message = `nothing was changed: cluster ${clusterId} exists already, and was not bootstrapped with these rules`;
   const hint = 'quorate access apply FILE shows the difference to its present rules, and changes them';
   return new QuorateError('INIT_REJECTED', message, { details: { hint } });
 }

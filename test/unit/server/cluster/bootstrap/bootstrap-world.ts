@@ -3,11 +3,11 @@
  * fault is a separate step: a crash before or after a write, a wipe, a connection that is closed on one side only, and
  * delayed messages. Hello, ping and replacement are handled in the same order as in transport/peers/peer-link.ts.
  */
-import { bootstrapStep, NOT_STARTED } from '../../../../../src/server/cluster/founding/bootstrap.ts';
+import { bootstrapStep, NOT_STARTED } from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
 import type {
   BootstrapAction,
   BootstrapInput,
-} from '../../../../../src/server/cluster/founding/bootstrap.ts';
+} from '../../../../../src/server/cluster/bootstrap/bootstrap.ts';
 import { checkHello, createHello } from '../../../../../src/transport/peers/handshake.ts';
 import type { PeerIdentity } from '../../../../../src/transport/peers/handshake.ts';
 import type { Genesis, PeerHello } from '../../../../../src/wire/messages/peer-protocol.ts';
@@ -134,8 +134,8 @@ export class World {
 
   /**
    * Whether a dead member's last messages have not been read yet. Operators do not wipe a disk and start on it again
-   * within the time that a message spends in a socket. If they did, and also wiped the founder, a late genesis could
-   * block its receiver. The founder's own last messages may be late, because its next link ends the one with these
+   * within the time that a message spends in a socket. If they did, and also wiped the initial member, a late genesis could
+   * block its receiver. The initial member's own last messages may be late, because its next link ends the one with these
    * messages.
    */
   #lastWordsOf({ name, id }: Place): boolean {
@@ -225,7 +225,7 @@ export class World {
       }
       case 'objected':
         break;
-      case 'founded':
+      case 'bootstrapped':
         if (place.disk.genesis?.clusterId !== action.genesis.clusterId)
           throw new Error('votes before it is durable');
         break;

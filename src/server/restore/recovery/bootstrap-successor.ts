@@ -1,12 +1,12 @@
 /**
- * Founds a successor cluster in the data directory of the chosen survivor, with the code of a restore:
+ * Bootstraps a successor cluster in the data directory of the chosen survivor, with the code of a restore:
  *
  *   1  load the newest snapshot and apply the whole log, because any entry may have been committed by the others
  *   2  change the state into that of a new cluster (kv/state/new-cluster.ts), and add the record of the recovery
  *   3  write a snapshot of it under the new cluster id. Until step 4 the node ignores that snapshot
  *   4  replace the genesis record in the identity file
  *
- * The founder is the only voter. If the other survivors were voters of the genesis record, they could elect each other
+ * The initial member is the only voter. If the other survivors were voters of the genesis record, they could elect each other
  * while they are still empty.
  */
 import type { StateMachine } from '../../../kv/index.ts';
@@ -40,7 +40,7 @@ const MAX_FORMER_PEERS = 4 * MAX_MEMBERS;
 /** How much of the log is applied between two reads. The node answers requests for its status in between. */
 const READ_BYTES = 1024 * 1024;
 
-export interface Founding {
+export interface Bootstrapping {
   readonly settings: NodeSettings;
   readonly host: NodeHost;
   readonly log: Logger;
@@ -56,10 +56,10 @@ export interface Founding {
  * Rejects with CORRUPT or REPAIRING if the data is corrupt, with NO_SPACE, with INVALID_ARGUMENT if the clock gives no
  * revision, or with the reason of `interrupt`. The directory then still belongs to the predecessor.
  */
-export async function foundSuccessor(founding: Founding): Promise<void> {
-  const { settings, host, directory, predecessor } = founding;
+export async function bootstrapSuccessor(bootstrapping: Bootstrapping): Promise<void> {
+  const { settings, host, directory, predecessor } = bootstrapping;
   const log = await directory.openLog(genesisMembership(predecessor).membership);
-  const warn = (message: string): void => founding.log.warn({}, message);
+  const warn = (message: string): void => bootstrapping.log.warn({}, message);
   let machine: StateMachine | null = null;
   try {
     ({ machine } = await restoreState(
@@ -68,9 +68,9 @@ export async function foundSuccessor(founding: Founding): Promise<void> {
       { ...stateOptions(settings, host), genesis: predecessor },
       warn,
     ));
-    await applyLogThrough(log.recovered.last.index, log, machine, founding.interrupt);
+    await applyLogThrough(log.recovered.last.index, log, machine, bootstrapping.interrupt);
     await log.close();
-    await storeSuccessor(founding, machine, log.recovered);
+    await storeSuccessor(bootstrapping, machine, log.recovered);
   } finally {
     machine?.close();
     await log.close();
@@ -95,11 +95,11 @@ async function applyLogThrough(
 }
 
 async function storeSuccessor(
-  founding: Founding,
+  bootstrapping: Bootstrapping,
   machine: StateMachine,
   { last, terms, memberships }: LogStore['recovered'],
 ): Promise<void> {
-  const { settings, host, directory, predecessor, step, interrupt } = founding;
+  const { settings, host, directory, predecessor, step, interrupt } = bootstrapping;
   const { id } = settings;
   const others = new Set(step.invited.flatMap((each) => (each.id === id ? [] : each.id)));
   const invited = [...others].toSorted().slice(0, MAX_MEMBERS - 1);
@@ -114,26 +114,26 @@ async function storeSuccessor(
     terms: terms.slice(-MAX_TAKEN_TERMS),
     earlier: takenOverBy(predecessor).slice(0, MAX_PREDECESSORS - 1),
     survivors: [id, ...invited].toSorted(),
-    formerPeers: formerPeersOf(founding, memberships),
+    formerPeers: formerPeersOf(bootstrapping, memberships),
   };
   const voters = [{ id, incarnation: directory.identity.incarnation }];
   const genesis = { clusterId, clusterName: predecessor.clusterName, voters, succession };
-  const membership = firstMembership(founding, invited, memberships.at(-1)?.membership);
-  const clock = { timeOfDayMs: founding.timeOfDayMs(), bumpRevision: step.bumpRevision ?? undefined };
+  const membership = firstMembership(bootstrapping, invited, memberships.at(-1)?.membership);
+  const clock = { timeOfDayMs: bootstrapping.timeOfDayMs(), bumpRevision: step.bumpRevision ?? undefined };
   machine.beginNewCluster({
     revision: firstRevision(machine.revision, clock),
     clusterId,
     ageMs: step.outageMs ?? undefined,
   });
   const term = Math.max(1, last.term);
-  recordRecovery(machine, founding, term);
+  recordRecovery(machine, bootstrapping, term);
   const source = { machine, randomBytes: (count: number) => host.randomBytes(count), interrupt };
   const start = await writeFirstSnapshot([directory.snapshots], { clusterId, term, membership }, source);
-  await directory.foundSuccessor(genesis, start);
+  await directory.bootstrapSuccessor(genesis, start);
   const { predecessors, lastIndex, revision, survivors } = succession;
-  founding.log.warn(
+  bootstrapping.log.warn(
     { clusterId, predecessors, lastIndex, revision, survivors },
-    'this node has founded a successor cluster',
+    'this node has bootstrapped a successor cluster',
   );
 }
 
@@ -144,7 +144,7 @@ function takenOverBy({ succession }: Genesis): readonly TakenOver[] {
 }
 
 function formerPeersOf(
-  { settings, directory, predecessor }: Founding,
+  { settings, directory, predecessor }: Bootstrapping,
   memberships: readonly MembershipAt[],
 ): readonly NamedAddress[] {
   const roster = [directory.identity.membership, memberships.at(-1)].flatMap(
@@ -162,7 +162,7 @@ function formerPeersOf(
 }
 
 function firstMembership(
-  { settings, directory, step }: Founding,
+  { settings, directory, step }: Bootstrapping,
   invited: readonly string[],
   old: Membership | undefined,
 ): Membership {
@@ -195,14 +195,14 @@ function placeSurvivors({ leaderZones, replaceAfterMs }: Placement, zones: reado
 }
 
 /** Applies one more entry, with the record for `quorate report`. So the first snapshot also ends behind the old log. */
-function recordRecovery(machine: StateMachine, founding: Founding, term: number): void {
-  const { isLossless, completeUntilMs, leaderLostAtMs, clusterId } = founding.step;
-  const now = founding.timeOfDayMs();
+function recordRecovery(machine: StateMachine, bootstrapping: Bootstrapping, term: number): void {
+  const { isLossless, completeUntilMs, leaderLostAtMs, clusterId } = bootstrapping.step;
+  const now = bootstrapping.timeOfDayMs();
   const since = Math.min(now, leaderLostAtMs ?? now);
   const details: FailoverRecord = {
     from: clusterId,
     fromTerm: term,
-    to: founding.settings.id,
+    to: bootstrapping.settings.id,
     term: term + 1,
     noticedMs: 0,
     electedMs: now - since,

@@ -1,6 +1,6 @@
 /**
- * Founds a cluster by running the pure state machine of bootstrap.ts with real connections and a real data directory.
- * Calls `founded` once, when the genesis record (cluster id and first voters) is durable.
+ * Bootstraps a cluster by running the pure state machine of bootstrap.ts with real connections and a real data directory.
+ * Calls `bootstrapped` once, when the genesis record (cluster id and first voters) is durable.
  */
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { Clock, PeerLinks } from '../../../transport/index.ts';
@@ -13,7 +13,7 @@ import type {
 import { bootstrapStep, existingClusterMemberOf, NOT_STARTED, disconnectedVoters } from './bootstrap.ts';
 import type { BootstrapState, BootstrapAction, BootstrapInput, BootstrapSelf } from './bootstrap.ts';
 
-/** Why an attempt of `init` has not founded a cluster. `isFinal` is false if waiting may help. */
+/** Why an attempt of `init` has not bootstrapped a cluster. `isFinal` is false if waiting may help. */
 export interface InitFailureReason {
   readonly isFinal: boolean;
   readonly message: string;
@@ -28,7 +28,7 @@ export interface BootstrapEffects {
   linkFailureOf(peer: string): string | null;
   /** Writes the genesis record to the data directory. Rejects if the record could not be made durable. */
   store(genesis: Genesis): Promise<void>;
-  founded(genesis: Genesis): void;
+  bootstrapped(genesis: Genesis): void;
   /** Called if the genesis record could not be written to disk. */
   failed(error: unknown): void;
 }
@@ -45,7 +45,7 @@ export class BootstrapRunner {
   readonly #self: BootstrapSelf;
   readonly #links: Pick<PeerLinks, 'send' | 'flush' | 'setGenesis'>;
   readonly #effects: BootstrapEffects;
-  /** The random cluster id that is used if this node founds the cluster. */
+  /** The random cluster id that is used if this node bootstraps the cluster. */
   readonly #newClusterId: string;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #startedAt: Millis;
@@ -106,7 +106,7 @@ export class BootstrapRunner {
     this.#step({ type: 'linkDown', peer });
   }
 
-  /** Handles a peer's message if it concerns the founding. */
+  /** Handles a peer's message if it concerns the bootstrap. */
   receive(from: string, message: PeerMessage): void {
     const { type } = message;
     if (type === 'genesis') this.#step({ type, from, genesis: message.genesis });
@@ -119,7 +119,7 @@ export class BootstrapRunner {
     this.#step({ type: 'clusterExists', member });
   }
 
-  /** Makes one attempt to found a cluster. Returns the latest objection, which may be one to an earlier attempt. */
+  /** Makes one attempt to bootstrap a cluster. Returns the latest objection, which may be one to an earlier attempt. */
   attemptInit(minUptimeMs: Millis, firstRules: string | null = null): InitFailureReason | null {
     this.#step({ type: 'init', minUptimeMs, firstRules, uptimeMs: this.#uptimeMs });
     return this.isFresh ? this.#obstacle : null;
@@ -176,7 +176,7 @@ export class BootstrapRunner {
         this.#links.send(action.peer, { type: 'genesis', genesis: action.genesis });
         break;
       case 'sendInit':
-        // From now on the cluster may be founded, so an earlier objection must not be reported as the result.
+        // From now on the cluster may be bootstrapped, so an earlier objection must not be reported as the result.
         if (action.message.type === 'initAgreed') {
           this.#obstacle = null;
           this.#hasSentAgreement = true;
@@ -186,8 +186,8 @@ export class BootstrapRunner {
       case 'objected':
         this.#obstacle = this.#explainObjection(action.by, action.objection);
         break;
-      case 'founded':
-        this.#effects.founded(action.genesis);
+      case 'bootstrapped':
+        this.#effects.bootstrapped(action.genesis);
         break;
       case 'reject':
         // Nothing to do if a peer's genesis record (cluster id and first voters) was rejected. If the record does not

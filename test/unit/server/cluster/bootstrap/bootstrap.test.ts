@@ -10,7 +10,7 @@ function clusterIds(world: World): (string | null)[] {
   return [...world.places.values()].map(({ disk }) => disk.genesis?.clusterId ?? null);
 }
 
-function founded(): World {
+function bootstrapped(): World {
   const world = new World(VOTERS, PLACES);
   world.settle();
   return world;
@@ -49,7 +49,7 @@ function runUntilStoring(world: World, place: string): void {
 }
 
 test('three new nodes form one cluster, and its durable genesis record lists all their incarnations', () => {
-  const world = founded();
+  const world = bootstrapped();
   const [first] = clusterIds(world);
   expect(clusterIds(world)).toEqual([first, first, first]);
   expect(world.durable[0]).toEqual({
@@ -66,7 +66,7 @@ test('a single voter waits for init, and then forms its cluster alone', () => {
   expect(isStoring(world, 'a')).toBe(false);
   take(world, 'init', 'a');
   take(world, 'stored', 'a');
-  expect(world.place('a').process?.state.phase).toBe('founded');
+  expect(world.place('a').process?.state.phase).toBe('bootstrapped');
 });
 
 test('no cluster is formed while a voter is missing', () => {
@@ -91,7 +91,7 @@ test('no cluster is formed while a voter is missing', () => {
 });
 
 test('after a restart of all nodes, the cluster is the same', () => {
-  const world = founded();
+  const world = bootstrapped();
   const before = clusterIds(world);
   stop(world, ...VOTERS);
   world.settle();
@@ -105,7 +105,7 @@ test.each([
   { wiped: ['b', 'c'], left: ['a'] },
 ])('wiped nodes $wiped are rejected by their cluster and form no new cluster', ({ wiped, left }) => {
   for (const restartOthers of [false, true]) {
-    const world = founded();
+    const world = bootstrapped();
     const [before] = clusterIds(world);
     wipe(world, ...wiped);
     if (restartOthers) stop(world, ...left);
@@ -117,7 +117,7 @@ test.each([
 });
 
 test('after all nodes are wiped, init forms a new cluster', () => {
-  const world = founded();
+  const world = bootstrapped();
   const [before] = clusterIds(world);
   wipe(world, ...VOTERS);
   world.settle();

@@ -38,7 +38,7 @@ function oneClusterOnAllDisks(world: World): void {
 }
 
 function noRecord(world: World): void {
-  if (world.durable.length > 0) throw new Error('a cluster was founded');
+  if (world.durable.length > 0) throw new Error('a cluster was bootstrapped');
 }
 
 const INVARIANTS = [oneIdForTheSameDirectories, recordsNameTheirDirectory, oneClusterOnAllDisks];
@@ -56,9 +56,9 @@ function exploreAll(
   maxFaults: number,
   maxDials: number,
   maxInits: number,
-): { readonly states: number; readonly founded: number } {
+): { readonly states: number; readonly bootstrapped: number } {
   const seen = new Set<string>();
-  let founded = 0;
+  let bootstrapped = 0;
   let frontier: Node[] = [{ history: [], faults: 0, dials: 0, inits: 0 }];
   while (frontier.length > 0) {
     const next: Node[] = [];
@@ -75,13 +75,13 @@ function exploreAll(
         seen.add(key);
         hold(world, INVARIANTS, history);
         if (inits === 0) hold(world, [noRecord], history);
-        if (world.durable.length > 1) founded += 1;
+        if (world.durable.length > 1) bootstrapped += 1;
         next.push({ history, faults, dials, inits });
       }
     }
     frontier = next;
   }
-  return { states: seen.size, founded };
+  return { states: seen.size, bootstrapped };
 }
 
 function replay(history: readonly Step[]): World {
@@ -99,10 +99,10 @@ function hold(world: World, invariants: readonly ((world: World) => void)[], his
 }
 
 test('two voters form only one cluster, whichever of them crashes, is wiped or hangs at any moment', () => {
-  const { states, founded } = exploreAll(2, 2, 2);
+  const { states, bootstrapped } = exploreAll(2, 2, 2);
   // Ensures that clusters were formed in the exploration.
   expect(states).toBeGreaterThan(500);
-  expect(founded).toBeGreaterThan(50);
+  expect(bootstrapped).toBeGreaterThan(50);
 });
 
 const VOTERS = ['a', 'b', 'c'];
@@ -148,16 +148,16 @@ const picks = array(nat(1_000_000), { minLength: 60, maxLength: 300, size: 'max'
 const STOP_AT_ONCE = { endOnFailure: true };
 
 test('three voters form only one cluster in random orders of events', () => {
-  let founded = 0;
+  let bootstrapped = 0;
   assert(
     property(picks, (choices) => {
       const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c' });
       run(world, choices, INVARIANTS);
-      if (world.durable.length > 1) founded += 1;
+      if (world.durable.length > 1) bootstrapped += 1;
     }),
     { numRuns: 400, ...STOP_AT_ONCE },
   );
-  expect(founded).toBeGreaterThan(50);
+  expect(bootstrapped).toBeGreaterThan(50);
 });
 
 test('without wipes, all nodes are in one cluster after the faults are over', () => {
@@ -175,18 +175,18 @@ test('without wipes, all nodes are in one cluster after the faults are over', ()
 });
 
 test('one set of data directories never gets two cluster ids, despite copies and a cluster of the same name', () => {
-  let founded = 0;
+  let bootstrapped = 0;
   assert(
     property(picks, (choices) => {
       const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c', a2: 'a', b2: 'b', c2: 'c' });
       world.clone('b', 'b-copy');
       world.clone('c2', 'c2-copy');
       run(world, choices, [oneIdForTheSameDirectories, recordsNameTheirDirectory]);
-      if (world.durable.length > 1) founded += 1;
+      if (world.durable.length > 1) bootstrapped += 1;
     }),
     { numRuns: 300, ...STOP_AT_ONCE },
   );
-  expect(founded).toBeGreaterThan(20);
+  expect(bootstrapped).toBeGreaterThan(20);
 });
 
 test('no order of events forms a cluster without init', () => {

@@ -1,5 +1,5 @@
 /**
- * Founds a cluster: the initial voters agree once on a genesis record, which contains the cluster id and the voters.
+ * Bootstraps a cluster: the initial voters agree once on a genesis record, which contains the cluster id and the voters.
  * This is a pure function: events come in, actions go out. A node is fresh while it has no genesis record.
  *
  * An empty node cannot know whether it is new or has lost its data, so nothing happens until the operator runs `init`.
@@ -9,8 +9,8 @@
  *             that node is still connected to the same data directories, and all are fresh:
  *             it creates the genesis record                                                  ► storing
  *             another node receives a genesis record that lists its data directory           ► storing
- *   storing   the record is durable                                                          ► founded
- *   founded   sends the record to every connected node that has none, and may vote from now on
+ *   storing   the record is durable                                                          ► bootstrapped
+ *   bootstrapped   sends the record to every connected node that has none, and may vote from now on
  *
  * One `init` event is one attempt, and no node remembers it afterwards. The caller repeats it (init-requests.ts).
  *
@@ -18,20 +18,20 @@
  *
  * - Only one node creates a record, and sends it only when it is on its disk. If the node crashes before that, no other
  *   node has heard of the record; if it crashes later, it finds the record again.
- * - From `announce` on, this node's hello carries the cluster id, even before the record is on disk. So a founder that
+ * - From `announce` on, this node's hello carries the cluster id, even before the record is on disk. So an initial member that
  *   connects later does not consider this node fresh. (When a peer reconnects, this node closes the peer's old
  *   connection before it sends its hello. So no message from the old connection can arrive after the hello.)
  * - A data directory stores only one record, ever, and rejects any other.
  *
  * If a node crashes before it has stored the record, any member that has the record sends it again.
  *
- * Not covered: two processes that run at the same time on copies of the founder's fresh directory. Each can found a
+ * Not covered: two processes that run at the same time on copies of the initial member's fresh directory. Each can bootstrap a
  * cluster. The ids differ, so the clusters never mix, and the nodes report the copies (`duplicateIds`).
  */
 import type { ErrorCode } from '../../../wire/errors.ts';
 import type {
   Genesis,
-  FoundingVoter,
+  InitialVoter,
   ClusterInitMessage,
   ClusterInitObjection,
   PeerHello,
@@ -68,7 +68,7 @@ export type BootstrapState = ConnectedPeers &
   (
     | FreshState
     | { readonly phase: 'storing'; readonly genesis: Genesis }
-    | { readonly phase: 'founded'; readonly genesis: Genesis }
+    | { readonly phase: 'bootstrapped'; readonly genesis: Genesis }
   );
 
 export type BootstrapInput =
@@ -89,7 +89,7 @@ export type BootstrapInput =
       readonly uptimeMs: number;
       readonly firstRules?: string | null;
     }
-  /** The operator no longer waits, so a running poll must not found a cluster. */
+  /** The operator no longer waits, so a running poll must not bootstrap a cluster. */
   | { readonly type: 'initAbandoned' }
   | {
       readonly type: 'initMessage';
@@ -115,7 +115,7 @@ export type BootstrapAction =
   /** Reports that an attempt of `init` has failed, because the node `by` objects. It may be this node. */
   | { readonly type: 'objected'; readonly by: string; readonly objection: ClusterInitObjection }
   /** The genesis record (cluster id and first voters) is on disk: the node must open its log and may begin to vote. */
-  | { readonly type: 'founded'; readonly genesis: Genesis }
+  | { readonly type: 'bootstrapped'; readonly genesis: Genesis }
   /** Reports that a genesis record (cluster id and first voters) from a peer was rejected. The state is unchanged. */
   | { readonly type: 'reject'; readonly from: string; readonly code: ErrorCode; readonly message: string };
 
@@ -135,7 +135,7 @@ export const NOT_STARTED: BootstrapState = {
 
 /**
  * Applies one event, and returns the new state and the actions to execute. `newClusterId` is the cluster id that is
- * used if this node founds the cluster: 128 random bits as 32 hex digits, different in each process.
+ * used if this node bootstraps the cluster: 128 random bits as 32 hex digits, different in each process.
  */
 export function bootstrapStep(
   self: BootstrapSelf,
@@ -147,10 +147,10 @@ export function bootstrapStep(
     case 'start':
       if (input.stored === null) return { state, actions: [] };
       return {
-        state: { phase: 'founded', linked: state.linked, genesis: input.stored },
+        state: { phase: 'bootstrapped', linked: state.linked, genesis: input.stored },
         actions: [
           { type: 'announce', genesis: input.stored },
-          { type: 'founded', genesis: input.stored },
+          { type: 'bootstrapped', genesis: input.stored },
         ],
       };
     case 'linkUp':
@@ -179,7 +179,7 @@ export function bootstrapStep(
 
 function onLinkUp(state: BootstrapState, hello: BootstrapPeer): BootstrapStep {
   const linked = new Map([...state.linked, [hello.nodeId, hello]]);
-  const actions = state.phase === 'founded' ? sendGenesis(state.genesis, [hello]) : [];
+  const actions = state.phase === 'bootstrapped' ? sendGenesis(state.genesis, [hello]) : [];
   return { state: { ...state, linked }, actions };
 }
 
@@ -259,7 +259,7 @@ function onInitMessage(
       return next.awaited.length > 0 ? { state: next, actions: [] } : onAllAgreed(self, next, newClusterId);
     }
     case 'initAgreed':
-      return foundCluster(self, state, message, newClusterId);
+      return bootstrapCluster(self, state, message, newClusterId);
   }
 }
 
@@ -272,13 +272,13 @@ function onAllAgreed(self: BootstrapSelf, state: FreshState, newClusterId: strin
     voters: connectedGenesisVoters(self, state),
     firstRules: state.firstRules,
   } as const;
-  const [founder = self.nodeId] = self.voters;
-  if (founder === self.nodeId) return foundCluster(self, state, message, newClusterId);
-  return { state, actions: [{ type: 'sendInit', peer: founder, message }] };
+  const [initialMember = self.nodeId] = self.voters;
+  if (initialMember === self.nodeId) return bootstrapCluster(self, state, message, newClusterId);
+  return { state, actions: [{ type: 'sendInit', peer: initialMember, message }] };
 }
 
 /** Returns the data directories of this node and of the connected voters. */
-function connectedGenesisVoters(self: BootstrapSelf, { linked }: ConnectedPeers): readonly FoundingVoter[] {
+function connectedGenesisVoters(self: BootstrapSelf, { linked }: ConnectedPeers): readonly InitialVoter[] {
   return self.voters.flatMap((id) => {
     const node = id === self.nodeId ? self : linked.get(id);
     return node === undefined ? [] : [{ id, incarnation: node.incarnation }];
@@ -286,10 +286,10 @@ function connectedGenesisVoters(self: BootstrapSelf, { linked }: ConnectedPeers)
 }
 
 /**
- * Founds the cluster by creating its genesis record. Does nothing unless this node has the smallest id, has no
+ * Bootstraps the cluster by creating its genesis record. Does nothing unless this node has the smallest id, has no
  * objection itself, and is connected to exactly the data directories that were polled.
  */
-function foundCluster(
+function bootstrapCluster(
   self: BootstrapSelf,
   state: BootstrapState,
   { voters: polled, firstRules }: Extract<ClusterInitMessage, { type: 'initAgreed' }>,
@@ -297,9 +297,10 @@ function foundCluster(
 ): BootstrapStep {
   const voters = connectedGenesisVoters(self, state);
   const arePolled = voters.every(({ incarnation }, index) => incarnation === polled[index]?.incarnation);
-  const mayFound = self.voters[0] === self.nodeId && arePolled && initObjectionOf(self, state, 0) === null;
+  const mayBootstrap =
+    self.voters[0] === self.nodeId && arePolled && initObjectionOf(self, state, 0) === null;
   const rules = firstRules === null ? {} : { firstRules };
-  return mayFound
+  return mayBootstrap
     ? storeGenesis(state, { clusterId: newClusterId, clusterName: self.clusterName, voters, ...rules })
     : { state, actions: [] };
 }
@@ -355,7 +356,7 @@ function checkGenesisMatchesSelf(
   const unlisted = names(self) ? 'its sender' : self.nodeId;
   return {
     code: 'MEMBER_UNKNOWN',
-    message: `cluster ${genesis.clusterId} was founded with another data directory of ${unlisted}`,
+    message: `cluster ${genesis.clusterId} was bootstrapped with another data directory of ${unlisted}`,
   };
 }
 
@@ -370,8 +371,8 @@ function onStored(state: BootstrapState): BootstrapStep {
     throw new Error(`the genesis record was stored in the unexpected bootstrap phase ${state.phase}`);
   const { genesis, linked } = state;
   return {
-    state: { phase: 'founded', genesis, linked },
-    actions: [{ type: 'founded', genesis }, ...sendGenesis(genesis, [...linked.values()])],
+    state: { phase: 'bootstrapped', genesis, linked },
+    actions: [{ type: 'bootstrapped', genesis }, ...sendGenesis(genesis, [...linked.values()])],
   };
 }
 
