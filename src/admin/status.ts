@@ -98,7 +98,7 @@ export const statusSchema = fields({
   cluster: v.string(),
   clusterId: v.nullable(v.string()),
   /** The ids of the clusters that this one has replaced by recoveries, the newest first. */
-  predecessors: strings,
+  originalClusters: strings,
   incarnation: v.string(),
   role: oneOf('follower', 'preCandidate', 'candidate', 'leader'),
   term: v.number(),
@@ -174,7 +174,7 @@ export const statusSchema = fields({
   keptDirectories: list(
     fields({ path: v.string(), clusterId: v.nullable(v.string()), fromIndex: v.nullable(v.number()) }),
   ),
-  /** The nodes of a predecessor that keep such directories and have not joined again, with their client addresses. */
+  /** The nodes of an original cluster that keep such directories and have not joined again, with their client addresses. */
   oldNodesWithLostWrites: namedAddresses,
   /** The free disk space for the data directory; null if it is unknown or not watched. */
   freeBytes: v.nullable(v.number()),

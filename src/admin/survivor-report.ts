@@ -67,10 +67,10 @@ export const survivorReportSchema = fields({
   peers: v.nullable(findingsSchema),
   /** The cluster that it belongs to or asks to join; null if it knows of none. */
   clusterId: v.nullable(v.string()),
-  /** null unless that cluster is a successor. See `Succession` in wire/messages/peer-protocol.ts. */
-  succession: v.nullable(
+  /** null unless that cluster is a recovered cluster. See `RecoveryOrigin` in wire/messages/peer-protocol.ts. */
+  recoveryOrigin: v.nullable(
     fields({
-      predecessors: strings,
+      originalClusters: strings,
       ...takenOverSchema.entries,
       earlier: list(takenOverSchema),
       survivors: strings,

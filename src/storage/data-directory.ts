@@ -54,7 +54,7 @@ import {
   hasOtherVoters,
   isDataLoss,
   describeReplacedDirectory,
-  replacedBySuccessor,
+  replacedByRecoveredCluster,
 } from './directory/data-loss.ts';
 import {
   judgeLostDirectory,
@@ -372,16 +372,16 @@ export class DataDirectory {
   }
 
   /**
-   * Makes this directory the first member of a successor cluster, in one atomic step. The log must be closed, and the
-   * successor's first snapshot must be stored and end behind the log. From then on the older snapshots belong to another
+   * Makes this directory the first member of a recovered cluster, in one atomic step. The log must be closed, and the
+   * recovered cluster's first snapshot must be stored and end behind the log. From then on the older snapshots belong to another
    * cluster and are ignored, and `openLog` replaces the log by that snapshot, as it does with a fetched one.
    */
-  async bootstrapSuccessor(genesis: Genesis, snapshot: SnapshotManifest): Promise<void> {
+  async bootstrapRecoveredCluster(genesis: Genesis, snapshot: SnapshotManifest): Promise<void> {
     const { id, last, membership } = snapshot;
     // The snapshot is about to become the only copy of the data.
     if (!(await this.#snapshots.isIntact(snapshot)))
       throw ioError(
-        `${this.#parts.handle.path} has not stored the first snapshot of the successor`,
+        `${this.#parts.handle.path} has not stored the first snapshot of the recovered cluster`,
         new Error('it reads back corrupt'),
       );
     const first = { index: last.index, membership };
@@ -390,13 +390,13 @@ export class DataDirectory {
   }
 
   /**
-   * Gives up this node's cluster for its successor. Moves the data to `lost/`, as `replaceWithEmpty` does. `roster` has
+   * Gives up this node's cluster for its recovered cluster. Moves the data to `lost/`, as `replaceWithEmpty` does. `roster` has
    * the nodes that this node will ask to let it join.
    */
-  async yieldToSuccessor(successor: Genesis, roster: readonly MemberRecord[]): Promise<void> {
+  async yieldToRecoveredCluster(recoveredCluster: Genesis, roster: readonly MemberRecord[]): Promise<void> {
     const { genesis, replaces } = this.#identity;
-    const retired = { kind: 'succeeded', successor, roster } as const;
-    const replaced = replacedBySuccessor(replaces?.incarnation ?? null, retired);
+    const retired = { kind: 'succeeded', recoveredCluster, roster } as const;
+    const replaced = replacedByRecoveredCluster(replaces?.incarnation ?? null, retired);
     if (genesis === null) return await this.#updateIdentityFile({ replaces: replaced });
     await this.#updateIdentityFile({ retired: { ...retired, log: await this.#readLogTail() } });
     await this.replaceWithEmpty(replaced.reason);
@@ -541,9 +541,9 @@ export class DataDirectory {
     }).catch((error: unknown) => {
       throw wrapIfDiskFailure(handle.path, error);
     });
-    // If an initial member's first snapshot is corrupt before it has replaced the log, the log is still the predecessor's.
+    // If an initial member's first snapshot is corrupt before it has replaced the log, the log is still the original cluster's.
     const { genesis, memberSince } = this.#identity;
-    if (memberSince === 0 && this.#log.baseIndex <= (genesis?.succession?.lastIndex ?? -1))
+    if (memberSince === 0 && this.#log.baseIndex <= (genesis?.recoveryOrigin?.lastIndex ?? -1))
       throw (
         this.#snapshots.readError ?? corruptError(`${handle.path} has lost the first snapshot of its cluster`)
       );

@@ -93,7 +93,7 @@ export const ERROR_MEANINGS = {
   INIT_REJECTED:
     'No cluster was bootstrapped, because an empty node knows of a cluster that exists (init only).',
   RECOVERY_REJECTED:
-    'No successor was bootstrapped: the cluster can go on by itself, or writes could be lost (recover only).',
+    'No recovered cluster was bootstrapped: the cluster can go on by itself, or writes could be lost (recover only).',
   NOT_BOOTSTRAPPED:
     'No cluster has been bootstrapped yet: a node is missing, or has other settings (init only).',
   NOT_FOUND: 'The key or fence does not exist (CLI and HTTP only).',

@@ -86,7 +86,7 @@ test(
   },
 );
 
-test('two successors raise an alarm on both sides, until a person has chosen one', SLOW, async () => {
+test('two recovered clusters raise an alarm on both sides, until a person has chosen one', SLOW, async () => {
   await using sites = await startZones('aabb', { roundTripMs: 0, clientZone: 'b' });
   const [a, b] = [sites.nodesIn('a'), sites.nodesIn('b')];
   await sites.place('--voters', 'a=2,b=2');

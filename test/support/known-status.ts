@@ -16,7 +16,7 @@ const HEALTHY: NodeStatus = {
   awaitsInit: false,
   cluster: 'test',
   clusterId: 'c',
-  predecessors: [],
+  originalClusters: [],
   incarnation: 'i',
   role: 'leader',
   term: 4,

@@ -6,7 +6,7 @@ import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import type { MemberStatus } from '../../admin/status.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { describeFailures, formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
-import { type Lineage, successorAmong } from '../../wire/names/lineage.ts';
+import { type Lineage, recoveredClusterAmong } from '../../wire/names/lineage.ts';
 import type { ConnectionSettings } from './connection.ts';
 import { nodeClient } from './node-client.ts';
 
@@ -73,7 +73,7 @@ export async function fetchClusterReport(
   return reportOfOneCluster(connection, responses, nodeIdsByAddress);
 }
 
-/** Turns the responses of replaced clusters into failures. Their successors have answered too, or are `known`. */
+/** Turns the responses of replaced clusters into failures. Their recovered clusters have answered too, or are `known`. */
 export function withoutReplaced(
   responses: readonly StatusResult[],
   known: readonly Lineage[],
@@ -81,9 +81,9 @@ export function withoutReplaced(
   const lineages = [...known, ...responses.flatMap(({ status }) => status ?? [])];
   return responses.map((response) => {
     const clusterId = response.status?.clusterId ?? null;
-    const successor = successorAmong(lineages, clusterId);
-    if (clusterId === null || successor === undefined) return response;
-    const error = `a recovery has replaced its cluster by ${successor.clusterId}`;
+    const recoveredCluster = recoveredClusterAmong(lineages, clusterId);
+    if (clusterId === null || recoveredCluster === undefined) return response;
+    const error = `a recovery has replaced its cluster by ${recoveredCluster.clusterId}`;
     return { client: response.client, status: null, error, otherClusterId: clusterId };
   });
 }

@@ -1,7 +1,7 @@
 /** Keeps commands away from a cluster that a recovery has replaced, by the rule of the SDK (wire/names/lineage.ts). */
 import { SEED_WAIT_MS } from '../../client/engine/rules/timeouts-and-limits.ts';
 import type { ClusterReport } from '../../health/report.ts';
-import { type Lineage, relationTo, successorAmong } from '../../wire/names/lineage.ts';
+import { type Lineage, relationTo, recoveredClusterAmong } from '../../wire/names/lineage.ts';
 import {
   fetchAllStatuses,
   fetchNodeStatus,
@@ -19,7 +19,7 @@ export class ClusterFollower {
   readonly connection: ConnectionSettings;
   /** The cluster of the latest report is the last. */
   #known: readonly Lineage[];
-  /** The client address of each member. Nodes forget that of a member that is cut off, where a successor may begin. */
+  /** The client address of each member. Nodes forget that of a member that is cut off, where a recovered cluster may begin. */
   #addresses: ReadonlyMap<string, string> = new Map();
 
   constructor(connection: ConnectionSettings, known: readonly Lineage[] = []) {
@@ -28,7 +28,7 @@ export class ClusterFollower {
   }
 
   isReplaced(clusterId: string | null): boolean {
-    return successorAmong(this.#known, clusterId) !== undefined;
+    return recoveredClusterAmong(this.#known, clusterId) !== undefined;
   }
 
   /** Like `fetchClusterReport`. */
@@ -43,9 +43,9 @@ export class ClusterFollower {
       node.status?.clusterId === null ? [] : (node.status ?? []),
     );
     if (status === undefined) return report;
-    const { clusterId, predecessors } = status;
+    const { clusterId, originalClusters } = status;
     const others = this.#known.filter((each) => each.clusterId !== clusterId);
-    this.#known = [...others, { clusterId, predecessors }].slice(-MAX_KNOWN_CLUSTERS);
+    this.#known = [...others, { clusterId, originalClusters }].slice(-MAX_KNOWN_CLUSTERS);
     this.#addresses = new Map(
       report.nodes.flatMap(({ id, client, status: answer }) => {
         const address = answer === null ? (this.#addresses.get(id) ?? client) : client;
@@ -93,6 +93,6 @@ export async function followedEndpoints(
   if (up.length === 0) return endpoints;
   const { nodes } = reportOfOneCluster(connection, up, new Map());
   // After a recovery, an endpoint that is silent now may be an old node.
-  const isRecovered = nodes.some(({ status }) => status !== null && status.predecessors.length > 0);
+  const isRecovered = nodes.some(({ status }) => status !== null && status.originalClusters.length > 0);
   return isRecovered ? up.map(({ client }) => client) : endpoints;
 }

@@ -46,7 +46,7 @@ export function addDrillCommands(parent: Command, run: RunWithClient): readonly 
     .description(
       'List the last 100 drills and the last 100 real failovers, with a summary. A drill shows no figures if its ' +
         'measurement was incomplete. A failover (leader-lost) lasts from the last contact with the old leader ' +
-        'until the new one serves requests. A recovery (majority-lost) lasts until quorate recover has bootstrapped the successor. If all nodes were restarted meanwhile (restarted), the length is unknown, and so is the availability. Leadership transfers are not recorded.',
+        'until the new one serves requests. A recovery (majority-lost) lasts until quorate recover has bootstrapped the recovered cluster. If all nodes were restarted meanwhile (restarted), the length is unknown, and so is the availability. Leadership transfers are not recorded.',
     )
     .addHelpText(
       'after',

@@ -44,7 +44,7 @@ export function addRecoverCommand(parent: Command, io: Io): Command {
     .summary('make a working cluster of the nodes that are left after a lost majority')
     .description(
       'Make a working cluster of the nodes that are left after the loss of a majority. They must be running. The one ' +
-        'with the newest log bootstraps a successor cluster, and the others join it. Clients follow without a restart. ' +
+        'with the newest log bootstraps a recovered cluster, and the others join it. Clients follow without a restart. ' +
         'The command and the survivors first ask all members. If they find a leader or a majority, no flag makes it go on. ' +
         'If it was interrupted, repeat it.',
     )
@@ -70,11 +70,11 @@ const RECOVER_HELP = `
 If the lost nodes can be started again, do that instead: the cluster then goes on by itself and loses nothing.
 
 Switch the other nodes off first: if they run as a majority where neither this command nor a survivor reaches them, they
-accept writes that the successor lacks. If half of the voters are missing, confirm with --without that they are off,
+accept writes that the recovered cluster lacks. If half of the voters are missing, confirm with --without that they are off,
 because they could be recovered too. If more are missing, writes may be lost, and --accept-loss confirms both.
 
 All locks, leases, sessions and watches end, and fencing tokens from before are rejected. An old node stops when it meets
-the successor, and moves its data to the directory lost in its data directory; quorate member add brings it back.
+the recovered cluster, and moves its data to the directory lost in its data directory; quorate member add brings it back.
 
 Exit codes: 0 recovered now or before, or possible (--dry-run), 4 rejected (RECOVERY_REJECTED), 5 no survivor answers,
 6 not finished in time: repeat it.

@@ -43,7 +43,7 @@ export async function printAssessment(
 function describeEffects({ empty, outageMs }: Assessment): readonly string[] {
   const joining = empty.map(({ id }) => id).join(', ');
   return [
-    ...(joining === '' ? [] : [`Leave ${joining} running, to join the successor.`]),
+    ...(joining === '' ? [] : [`Leave ${joining} running, to join the recovered cluster.`]),
     'A recovery ends all locks, leases, sessions and watches, and rejects the fencing tokens from before.',
     describeOutage(outageMs),
   ];
@@ -98,7 +98,7 @@ function describeLoss(
   return [`Acknowledged writes may be lost. ${known}`, others];
 }
 
-/** `before` is null if an earlier command had bootstrapped the successor. */
+/** `before` is null if an earlier command had bootstrapped the recovered cluster. */
 export async function printResult(
   { out, repeatedFlags }: { readonly out: Output; readonly repeatedFlags: string },
   result: RecoveryResult,
@@ -109,13 +109,13 @@ export async function printResult(
   if (result.kind === 'possible') {
     const flag = before === null ? '' : flagsFor(before);
     return await printLines(out, [
-      `Nothing was changed. quorate recover${flag}${repeatedFlags} bootstraps a successor on ${before?.chosen?.id}.`,
+      `Nothing was changed. quorate recover${flag}${repeatedFlags} bootstraps a recovered cluster on ${before?.chosen?.id}.`,
     ]);
   }
-  const { clusterId, members, succession, outlook } = result;
+  const { clusterId, members, recoveryOrigin, outlook } = result;
   await printLines(out, [
     `${outlook === null ? 'Recovered already' : 'Recovered'}: cluster ${clusterId} has the members ${members.join(', ')}. ` +
-      `It continues from index ${succession.lastIndex} and revision ${succession.revision} of its predecessor.`,
+      `It continues from index ${recoveryOrigin.lastIndex} and revision ${recoveryOrigin.revision} of its original cluster.`,
     ...(outlook === null
       ? ['quorate report shows whether writes may be lost.']
       : [...describeLoss(outlook, nowMs).slice(0, 1), describeOutage(outlook.outageMs)]),
@@ -138,9 +138,9 @@ function toJson(result: RecoveryResult, before: Assessment | null): object {
     outageMs: outlook?.outageMs ?? null,
   };
   if (result.kind === 'recovered') {
-    const { clusterId, members, succession } = result;
-    const { predecessors, lastIndex, revision } = succession;
-    const takenOver = { predecessor: predecessors[0], lastIndex, revision };
+    const { clusterId, members, recoveryOrigin } = result;
+    const { originalClusters, lastIndex, revision } = recoveryOrigin;
+    const takenOver = { originalCluster: originalClusters[0], lastIndex, revision };
     return { clusterId, isNew: outlook !== null, members, ...takenOver, ...loss };
   }
   const survivors = before?.survivors.map(({ id, zone, state }) => ({ id, zone, ...state.log.last }));

@@ -153,7 +153,7 @@ class ScheduledSnapshots {
     const loss = await newest.check.run(options.interrupt).then(() => null, toJobError);
     // A save in the meantime may have deleted the files.
     if (newest !== this.#newest || options.interrupt.aborted) return;
-    // With a log, the archiver asks for the first snapshot of a successor.
+    // With a log, the archiver asks for the first snapshot of a recovered cluster.
     const isReplaced = !schedule.archivesLog && options.follower?.isReplaced(newest.clusterId) === true;
     if (loss === null && !isReplaced) return;
     this.#newest = null;

@@ -1,4 +1,4 @@
-/** The loop of a backup job that looks for a successor cluster, and tells the nodes whether its directory is usable. */
+/** The loop of a backup job that looks for a recovered cluster, and tells the nodes whether its directory is usable. */
 import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { type FailureReporter, sleepUnlessAborted, toJobError } from './background-job.ts';
 import type { DownloadOptions } from './download.ts';

@@ -12,7 +12,7 @@ export class ClusterView {
   /** The cluster id, from the options or else from the first node's handshake. Nodes with another id are rejected. */
   clusterId: string | null;
   /** The ids of the clusters that recoveries have replaced by this one. The client never returns to them. */
-  predecessors: readonly string[] = [];
+  originalClusters: readonly string[] = [];
   /** The limits that a node sent in the most recent handshake; null before the first handshake. */
   limits: ClientLimits | null = null;
   #term = 0;
@@ -31,7 +31,7 @@ export class ClusterView {
     return this.#members;
   }
 
-  /** Forgets the term and the members, because a successor has replaced the cluster. */
+  /** Forgets the term and the members, because a recovered cluster has replaced the cluster. */
   reset(): void {
     this.#term = 0;
     this.#membersIndex = -1;

@@ -6,7 +6,7 @@
  *
  * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has answered
  * or failed once, or `SEED_WAIT_MS` after the first handshake. If it has met two clusters by then, it uses neither.
- * A successor, which `quorate recover` has bootstrapped, is no second cluster: the client switches to it for good.
+ * A recovered cluster, which `quorate recover` has bootstrapped, is no second cluster: the client switches to it for good.
  */
 import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -142,8 +142,8 @@ export class ConnectionPool {
     endpoint.helloAt = now;
     const { min, max } = CLIENT_PROTOCOL;
     const { clientName: client } = this.#options;
-    // A node of a predecessor would reject the successor's id like any other. Its welcome tells the two cases apart.
-    const clusterId = this.view.predecessors.length === 0 ? this.view.clusterId : null;
+    // A node of an original cluster would reject the recovered cluster's id like any other. Its welcome tells the two cases apart.
+    const clusterId = this.view.originalClusters.length === 0 ? this.view.clusterId : null;
     this.#outbox.add(connection, { type: 'hello', minProtocol: min, maxProtocol: max, client, clusterId });
   }
 
@@ -188,7 +188,7 @@ export class ConnectionPool {
     }
     const relation = relationTo(this.view, welcome);
     if (relation === 'replaced') return this.drop(connection, replacedError(), now);
-    if (relation === 'successor') {
+    if (relation === 'recoveredCluster') {
       for (const link of this.#links) this.drop(link.connection, replacedError(), now);
       this.view.reset();
     } else if (relation === 'unrelated') {
@@ -198,7 +198,7 @@ export class ConnectionPool {
     if (this.#isConnectedTo(welcome.nodeId))
       return this.#dropDuplicate(endpoint, connection, welcome.nodeId, now);
     this.view.clusterId = welcome.clusterId;
-    this.view.predecessors = welcome.predecessors;
+    this.view.originalClusters = welcome.originalClusters;
     this.view.limits = welcome.limits;
     if (this.#settlesAt === Infinity) this.#settlesAt = now + this.#seedsMs;
     if (this.#links.length === 0) this.#events.connected();

@@ -67,7 +67,7 @@ export class EngineDriver {
   readonly #streams = new Map<WatchId, (news: WatchUpdate) => void>();
   readonly #aborts = new AbortListeners();
   readonly #serviceListeners: ServiceListeners;
-  /** Called, perhaps several times, after the client has closed itself or has switched to a successor cluster. */
+  /** Called, perhaps several times, after the client has closed itself or has switched to a recovered cluster. */
   onLeasesLost: (reason: QuorateError) => void = () => {};
   #clusterId: string | null = null;
   #flushPlanned = false;
@@ -324,7 +324,7 @@ export class EngineDriver {
     if (warning !== null) this.warn(warning);
     const { failure, clusterId } = this.#engine;
     if (failure !== null) this.onLeasesLost(failure);
-    // A successor renews no old lease and accepts no old token. Holders learn that before any of its responses.
+    // A recovered cluster renews no old lease and accepts no old token. Holders learn that before any of its responses.
     if (clusterId !== this.#clusterId) {
       this.#clusterId = clusterId;
       this.onLeasesLost(replacedError('LEASE_NOT_FOUND'));

@@ -77,8 +77,8 @@ export class ClusterTracker {
   readonly #commits: { readonly at: number; readonly index: number }[] = [];
   /** The id of the home node, which served the page; null until that node has answered a status request. */
   #home: string | null = null;
-  /** The cluster that the page shows: that of the home node, or a successor of it. */
-  #followed: Lineage = { clusterId: null, predecessors: [] };
+  /** The cluster that the page shows: that of the home node, or a recovered cluster of it. */
+  #followed: Lineage = { clusterId: null, originalClusters: [] };
   #failure: PollFailure | null = null;
   /** The statuses of a new term that are not shown yet, by member. */
   #held: { readonly since: number; readonly statuses: Map<string, ReceivedStatus> } | null = null;
@@ -111,16 +111,16 @@ export class ClusterTracker {
     return relationTo(this.#followed, report) !== 'same';
   }
 
-  /** Switches to a successor, and forgets what the nodes of the replaced cluster have reported. */
-  #follow(successor: Lineage): void {
-    this.#followed = successor;
+  /** Switches to a recovered cluster, and forgets what the nodes of the replaced cluster have reported. */
+  #follow(recoveredCluster: Lineage): void {
+    this.#followed = recoveredCluster;
     this.#commits.length = 0;
     this.#held = null;
     for (const contact of this.#polls.values()) contact.report = null;
   }
 
   recordStatus(id: string, report: NodeStatus, now: number, requestTime?: NodeReport['requestTime']): void {
-    if (relationTo(this.#followed, report) === 'successor') this.#follow(report);
+    if (relationTo(this.#followed, report) === 'recoveredCluster') this.#follow(report);
     if (this.isOtherCluster(report))
       return this.recordFailure(id, 'rejecting', now, report.clusterId ?? undefined);
     const received = { report, now, requestTime };

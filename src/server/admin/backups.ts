@@ -48,10 +48,10 @@ export async function saveBackup(
   await admin.runAudited(caller, 'snapshot', 'all keys', async () => {
     const snapshot = await admin.takeSnapshot(caller, timeoutMs);
     try {
-      const { wallClock, predecessors, leaderlessMs } = admin.status();
+      const { wallClock, originalClusters, leaderlessMs } = admin.status();
       // A node without a leader has had the same state since it lost the last one.
       const stateAtMs = wallClock === null ? undefined : Math.ceil(wallClock.nowMs - leaderlessMs);
-      const manifest = { ...snapshot.manifest, predecessors, stateAtMs };
+      const manifest = { ...snapshot.manifest, originalClusters, stateAtMs };
       const pieces = encodeBackup(manifest, async (chunk) => {
         admin.require(caller, { right: 'snapshot' }, 'snapshot');
         return await snapshot.read(chunk);

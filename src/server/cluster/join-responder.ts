@@ -11,7 +11,7 @@ import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
 import { notAMemberMessage } from './members/membership-plans.ts';
 import type { RunningCore } from '../runtime/core/running-core.ts';
 import { isName } from '../config/setting-kinds.ts';
-import { isSuccessorOf, newestGenesisOf } from './members/genesis-members.ts';
+import { isRecoveredFrom, newestGenesisOf } from './members/genesis-members.ts';
 import { isAddress } from './members/peer-address.ts';
 
 interface JoinResponderParts {
@@ -59,8 +59,8 @@ export class JoinResponder {
     const { directory, members, forks, links, core } = this.#parts;
     const { nodeId, retired } = this.#identity;
     const newest = newestGenesisOf(directory.identity);
-    if (newest !== null && isSuccessorOf(newest, request.clusterId))
-      return { type: 'successor', genesis: newest };
+    if (newest !== null && isRecoveredFrom(newest, request.clusterId))
+      return { type: 'recoveredCluster', genesis: newest };
     if (retired !== null)
       return { type: 'reject', code: 'UNAVAILABLE', message: `quorate recover has retired ${nodeId}` };
     const ordinary = (): PeerMessage => members.respondToJoin(request, core(), links);

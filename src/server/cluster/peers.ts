@@ -33,7 +33,7 @@ import type { RunningCore } from '../runtime/core/running-core.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { linkOptions, ownPeerAddress } from './members/link-options.ts';
-import { clusterIdOf, isSuccessorOf, lineageOf } from './members/genesis-members.ts';
+import { clusterIdOf, isRecoveredFrom, lineageOf } from './members/genesis-members.ts';
 import { type LeaderTasks, LeaderRequests } from './members/leader-requests.ts';
 import { isAddress } from './members/peer-address.ts';
 import { JoinResponder } from './join-responder.ts';
@@ -62,8 +62,8 @@ export interface PeersOwner {
   readonly returned: CanvasserOptions['returns'];
   /** Called when this node must stop, because it has another history than its cluster. */
   forked(forked: ForkPoint): void;
-  /** Called when a successor has replaced this node's cluster. `roster` has the members that this node knows. */
-  succeeded(successor: Genesis, roster: readonly MemberRecord[]): void;
+  /** Called when a recovered cluster has replaced this node's cluster. `roster` has the members that this node knows. */
+  succeeded(recoveredCluster: Genesis, roster: readonly MemberRecord[]): void;
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   timeoutMultiplier(): number;
   readonly leaderTasks: LeaderTasks;
@@ -228,7 +228,7 @@ export class Peers {
         replaced: (reason) => effects.replaced(reason),
         onMemberFound: (peer) => this.#onExistingClusterFound(peer),
         onWaiting: (reason) => recentEvents.log.warn({}, reason),
-        succeeded: (address, successor) => this.#onSuccessorNamed(address, successor),
+        succeeded: (address, recoveredCluster) => this.#onRecoveredClusterNamed(address, recoveredCluster),
         reported: (peer, report) => this.forks.onJoinResponse(peer, report),
         failed: (error) => effects.failed(error),
       },
@@ -347,10 +347,10 @@ export class Peers {
       .catch((error: unknown) => this.#effects.failed(error));
   }
 
-  #onSuccessorNamed(address: string, successor: Genesis): void {
+  #onRecoveredClusterNamed(address: string, recoveredCluster: Genesis): void {
     const roster = this.members.rosterContaining(address);
-    if (roster !== null && isSuccessorOf(successor, clusterIdOf(this.#directory.identity)))
-      this.#effects.succeeded(successor, roster);
+    if (roster !== null && isRecoveredFrom(recoveredCluster, clusterIdOf(this.#directory.identity)))
+      this.#effects.succeeded(recoveredCluster, roster);
   }
 
   #logAlarm({ peer, index, message }: Fork): void {
@@ -381,7 +381,7 @@ export class Peers {
 
   /** Returns the addresses of all former and present nodes, except for those of this node and the connected ones. */
   #formerPeers(settings: NodeSettings): readonly PeerEndpoint[] {
-    const former = (this.#identity.genesis?.succession?.formerPeers ?? []).flatMap(({ id, address }) =>
+    const former = (this.#identity.genesis?.recoveryOrigin?.formerPeers ?? []).flatMap(({ id, address }) =>
       isAddress(address) ? { id, address: parseEndpoint(address) } : [],
     );
     const isOurs = (address: string): boolean =>
@@ -499,7 +499,7 @@ export class Peers {
 
   #onLinkWarning(warning: LinkWarning): void {
     if (warning.kind !== 'settings') this.#setLinkFailure(warning.peer, warning.message);
-    // The other cluster may be the successor of this one, which only its response to a join request tells.
+    // The other cluster may be the recovered cluster of this one, which only its response to a join request tells.
     if (warning.code === 'WRONG_CLUSTER') this.#joinScheduler.requestNow();
     if (warning.code !== 'MEMBER_UNKNOWN') return this.#recentEvents.linkWarning(warning);
     // This node and the peer disagree about which incarnations are members. Fetching the current membership resolves

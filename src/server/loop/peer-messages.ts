@@ -73,7 +73,7 @@ export function receivePeerMessages(
       case 'relayResponse':
       case 'durableWrites':
       case 'admitted':
-      case 'successor':
+      case 'recoveredCluster':
       case 'standing':
       case 'rememberedWrites':
       case 'stateDigest':

@@ -107,7 +107,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     awaitsInit: sources.peers?.bootstrapping.awaitsInit ?? false,
     cluster: settings.clusterName,
     clusterId: identity?.genesis?.clusterId ?? null,
-    predecessors: identity?.genesis?.succession?.predecessors ?? [],
+    originalClusters: identity?.genesis?.recoveryOrigin?.originalClusters ?? [],
     incarnation: identity?.incarnation ?? '',
     ...consensusStatus(core, now),
     integrity: {

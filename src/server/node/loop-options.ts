@@ -26,7 +26,7 @@ export function buildLoopOptions(
     identity: {
       self,
       clusterId: genesis.clusterId,
-      predecessors: genesis.succession?.predecessors,
+      originalClusters: genesis.recoveryOrigin?.originalClusters,
       client: formatEndpoint(settings.clientAdvertise),
     },
     limits: settings.limits,

@@ -4,7 +4,7 @@
  *
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. If it has
  * another history than its cluster, it keeps its data and only tells its peers so (divergence/fork-detector.ts). A
- * recovery retires the node, and then makes it the initial member or a new member of a successor (server/restore/recovery). The node
+ * recovery retires the node, and then makes it the initial member or a new member of a recovered cluster (server/restore/recovery). The node
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
 import type { OpenConnection } from '../../api/connection.ts';
@@ -382,7 +382,7 @@ export class RunningNode {
         { code: 'REPAIRING' },
         `${replaces.reason}; this node asks the others to let it join again`,
       );
-    if (replaces !== null && replaces.successor === undefined)
+    if (replaces !== null && replaces.recoveredCluster === undefined)
       this.#recentEvents.incidents.record('repair', this.#host.clock.now());
     const peers: Peers = new Peers({
       settings: this.#settings,
@@ -398,8 +398,8 @@ export class RunningNode {
         replaced: (reason) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(reason)),
         returned: (...given) => this.#rejoinCluster(peers, () => directory.returnToCluster(...given)),
         forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForkPoint(forked)),
-        succeeded: (...successor) =>
-          this.#rejoinCluster(peers, () => directory.yieldToSuccessor(...successor)),
+        succeeded: (...recoveredCluster) =>
+          this.#rejoinCluster(peers, () => directory.yieldToRecoveredCluster(...recoveredCluster)),
         leaderTasks: leaderTasksOf(this.#admin),
         report: (call, sender) => reportToPeer(this.#admin, call, sender),
         timeoutMultiplier: () => this.#lifecycle?.core?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,

@@ -187,14 +187,14 @@ function observedDirectory(
     },
     replaceWithEmpty: (reason) => renew(() => directory.replaceWithEmpty(reason)),
     returnToCluster: (...given) => renew(() => directory.returnToCluster(...given)),
-    yieldToSuccessor: (...successor) =>
+    yieldToRecoveredCluster: (...recoveredCluster) =>
       directory.identity.genesis === null
-        ? directory.yieldToSuccessor(...successor)
-        : renew(() => directory.yieldToSuccessor(...successor)),
+        ? directory.yieldToRecoveredCluster(...recoveredCluster)
+        : renew(() => directory.yieldToRecoveredCluster(...recoveredCluster)),
     saveLastClients: (clients) => directory.saveLastClients(clients),
     checkReopening: () => Promise.reject(new Error('only the local disk can be checked')),
     retire: (record) => directory.retire(record),
-    bootstrapSuccessor: (...beginning) => directory.bootstrapSuccessor(...beginning),
+    bootstrapRecoveredCluster: (...beginning) => directory.bootstrapRecoveredCluster(...beginning),
     get keptDirectories() {
       return directory.keptDirectories;
     },

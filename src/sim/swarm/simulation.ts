@@ -245,7 +245,7 @@ class Simulation {
         if (this.#singleHistory.tolerance === 'intact majority')
           this.#singleHistory.onMajorityLost(this.kernel.now());
       },
-      onSuccessor: () => this.#judgeFirstHistory(),
+      onRecoveredCluster: () => this.#judgeFirstHistory(),
     });
   }
 
@@ -318,7 +318,7 @@ class Simulation {
     return currentMembers(this.#currentArchives.at(-1)?.membership ?? null, this.nodes, this.#plan);
   }
 
-  /** The committed log of each cluster that has no successor. */
+  /** The committed log of each cluster that has no recovered cluster. */
   get #currentArchives(): readonly CommittedArchive[] {
     const archives = this.#recoveries?.histories.current.map(({ checks }) => checks.archive) ?? [];
     return archives.length > 0 ? archives : [this.#singleHistory.archive];

@@ -26,7 +26,7 @@ export interface AccessRecord {
   readonly pages: readonly Uint8Array[];
 }
 
-/** Names the log of a directory. The name changes when the data is replaced, and when the node bootstraps a successor. */
+/** Names the log of a directory. The name changes when the data is replaced, and when the node bootstraps a recovered cluster. */
 export function logIdOf({ genesis, incarnation }: IdentityRecord): string {
   return `${genesis?.clusterId ?? ''}/${incarnation}`;
 }

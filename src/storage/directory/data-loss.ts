@@ -42,7 +42,8 @@ export function hasOtherVoters(identity: IdentityRecord | null, hasPeers: boolea
 export function describeReplacedDirectory(dirs: readonly LostDirectory[], reason: string): ReplacedDirectory {
   const former = dirs.findLast((each) => each.former !== null)?.former;
   if (former?.genesis === null && former.replaces !== null) return former.replaces;
-  if (former?.retired?.kind === 'succeeded') return replacedBySuccessor(former.incarnation, former.retired);
+  if (former?.retired?.kind === 'succeeded')
+    return replacedByRecoveredCluster(former.incarnation, former.retired);
   return {
     reason,
     incarnation: former?.incarnation ?? null,
@@ -52,11 +53,14 @@ export function describeReplacedDirectory(dirs: readonly LostDirectory[], reason
 }
 
 /** Describes an old directory whose whole cluster was replaced. */
-export function replacedBySuccessor(
+export function replacedByRecoveredCluster(
   incarnation: string | null,
-  { successor, roster }: { readonly successor: Genesis; readonly roster: readonly MemberRecord[] },
+  {
+    recoveredCluster,
+    roster,
+  }: { readonly recoveredCluster: Genesis; readonly roster: readonly MemberRecord[] },
 ): ReplacedDirectory {
-  const { clusterId, voters } = successor;
+  const { clusterId, voters } = recoveredCluster;
   const reason = `quorate recover has replaced its cluster by ${clusterId}, bootstrapped on ${voters[0]?.id}`;
-  return { reason, incarnation, clusterId, roster, successor };
+  return { reason, incarnation, clusterId, roster, recoveredCluster };
 }

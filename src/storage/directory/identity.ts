@@ -52,12 +52,12 @@ export interface ForkPoint {
 }
 
 export type Retirement =
-  /** `quorate recover` has stopped this node. Its log may become the beginning of a successor cluster. */
+  /** `quorate recover` has stopped this node. Its log may become the beginning of a recovered cluster. */
   | SurvivorRecord
-  /** This node has met the successor of its cluster, and is about to move its data to `lost/`. */
+  /** This node has met the recovered cluster of its cluster, and is about to move its data to `lost/`. */
   | {
       readonly kind: 'succeeded';
-      readonly successor: Genesis;
+      readonly recoveredCluster: Genesis;
       readonly roster: readonly MemberRecord[];
       /** How its log ends; null if the log is corrupt. */
       readonly log: LogTail | null;
@@ -68,7 +68,7 @@ export interface SurvivorRecord {
   readonly kind: 'survivor';
   /** The client addresses of all survivors. */
   readonly clients: readonly string[];
-  /** The survivor that was chosen to bootstrap the successor; null until one is. */
+  /** The survivor that was chosen to bootstrap the recovered cluster; null until one is. */
   readonly initialMember: MemberRecord | null;
   /** The log has every write that was acknowledged before this time; null if no such time is known. */
   readonly completeUntilMs: number | null;
@@ -90,7 +90,7 @@ export interface ReplacedDirectory {
   /** The members and addresses recorded in the old directory. The node asks these members to let it rejoin. */
   readonly roster: readonly MemberRecord[];
   /** The cluster that has replaced that of the old directory, and which the node asks instead; absent if none has. */
-  readonly successor?: Genesis;
+  readonly recoveredCluster?: Genesis;
 }
 
 const addressesSchema = v.array(v.object({ id: v.string(), address: v.string() }));
@@ -101,10 +101,10 @@ const genesisSchema = v.object({
   clusterId: hexId,
   clusterName: v.string(),
   voters: v.array(v.object({ id: v.string(), incarnation: hexId })),
-  succession: v.exactOptional(
+  recoveryOrigin: v.exactOptional(
     v.object({
       ...takenOverSchema.entries,
-      predecessors: v.array(v.string()),
+      originalClusters: v.array(v.string()),
       earlier: v.array(takenOverSchema),
       survivors: v.array(v.string()),
       formerPeers: addressesSchema,
@@ -125,7 +125,7 @@ const retirementSchema = v.variant('kind', [
   }),
   v.object({
     kind: v.literal('succeeded'),
-    successor: genesisSchema,
+    recoveredCluster: genesisSchema,
     roster: v.array(memberSchema),
     log: v.nullable(logTailSchema),
   }),
@@ -136,7 +136,7 @@ const replacedSchema = v.object({
   incarnation: v.nullable(hexId),
   clusterId: v.nullable(hexId),
   roster: v.array(memberSchema),
-  successor: v.exactOptional(genesisSchema),
+  recoveredCluster: v.exactOptional(genesisSchema),
 });
 
 export const identitySchema: v.GenericSchema<IdentityRecord> = v.object({
@@ -212,7 +212,7 @@ export function normalizeGenesis({
   clusterId,
   clusterName,
   voters,
-  succession,
+  recoveryOrigin,
   firstRules,
 }: Genesis): Genesis {
   const initialMembers = voters.map(({ id, incarnation }) => ({ id, incarnation }));
@@ -220,7 +220,7 @@ export function normalizeGenesis({
     clusterId,
     clusterName,
     voters: initialMembers,
-    ...(succession === undefined ? {} : { succession }),
+    ...(recoveryOrigin === undefined ? {} : { recoveryOrigin }),
     ...(firstRules === undefined ? {} : { firstRules }),
   };
 }

@@ -6,7 +6,7 @@
  *   the directory belongs to                       it is deleted
  *   no cluster                                  when the node is a member
  *   the node's cluster, and has not forked      when the node has joined again: a majority has committed that
- *   a predecessor that handed on its whole log  when the node has fetched the data: a successor begins on one disk
+ *   an original cluster that handed on its whole log  when the node has fetched the data: a recovered cluster begins on one disk
  *   anything else, or it cannot be read         only by a person
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -48,21 +48,23 @@ export function judgeLostDirectory({ former }: LostDirectory, own: IdentityRecor
     // An older copy that was put back beside the directory has not joined after it.
     return own.memberSince > former.memberSince ? { kind: 'superseded' } : CANNOT_TELL;
   }
-  const taken = takenOverFrom(genesis.clusterId, own.genesis ?? own.replaces?.successor);
+  const taken = takenOverFrom(genesis.clusterId, own.genesis ?? own.replaces?.recoveredCluster);
   const log = retired?.kind === 'succeeded' ? retired.log : null;
   if (taken === null || log === null) return CANNOT_TELL;
   const shared = lastSharedIndex(log, taken);
-  // Every log of a successor begins with its first snapshot, which ends one entry behind what was taken over.
-  const firstIndex = (genesis.succession?.lastIndex ?? -1) + 1;
+  // Every log of a recovered cluster begins with its first snapshot, which ends one entry behind what was taken over.
+  const firstIndex = (genesis.recoveryOrigin?.lastIndex ?? -1) + 1;
   if (log.lastIndex <= (shared ?? firstIndex)) return { kind: 'taken over' };
   return { kind: 'kept', fromIndex: shared === null ? null : shared + 1 };
 }
 
-/** Returns what `successor` has of the cluster `clusterId`; null if that is none of its predecessors. */
-export function takenOverFrom(clusterId: string, successor: Genesis | undefined): TakenOver | null {
-  const succession = successor?.succession;
-  if (succession === undefined) return null;
-  return [succession, ...succession.earlier][succession.predecessors.indexOf(clusterId)] ?? null;
+/** Returns what `recoveredCluster` has of the cluster `clusterId`; null if that is none of its original clusters. */
+export function takenOverFrom(clusterId: string, recoveredCluster: Genesis | undefined): TakenOver | null {
+  const recoveryOrigin = recoveredCluster?.recoveryOrigin;
+  if (recoveryOrigin === undefined) return null;
+  return (
+    [recoveryOrigin, ...recoveryOrigin.earlier][recoveryOrigin.originalClusters.indexOf(clusterId)] ?? null
+  );
 }
 
 /**

@@ -42,8 +42,8 @@ export interface JoinRequesterHandlers {
   onRejected(peer: string, reason: string, code: ErrorCode): void;
   /** Called when a peer answers that it has another history than this node. */
   onHistoryReport(peer: string, report: LogHistoryMessage): void;
-  /** Called when the node at `address` answers that a successor has replaced this node's cluster. */
-  onSuccessor(address: Endpoint, genesis: Genesis): void;
+  /** Called when the node at `address` answers that a recovered cluster has replaced this node's cluster. */
+  onRecoveredCluster(address: Endpoint, genesis: Genesis): void;
   /** Called when the server at a peer's address responds, but is not that node's peer port. */
   onWrongServer(peer: string, reason: string, code: ErrorCode): void;
 }
@@ -119,8 +119,8 @@ export class JoinRequester {
       this.#handlers.onAdmitted(message.genesis, message.membership, message.index, message.clients);
     if (message?.type === 'outline' || message?.type === 'forked')
       this.#handlers.onHistoryReport(peer, message);
-    if (message?.type === 'successor' && address !== null)
-      this.#handlers.onSuccessor(address, message.genesis);
+    if (message?.type === 'recoveredCluster' && address !== null)
+      this.#handlers.onRecoveredCluster(address, message.genesis);
     if (message?.type === 'reject') this.#handlers.onRejected(peer, message.message, message.code);
   }
 }

@@ -115,7 +115,7 @@ export function estimatedBytes(message: PeerMessage): number {
     case 'admitted':
       return HEAD_BYTES + ((message.membership.roster?.length ?? 0) + message.clients.length) * RESULT_BYTES;
     case 'genesis':
-    case 'successor':
+    case 'recoveredCluster':
       return (
         HEAD_BYTES + message.genesis.voters.length * RESULT_BYTES + (message.genesis.firstRules?.length ?? 0)
       );

@@ -139,7 +139,7 @@ const serverMessage: Shape<ServerMessage> = unionByTypeShape<ServerMessage>({
       topology,
       limits,
       revision: count,
-      predecessors: list(name),
+      originalClusters: list(name),
     },
   },
   writeResponse: { tag: 1, fields: { id: requestId, term: count, response } },

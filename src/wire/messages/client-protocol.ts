@@ -139,7 +139,7 @@ export type ServerMessage =
       /** The revision that the node has applied. */
       readonly revision: Revision;
       /** The ids of the clusters that this one has replaced by recoveries. Their clients must switch to this one. */
-      readonly predecessors: readonly string[];
+      readonly originalClusters: readonly string[];
     }
   | {
       readonly type: 'writeResponse';

@@ -35,7 +35,7 @@ import type {
   PeerMessage,
   Standing,
   SnapshotManifest,
-  Succession,
+  RecoveryOrigin,
   TakenOver,
 } from './peer-protocol.ts';
 import {
@@ -143,8 +143,8 @@ const initialMembers = list(record<InitialVoter>({ id: name, incarnation: hexId 
 
 const runs = list(record<TermRun>({ from: count, term: count, id: count }));
 
-const succession = record<Succession>({
-  predecessors: list(hexId),
+const recoveryOrigin = record<RecoveryOrigin>({
+  originalClusters: list(hexId),
   lastIndex: count,
   revision: count,
   terms: runs,
@@ -164,7 +164,7 @@ const genesis: Shape<Genesis> = {
     value.clusterId,
     value.clusterName,
     initialMembers.toWire(value.voters),
-    ...(value.succession === undefined ? [] : [succession.toWire(value.succession)]),
+    ...(value.recoveryOrigin === undefined ? [] : [recoveryOrigin.toWire(value.recoveryOrigin)]),
     ...(value.firstRules === undefined ? [] : [null, firstRules.toWire(value.firstRules)]),
   ],
   read: (from) => {
@@ -175,11 +175,11 @@ const genesis: Shape<Genesis> = {
       clusterName: name.read(from),
       voters: initialMembers.read(from),
     };
-    if (length === 5 && nullable(succession).read(from) !== null)
-      throw new SchemaMismatchError('a successor has no first rules');
+    if (length === 5 && nullable(recoveryOrigin).read(from) !== null)
+      throw new SchemaMismatchError('a recovered cluster has no first rules');
     const value = {
       ...bootstrapping,
-      ...(length === 4 ? { succession: succession.read(from) } : {}),
+      ...(length === 4 ? { recoveryOrigin: recoveryOrigin.read(from) } : {}),
       ...(length === 5 ? { firstRules: firstRules.read(from) } : {}),
     };
     from.leaveList();
@@ -418,7 +418,7 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
     fields: { request: hexId, call: routeCall, principal: principalShape, credential },
   },
   relayResponse: { tag: 53, fields: { request: hexId, result: routeResult } },
-  successor: { tag: 37, fields: { genesis } },
+  recoveredCluster: { tag: 37, fields: { genesis } },
   standing: {
     tag: 38,
     fields: {

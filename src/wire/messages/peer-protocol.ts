@@ -43,8 +43,8 @@ export type PeerMessage =
       /** The last client addresses that the sender knows. A new node cannot ask a member that is down for its own. */
       readonly clients: readonly NamedAddress[];
     }
-  /** Answers a `joinRequest` from a predecessor of the cluster that `genesis` has bootstrapped. The receiver must retire. */
-  | { readonly type: 'successor'; readonly genesis: Genesis }
+  /** Answers a `joinRequest` from an original cluster of the cluster that `genesis` has bootstrapped. The receiver must retire. */
+  | { readonly type: 'recoveredCluster'; readonly genesis: Genesis }
   | Standing
   | ClusterInitMessage
   /**
@@ -206,10 +206,10 @@ export interface Standing {
   readonly member: MemberId;
   /** The address at which the sender accepts clients, as `host:port`. */
   readonly client: string;
-  /** The id of the sender's cluster, followed by those of its predecessors; empty if the sender has no data. */
+  /** The id of the sender's cluster, followed by those of its original clusters; empty if the sender has no data. */
   readonly lineage: readonly string[];
   /**
-   * `running`: the sender runs its log, or is opening it. `chosen`: it is retired, and may bootstrap a successor. `idle`: it
+   * `running`: the sender runs its log, or is opening it. `chosen`: it is retired, and may bootstrap a recovered cluster. `idle`: it
    * is empty, forked, or retired and not chosen.
    */
   readonly state: 'running' | 'chosen' | 'idle';
@@ -267,7 +267,7 @@ export interface Genesis {
   /** The initial voters, sorted by id. */
   readonly voters: readonly InitialVoter[];
   /** Absent unless `quorate recover` has bootstrapped the cluster. */
-  readonly succession?: Succession;
+  readonly recoveryOrigin?: RecoveryOrigin;
   /**
    * The rules of `quorate init --access`: encoded access changes, in base64. They are part of the state before the
    * first log entry, so the cluster never exists without them.
@@ -287,15 +287,15 @@ export interface TakenOver extends LogTail {
   readonly revision: number;
 }
 
-/** What a successor cluster has taken over from the cluster that it replaces. */
-export interface Succession extends TakenOver {
-  /** The ids of the replaced cluster and of its own predecessors, the newest first. */
-  readonly predecessors: readonly string[];
-  /** What earlier recoveries have taken over from the second and each further one of `predecessors`. */
+/** What a recovered cluster has taken over from the cluster that it replaces. */
+export interface RecoveryOrigin extends TakenOver {
+  /** The ids of the replaced cluster and of its own original clusters, the newest first. */
+  readonly originalClusters: readonly string[];
+  /** What earlier recoveries have taken over from the second and each further one of `originalClusters`. */
   readonly earlier: readonly TakenOver[];
   /** The names of the initial member and of the nodes that it has invited, sorted. */
   readonly survivors: readonly string[];
-  /** The peer addresses of the predecessors' members, the newest first. Another successor may run there. */
+  /** The peer addresses of the original clusters' members, the newest first. Another recovered cluster may run there. */
   readonly formerPeers: readonly NamedAddress[];
 }
 

@@ -309,10 +309,10 @@ test('the job follows a recovery, and both clusters can be restored', { tags: ['
     return code === 0 || undefined;
   });
   await job.logs(/error\[WRONG_CLUSTER\]: the cluster id has changed/u);
-  const successor = await cluster.connect({ only: cluster.nodes.slice(0, 1) });
-  await archived(dir, (await successor.put('app/b', 'after')).revision);
+  const recoveredCluster = await cluster.connect({ only: cluster.nodes.slice(0, 1) });
+  await archived(dir, (await recoveredCluster.put('app/b', 'after')).revision);
   expect(await restoredRecords(dir, '--revision', String(revision))).toEqual(before);
-  expect(await restoredRecords(dir, '--history', successor.status().clusterId ?? '')).toEqual(
-    await recordsOf(successor),
+  expect(await restoredRecords(dir, '--history', recoveredCluster.status().clusterId ?? '')).toEqual(
+    await recordsOf(recoveredCluster),
   );
 });

@@ -59,11 +59,16 @@ test.each([
   await waitFor('a snapshot', async () => (await verify()) || undefined);
   await recoverStandby(sites);
   await using db = await connect(direct(sites, 'b'));
-  const successor = db.status().clusterId ?? '';
-  await waitFor('a snapshot of the successor', async () => (await verify()).includes(successor) || undefined);
+  const recoveredCluster = db.status().clusterId ?? '';
+  await waitFor(
+    'a snapshot of the recovered cluster',
+    async () => (await verify()).includes(recoveredCluster) || undefined,
+  );
 
   const both = ['--endpoints', direct(sites, 'a', 'b')];
-  expect((await quorate(['snapshot', 'save', `${dir}.one`, '-o', 'json', ...both])).out).toContain(successor);
+  expect((await quorate(['snapshot', 'save', `${dir}.one`, '-o', 'json', ...both])).out).toContain(
+    recoveredCluster,
+  );
   expect((await quorate(['report', '-o', 'json', ...both])).out).toContain('isLossless');
 
   job.signal('SIGTERM');
@@ -75,9 +80,9 @@ test.each([
   const restore = ['snapshot', 'restore', dir, '--peers', 'n1=127.0.0.1:7401', '--dir', `${dir}.new`];
   expect(await quorate(restore)).toMatchObject({
     code: 2,
-    err: expect.stringContaining(`--history ${successor}`),
+    err: expect.stringContaining(`--history ${recoveredCluster}`),
   });
-  expect(await quorate([...restore, '--history', successor])).toMatchObject({ code: 0 });
+  expect(await quorate([...restore, '--history', recoveredCluster])).toMatchObject({ code: 0 });
 });
 
 test('a leader, an observer, a worker and a cache continue in the successor', SLOW, async () => {

@@ -1,5 +1,5 @@
 /**
- * Old nodes return after `quorate recover` with writes that the successor lacks.
+ * Old nodes return after `quorate recover` with writes that the recovered cluster lacks.
  * @module-tag long
  */
 import { existsSync } from 'node:fs';

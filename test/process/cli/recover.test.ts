@@ -145,7 +145,7 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
   });
   expect((await run(survivors, 'report')).out).toMatch(/majority-lost\s+-\s+n[45]\s+unknown\s+unknown/);
 
-  // The old majority returns, meets the successor, and keeps its data.
+  // The old majority returns, meets the recovered cluster, and keeps its data.
   for (const node of old) node.launch();
   for (const node of old) await reachesPhase(node, 'retired');
   const lost = path.join(n1.dataDir, 'lost');
@@ -162,7 +162,7 @@ test('two survivors of five: rejections, what clients see, the lost writes, and 
   expect(await run(survivors, 'recover')).toMatchObject(rejected('leads it'));
 });
 
-test('with TLS and access rules, nodes that have lost their disks join the successor', {
+test('with TLS and access rules, nodes that have lost their disks join the recovered cluster', {
   tags: ['long'],
 }, async () => {
   await using cluster = await planCluster({ tls: true });

@@ -41,7 +41,7 @@ export class ModelNode {
       nodeId: this.id,
       topology,
       limits,
-      predecessors: [],
+      originalClusters: [],
       revision: 0,
     };
   }

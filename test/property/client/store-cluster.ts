@@ -175,7 +175,7 @@ export class StoreCluster {
           topology,
           limits,
           revision: 0,
-          predecessors: [],
+          originalClusters: [],
         });
       }
       case 'ping':

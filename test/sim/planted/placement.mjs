@@ -52,7 +52,7 @@ export const PLACEMENT = [
   },
   {
     name: 'placement-replica-not-compared',
-    effect: 'A replica with a wrong state keeps serving it, and may bootstrap a successor from it.',
+    effect: 'A replica with a wrong state keeps serving it, and may bootstrap a recovered cluster from it.',
     file: 'src/server/maintenance/integrity/state-comparison.ts',
     find: 'new Set([...this.#options.voters(), this.#options.self])',
     replace: 'this.#options.voters()',

@@ -1,4 +1,4 @@
-/** Bugs of `quorate recover`, of the nodes that meet a successor, and of the clients that follow it. */
+/** Bugs of `quorate recover`, of the nodes that meet a recovered cluster, and of the clients that follow it. */
 
 /** @type {import('./bug.mjs').Finder} */
 const SIMULATED = { simulator: { minutes: 0.6, load: 'light', kinds: ['recover'] } };
@@ -20,7 +20,7 @@ export const RECOVERY = [
   {
     name: 'recovery-retired-not-synced',
     effect:
-      'A survivor that restarts votes in the old cluster again, which can then commit beside the successor.',
+      'A survivor that restarts votes in the old cluster again, which can then commit beside the recovered cluster.',
     file: 'src/storage/data-directory.ts',
     find: 'await this.#log?.close(); await this.#updateIdentityFile({ retired });',
     replace: 'await this.#log?.close(); this.#identity = { ...this.#identity, retired };',
@@ -28,7 +28,7 @@ export const RECOVERY = [
   },
   {
     name: 'recovery-choice-by-index',
-    effect: 'The long log of a deposed leader is chosen, and the writes of its successor are lost.',
+    effect: 'The long log of a deposed leader is chosen, and the writes of its recovered cluster are lost.',
     file: 'src/server/restore/recovery/assessment.ts',
     find: 'return one.term - other.term || one.index - other.index;',
     replace: 'return one.index - other.index;',
@@ -47,7 +47,7 @@ export const RECOVERY = [
     name: 'recovery-only-committed-entries',
     effect:
       'The last acknowledged writes are lost, because the survivor had not heard that they were committed.',
-    file: 'src/server/restore/recovery/bootstrap-successor.ts',
+    file: 'src/server/restore/recovery/bootstrap-recovered-cluster.ts',
     find: 'for (const entry of entries) applyEntry(machine, entry);',
     replace:
       "for (const entry of entries) applyEntry(machine, entry.index > log.recovered.commitHint ? { ...entry, kind: 'noop' } : entry);",
@@ -55,7 +55,7 @@ export const RECOVERY = [
   },
   {
     name: 'recovery-initial-member-forgotten',
-    effect: 'While the initial member is down, a repeated command bootstraps a second successor.',
+    effect: 'While the initial member is down, a repeated command bootstraps a second recovered cluster.',
     file: 'src/server/restore/recovery/assessment.ts',
     find: 'const initialMembers = new Set(survivors.flatMap((each) => initialMemberOf(each) ?? []));',
     replace: 'const initialMembers = new Set();',
@@ -63,8 +63,8 @@ export const RECOVERY = [
   },
   {
     name: 'recovery-constant-jump',
-    effect: 'A successor repeats revisions and tokens that the old site has issued meanwhile.',
-    file: 'src/server/restore/recovery/bootstrap-successor.ts',
+    effect: 'A recovered cluster repeats revisions and tokens that the old site has issued meanwhile.',
+    file: 'src/server/restore/recovery/bootstrap-recovered-cluster.ts',
     find: 'revision: firstRevision(machine.revision, clock),',
     replace: 'revision: machine.revision + 1,',
     finder: { firstSeed: 2, ...SIMULATED },
@@ -72,9 +72,9 @@ export const RECOVERY = [
   {
     name: 'recovery-old-node-rejoins-old-cluster',
     effect:
-      'A node that has met the successor asks its old cluster for a place, and keeps that cluster alive.',
+      'A node that has met the recovered cluster asks its old cluster for a place, and keeps that cluster alive.',
     file: 'src/storage/directory/data-loss.ts',
-    find: "if (former?.retired?.kind === 'succeeded') return replacedBySuccessor(former.incarnation, former.retired);",
+    find: "if (former?.retired?.kind === 'succeeded') return replacedByRecoveredCluster(former.incarnation, former.retired);",
     replace: '',
     finder: { test: 'test/unit/storage/replacement.test.ts' },
   },
@@ -82,8 +82,8 @@ export const RECOVERY = [
     name: 'recovery-old-nodes-never-told',
     effect: 'The old site goes on serving after the network has healed.',
     file: 'src/server/cluster/peers.ts',
-    find: 'if (roster !== null && isSuccessorOf(',
-    replace: 'if (roster !== null && this.#effects.core() === null && isSuccessorOf(',
+    find: 'if (roster !== null && isRecoveredFrom(',
+    replace: 'if (roster !== null && this.#effects.core() === null && isRecoveredFrom(',
     finder: { firstSeed: 2, ...SIMULATED },
   },
   {
@@ -112,7 +112,8 @@ export const RECOVERY = [
   },
   {
     name: 'recovery-returning-node-deletes-newer-writes',
-    effect: 'An old node that is added again deletes the only copy of writes that the successor lacks.',
+    effect:
+      'An old node that is added again deletes the only copy of writes that the recovered cluster lacks.',
     file: 'src/storage/directory/lost-directories.ts',
     find: "return { kind: 'kept', fromIndex: shared === null ? null : shared + 1 };",
     replace: "return { kind: 'taken over' };",
@@ -127,7 +128,7 @@ export const RECOVERY = [
     finder: { firstSeed: 2, ...SIMULATED },
   },
   {
-    name: 'recovery-two-successors-never-meet',
+    name: 'recovery-two-recovered-clusters-never-meet',
     effect: 'After a recovery in both sites, two clusters grant the same lock, and neither raises an alarm.',
     file: 'src/server/cluster/members/canvasser.ts',
     find: 'identity.retired === null ? formerPeers() : others()',

@@ -90,7 +90,7 @@ export const clientMessage: Arbitrary<ClientMessage> = fc.oneof(
 export const serverMessage: Arbitrary<ServerMessage> = fc.oneof(
   fc.record({
     type: fc.constant('welcome' as const),
-    predecessors: fc.array(name, { maxLength: 2 }),
+    originalClusters: fc.array(name, { maxLength: 2 }),
     protocol: count,
     clusterId: name,
     nodeId: name,

@@ -186,13 +186,13 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
     log: fc.constantFrom(null, { lastIndex: 9, terms: [{ from: 1, term: 2, id: 3 }] }),
   }),
   fc.record({
-    type: fc.constant('successor' as const),
+    type: fc.constant('recoveredCluster' as const),
     genesis: fc.record({
       clusterId: hexId,
       clusterName: name,
       voters: fc.array(fc.record({ id: name, incarnation: hexId }), { maxLength: 1 }),
-      succession: fc.record({
-        predecessors: fc.array(hexId, { maxLength: 3 }),
+      recoveryOrigin: fc.record({
+        originalClusters: fc.array(hexId, { maxLength: 3 }),
         lastIndex: count,
         revision: count,
         terms: fc.array(fc.record({ from: count, term: count, id: count }), { maxLength: 3 }),

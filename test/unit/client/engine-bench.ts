@@ -135,7 +135,7 @@ export class EngineBench {
       topology: topology(1, 'n1'),
       limits: LIMITS,
       revision: 0,
-      predecessors: [],
+      originalClusters: [],
       ...changes,
     });
   }

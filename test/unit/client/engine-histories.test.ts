@@ -195,8 +195,12 @@ describe('a client that has seen revision 50', () => {
   });
 });
 
-describe('a client that meets a successor of its cluster', () => {
-  const SUCCESSOR = { clusterId: 'c2', predecessors: ['c1'], topology: topology(1, 'n3', ['c:1'], 0) };
+describe('a client that meets a recovered cluster of its cluster', () => {
+  const RECOVERED_CLUSTER = {
+    clusterId: 'c2',
+    originalClusters: ['c1'],
+    topology: topology(1, 'n3', ['c:1'], 0),
+  };
 
   test('switches to it, although the old leader still answers, and never goes back', () => {
     const bench = new EngineBench({ discover: false, seeds: ALL });
@@ -204,7 +208,7 @@ describe('a client that meets a successor of its cluster', () => {
     for (const address of ALL) bench.welcome(address, { topology: topology(9, 'n1') });
     bench.cut('c:1');
     bench.passAlive(1_000, ['a:1', 'b:1']);
-    bench.welcome('c:1', SUCCESSOR);
+    bench.welcome('c:1', RECOVERED_CLUSTER);
     expect(bench.result(inFlight)).toBe('UNAVAILABLE unknown');
 
     bench.passAlive(1_000, ['c:1']);
@@ -222,7 +226,7 @@ describe('a client that meets a successor of its cluster', () => {
   ])('uses it from the start, if the nodes answer in the order %s, %s, %s', (...order) => {
     const bench = new EngineBench();
     const write = bench.submit(WRITE);
-    for (const address of order) bench.welcome(address, address === 'c:1' ? SUCCESSOR : {});
+    for (const address of order) bench.welcome(address, address === 'c:1' ? RECOVERED_CLUSTER : {});
     expect(ALL.map((address) => bench.sentTo(address))).toEqual([[], [], [`write ${write}`]]);
   });
 });

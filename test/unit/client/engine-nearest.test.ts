@@ -86,7 +86,7 @@ class Sites {
       void this.#inTransit.push({ at: this.bench.now + node.roundTripMs, connection, message: response });
     const welcome = { protocol: 1, clusterId: 'c1', topology: topology(1, 'n1'), limits: LIMITS };
     if (message.type === 'hello')
-      say({ type: 'welcome', predecessors: [], ...welcome, nodeId: nodeAt(address), revision });
+      say({ type: 'welcome', originalClusters: [], ...welcome, nodeId: nodeAt(address), revision });
     if (message.type === 'ping') say({ type: 'pong', nonce: message.nonce, revision });
     if (message.type === 'requestProgress') say({ type: 'progress', id: message.id, revision });
     if (message.type === 'read' || message.type === 'write') node.requests += 1;

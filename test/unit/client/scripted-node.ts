@@ -227,7 +227,7 @@ export class ScriptedNode implements AsyncDisposable {
       nodeId: this.nodeId,
       topology,
       limits,
-      predecessors: [],
+      originalClusters: [],
       revision: 0,
     };
   }

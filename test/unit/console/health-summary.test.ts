@@ -263,18 +263,18 @@ test('the page has the findings of the commands, for the same statuses', () => {
   expect(findings.map(({ cause }) => cause)).toEqual(['clock-off', 'versions-differ']);
 });
 
-test('the page switches to a successor, and does not return to the replaced cluster of its own node', () => {
+test('the page switches to a recovered cluster, and does not return to the replaced cluster of its own node', () => {
   const old = reportOf('n1');
   const members = old.members.slice(2);
-  const successor = reportOf('n3', {
+  const recoveredCluster = reportOf('n3', {
     clusterId: 'new',
-    predecessors: [old.clusterId ?? ''],
+    originalClusters: [old.clusterId ?? ''],
     leader: 'n3',
     members,
   });
-  const cluster = clusterOf(old, reportOf('n2'), successor);
+  const cluster = clusterOf(old, reportOf('n2'), recoveredCluster);
   cluster.recordHomeStatus(old, 2_000);
-  expect(cluster.report.nodes.map(({ status }) => status)).toEqual([successor]);
+  expect(cluster.report.nodes.map(({ status }) => status)).toEqual([recoveredCluster]);
 });
 
 test('a transfer shows no warning, although the nodes report it one after the other', () => {

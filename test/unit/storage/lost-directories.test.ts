@@ -27,11 +27,11 @@ async function oldNode(): Promise<{ dir: string; directory: DataDirectory }> {
   return { dir, directory };
 }
 
-function successorOf(old: Genesis, lastIndex: number, terms = [RUN]): Genesis {
-  const earlier: TakenOver[] = old.succession === undefined ? [] : [old.succession];
-  const predecessors = [old.clusterId, ...(old.succession?.predecessors ?? [])];
-  const succession = {
-    predecessors,
+function recoveredClusterOf(old: Genesis, lastIndex: number, terms = [RUN]): Genesis {
+  const earlier: TakenOver[] = old.recoveryOrigin === undefined ? [] : [old.recoveryOrigin];
+  const originalClusters = [old.clusterId, ...(old.recoveryOrigin?.originalClusters ?? [])];
+  const recoveryOrigin = {
+    originalClusters,
     earlier,
     lastIndex,
     revision: lastIndex,
@@ -39,7 +39,7 @@ function successorOf(old: Genesis, lastIndex: number, terms = [RUN]): Genesis {
     survivors: ['n2'],
     formerPeers: [],
   };
-  return { ...old, clusterId: String(predecessors.length).repeat(32), succession };
+  return { ...old, clusterId: String(originalClusters.length).repeat(32), recoveryOrigin };
 }
 
 async function join(directory: DataDirectory, genesis: Genesis, index = 100): Promise<void> {
@@ -52,35 +52,35 @@ async function lostIn(dir: string): Promise<readonly string[]> {
 }
 
 test.for([
-  ['all of its log', successorOf(OLD, 5), []],
-  ['more than its log', successorOf(OLD, 9, [RUN, { from: 6, term: 2, id: 5 }]), []],
-  ['a part of its log', successorOf(OLD, 3), [4]],
-  ['a longer log that differs', successorOf(OLD, 9, [RUN, { from: 3, term: 2, id: 5 }]), [3]],
-  ['the same term from another leader', successorOf(OLD, 9, [{ ...RUN, id: 93 }]), [null]],
-  ['a part of its log, two recoveries ago', successorOf(successorOf(OLD, 3), 50), [4]],
-  ['all of its log, two recoveries ago', successorOf(successorOf(OLD, 5), 50), []],
+  ['all of its log', recoveredClusterOf(OLD, 5), []],
+  ['more than its log', recoveredClusterOf(OLD, 9, [RUN, { from: 6, term: 2, id: 5 }]), []],
+  ['a part of its log', recoveredClusterOf(OLD, 3), [4]],
+  ['a longer log that differs', recoveredClusterOf(OLD, 9, [RUN, { from: 3, term: 2, id: 5 }]), [3]],
+  ['the same term from another leader', recoveredClusterOf(OLD, 9, [{ ...RUN, id: 93 }]), [null]],
+  ['a part of its log, two recoveries ago', recoveredClusterOf(recoveredClusterOf(OLD, 3), 50), [4]],
+  ['all of its log, two recoveries ago', recoveredClusterOf(recoveredClusterOf(OLD, 5), 50), []],
 ] as const)(
-  'a node keeps only what is lost if the successor took over %s',
-  async ([, successor, indexes]) => {
+  'a node keeps only what is lost if the recovered cluster took over %s',
+  async ([, recoveredCluster, indexes]) => {
     const { dir, directory } = await oldNode();
-    await directory.yieldToSuccessor(successor, []);
-    await directory.completeJoin(successor, { index: 100, membership: MEMBERS });
+    await directory.yieldToRecoveredCluster(recoveredCluster, []);
+    await directory.completeJoin(recoveredCluster, { index: 100, membership: MEMBERS });
     expect(await lostIn(dir)).toEqual(['lost']);
     await directory.deleteLostData();
     expect(await lostIn(dir)).toHaveLength(indexes.length);
     expect(directory.keptDirectories.map(({ fromIndex }) => fromIndex)).toEqual(indexes);
     for (const index of indexes) {
-      using state = await readLostState(path.join(dir, 'lost'), successor.clusterId);
+      using state = await readLostState(path.join(dir, 'lost'), recoveredCluster.clusterId);
       expect(state).toMatchObject({ revision: 5, sharedRevision: index === null ? null : index - 1 });
     }
   },
 );
 
-test('a node that had given up its data before it met the successor keeps that data', async () => {
+test('a node that had given up its data before it met the recovered cluster keeps that data', async () => {
   const { dir, directory } = await oldNode();
   await directory.replaceWithEmpty('corruption');
-  await directory.yieldToSuccessor(successorOf(OLD, 9), []);
-  await join(directory, successorOf(OLD, 9));
+  await directory.yieldToRecoveredCluster(recoveredClusterOf(OLD, 9), []);
+  await join(directory, recoveredClusterOf(OLD, 9));
   expect(await lostIn(dir)).toEqual(['lost']);
 });
 
@@ -94,12 +94,12 @@ test('a forked node keeps its data when it joins its cluster again', async () =>
 
 test('a kept directory outlasts further losses, destroys no newer data, and is reported until it is removed', async () => {
   const { dir, directory } = await oldNode();
-  const successor = successorOf(OLD, 3);
-  await directory.yieldToSuccessor(successor, []);
-  await join(directory, successor);
+  const recoveredCluster = recoveredClusterOf(OLD, 3);
+  await directory.yieldToRecoveredCluster(recoveredCluster, []);
+  await join(directory, recoveredCluster);
   await directory.replaceWithEmpty('corruption');
   expect(await lostIn(dir)).toEqual(['lost', 'lost.2']);
-  await join(directory, successor, 200);
+  await join(directory, recoveredCluster, 200);
   expect(await lostIn(dir)).toEqual(['lost']);
 
   await written(await directory.openLog(MEMBERS), append([putOf(1, put('newer', 'data'))]));
@@ -113,7 +113,7 @@ test('a kept directory outlasts further losses, destroys no newer data, and is r
     schedule: systemClock.schedule,
   });
   onTestFinished(() => again.close());
-  await join(again, successor, 300);
+  await join(again, recoveredCluster, 300);
   expect(again.keptDirectories).toMatchObject([{ fromIndex: 4 }, { fromIndex: null }]);
   await rm(path.join(dir, 'lost'), { recursive: true });
   await expect.poll(() => again.keptDirectories, { timeout: 20_000 }).toMatchObject([{ fromIndex: null }]);
@@ -143,9 +143,9 @@ test('a node on a copy that was put back beside lost/ keeps that directory', asy
 
 test('a directory stays after an operator has started a node in it', async () => {
   const { dir, directory } = await oldNode();
-  await directory.yieldToSuccessor(successorOf(OLD, 3), []);
+  await directory.yieldToRecoveredCluster(recoveredClusterOf(OLD, 3), []);
   await directory.close();
-  await (await openDirectory(path.join(dir, 'lost'))).yieldToSuccessor(successorOf(OLD, 3), []);
-  await join(await openDirectory(dir), successorOf(OLD, 3));
+  await (await openDirectory(path.join(dir, 'lost'))).yieldToRecoveredCluster(recoveredClusterOf(OLD, 3), []);
+  await join(await openDirectory(dir), recoveredClusterOf(OLD, 3));
   expect(await lostIn(dir)).toEqual(['lost']);
 });

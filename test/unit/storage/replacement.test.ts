@@ -25,14 +25,17 @@ test('a learner can get lost data back from other nodes, but the only voter cann
   expect(hasOtherVoters(memberOfTwo('n1', LONE), true)).toBe(false);
 });
 
-test('a directory that yields to a successor asks for a place in the successor, not in its old cluster', async () => {
-  const successor = {
+test('a directory that yields to a recovered cluster asks for a place in the recovered cluster, not in its old cluster', async () => {
+  const recoveredCluster = {
     clusterId: 'd'.repeat(32),
     clusterName: 'test',
     voters: [{ id: 'n2', incarnation: OTHER }],
   };
   const directory = await openDirectory(await survivor());
-  await directory.yieldToSuccessor(successor, []);
+  await directory.yieldToRecoveredCluster(recoveredCluster, []);
   await directory.close();
-  expect(directory.identity.replaces).toMatchObject({ clusterId: successor.clusterId, successor });
+  expect(directory.identity.replaces).toMatchObject({
+    clusterId: recoveredCluster.clusterId,
+    recoveredCluster,
+  });
 });

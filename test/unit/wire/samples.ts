@@ -195,7 +195,7 @@ export const SERVER_MESSAGES: OneOfEach<ServerMessage> = {
     topology,
     limits: { maxKeyBytes: 4_096, maxValueBytes: 1_048_576, maxRequestBytes: 1_572_864, maxInFlight: 256 },
     revision: 7,
-    predecessors: ['fedcba9876543210fedcba9876543210'],
+    originalClusters: ['fedcba9876543210fedcba9876543210'],
   },
   writeResponse: {
     type: 'writeResponse',
@@ -450,14 +450,14 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     keepsLostWrites: false,
     log: null,
   },
-  successor: {
-    type: 'successor',
+  recoveredCluster: {
+    type: 'recoveredCluster',
     genesis: {
       clusterId: '0123456789abcdef0123456789abcdef',
       clusterName: 'orders',
       voters: [{ id: 'n1', incarnation: 'fedcba9876543210fedcba9876543210' }],
-      succession: {
-        predecessors: ['00112233445566778899aabbccddeeff'],
+      recoveryOrigin: {
+        originalClusters: ['00112233445566778899aabbccddeeff'],
         lastIndex: 868,
         revision: 411,
         terms: [{ from: 860, term: 3, id: 71 }],

@@ -3,7 +3,7 @@
  *
  *   a survivor                 asks its peers before each step of a recovery that cannot be undone
  *   a retired node             keeps asking them, and returns as a new member if its cluster serves without it
- *   a member of a successor    keeps asking the members of the predecessors. If one runs in another cluster of the same
+ *   a member of a recovered cluster    keeps asking the members of the original clusters. If one runs in another cluster of the same
  *                              origin, both raise an alarm. Neither stops, because each has writes that the other lacks
  */
 import type { Millis } from '../../../raft/contract/types.ts';
@@ -20,7 +20,7 @@ import { type Canvass, leaderIn, mayReturn, rivalryOf } from './standings.ts';
 const PAUSE_MS: Millis = 2_000;
 /** How long an alarm lasts after the last contact with the other cluster. */
 const ALARM_MS: Millis = 10_000;
-/** How long a replaced cluster may serve without an alarm. It usually meets its successor and stops within 2 s. */
+/** How long a replaced cluster may serve without an alarm. It usually meets its recovered cluster and stops within 2 s. */
 const OUTLIVED_MS: Millis = 5_000;
 
 export interface CanvasserOptions {
@@ -74,7 +74,7 @@ export class Canvasser {
 
   start(): void {
     const { retired, genesis } = this.#options.identity;
-    if (retired !== null || genesis?.succession !== undefined) this.#scheduleRound();
+    if (retired !== null || genesis?.recoveryOrigin !== undefined) this.#scheduleRound();
   }
 
   stop(): void {
@@ -153,7 +153,7 @@ export class Canvasser {
     // Without TLS a sender can claim any name, so their number is limited.
     if (known === undefined && this.#rivals.size >= MAX_MEMBERS) return;
     const since = known?.since ?? now;
-    const index = (this.#options.identity.genesis?.succession?.lastIndex ?? 0) + 1;
+    const index = (this.#options.identity.genesis?.recoveryOrigin?.lastIndex ?? 0) + 1;
     const isDue = rivalry === 'siblings' || now - since >= OUTLIVED_MS;
     const fork = isDue ? { peer, index, stopped: null, message: describeRivals(own, other) } : null;
     this.#rivals.set(peer, { since, lastContactAt: now, fork });

@@ -226,7 +226,7 @@ export class ClusterMembers {
     const listed = [
       ...this.#settings.peers,
       ...(this.#genesis?.voters ?? []),
-      ...(this.#genesis?.succession?.formerPeers ?? []),
+      ...(this.#genesis?.recoveryOrigin?.formerPeers ?? []),
     ];
     return (
       this.hasName(name) ||

@@ -10,13 +10,13 @@ export function genesisMembership(genesis: Genesis): MembershipAt {
   return { index: 0, membership: { voters, outgoing: [], learners: [] } };
 }
 
-/** Returns the id of a cluster, followed by those of its predecessors. */
+/** Returns the id of a cluster, followed by those of its original clusters. */
 export function lineageOf(genesis: Genesis | null): readonly string[] {
-  return genesis === null ? [] : [genesis.clusterId, ...(genesis.succession?.predecessors ?? [])];
+  return genesis === null ? [] : [genesis.clusterId, ...(genesis.recoveryOrigin?.originalClusters ?? [])];
 }
 
-export function isSuccessorOf({ succession }: Genesis, clusterId: string | null): boolean {
-  return clusterId !== null && succession?.predecessors.includes(clusterId) === true;
+export function isRecoveredFrom({ recoveryOrigin }: Genesis, clusterId: string | null): boolean {
+  return clusterId !== null && recoveryOrigin?.originalClusters.includes(clusterId) === true;
 }
 
 /** Returns the id of the cluster that a node belongs to, or asks to join again; null if it knows of none. */
@@ -24,7 +24,7 @@ export function clusterIdOf({ genesis, replaces }: IdentityRecord): string | nul
   return genesis?.clusterId ?? replaces?.clusterId ?? null;
 }
 
-/** Returns the genesis record of a node's cluster, or of the successor for which it has given up its data. */
+/** Returns the genesis record of a node's cluster, or of the recovered cluster for which it has given up its data. */
 export function newestGenesisOf({ genesis, replaces }: IdentityRecord): Genesis | null {
-  return genesis ?? replaces?.successor ?? null;
+  return genesis ?? replaces?.recoveredCluster ?? null;
 }

@@ -14,9 +14,9 @@ export interface Canvass {
 /** Returns why the cluster of the asking node must not be replaced; null if no node has given a reason. */
 export function obstacleToRecovery(canvass: Canvass): string | null {
   const { own, heard } = canvass;
-  const successor = heard.find((each) => each.state === 'running' && succeeds(each, own));
-  if (successor !== undefined)
-    return `${nodeNameOf(successor.member)} runs in its successor ${successor.lineage[0]}`;
+  const recoveredCluster = heard.find((each) => each.state === 'running' && succeeds(each, own));
+  if (recoveredCluster !== undefined)
+    return `${nodeNameOf(recoveredCluster.member)} runs in its recovered cluster ${recoveredCluster.lineage[0]}`;
   const leader = runningIn(canvass).find((each) => each.leader !== null)?.leader ?? null;
   if (leader !== null) return `${nodeNameOf(leader)} leads it`;
   const majority = runningMajority(canvass);
@@ -25,7 +25,7 @@ export function obstacleToRecovery(canvass: Canvass): string | null {
 
 /**
  * Whether a retired node may give up its log and join its old cluster as a new member. That cluster must have a leader
- * and a majority without it. If another node is on record as `initialMember`, a successor may exist that waits for this node.
+ * and a majority without it. If another node is on record as `initialMember`, a recovered cluster may exist that waits for this node.
  * Then the initial member must say that it is no longer chosen, or the cluster must have removed it.
  */
 export function mayReturn(canvass: Canvass, initialMember: MemberId | null): boolean {

@@ -54,9 +54,9 @@ export function nextMembership(
   conditionOf: (id: MemberId) => MemberCondition,
 ): MembershipStep | null {
   const { voters, learners, placement } = membership;
-  const predecessorOf = (learner: MemberId): MemberId | undefined => voters.find(hasNameOf(learner));
+  const originalClusterOf = (learner: MemberId): MemberId | undefined => voters.find(hasNameOf(learner));
   const unneeded = learners.find((id) => {
-    const voter = predecessorOf(id);
+    const voter = originalClusterOf(id);
     return voter !== undefined && conditionOf(voter).isConnected;
   });
   if (unneeded !== undefined)
@@ -65,17 +65,18 @@ export function nextMembership(
       reason: 'removing a learner: the voter with the same name is back',
     };
   const promoted = learners.find(
-    (id) => conditionOf(id).isCaughtUp && (!mayLackVote(membership, id) || predecessorOf(id) !== undefined),
+    (id) =>
+      conditionOf(id).isCaughtUp && (!mayLackVote(membership, id) || originalClusterOf(id) !== undefined),
   );
   if (promoted !== undefined) {
-    const others = voters.filter((id) => id !== predecessorOf(promoted));
+    const others = voters.filter((id) => id !== originalClusterOf(promoted));
     return {
       membership: withVoters(membership, [...others, promoted]),
       reason: 'a learner has caught up: it becomes a voter',
     };
   }
   if (placement === undefined) return null;
-  const candidates = [...voters, ...learners.filter((id) => predecessorOf(id) === undefined)].flatMap(
+  const candidates = [...voters, ...learners.filter((id) => originalClusterOf(id) === undefined)].flatMap(
     (id) => {
       const condition = conditionOf(id);
       const standing = id === leader ? 'leader' : standingOf(condition, { isVoter: voters.includes(id) });

@@ -17,7 +17,7 @@ const RESTORED_HINT = 'a cluster that was restored from a backup is a new one: o
 export function respondToHello(
   { minProtocol: min, maxProtocol: max, clusterId: expectedId }: Hello,
   members: MemberDirectory,
-  { clusterId, predecessors = [], self }: NodeIdentity,
+  { clusterId, originalClusters = [], self }: NodeIdentity,
   limits: NodeLimits,
 ): Welcome | HelloRejection {
   const protocol = negotiateVersion(CLIENT_PROTOCOL, { min, max });
@@ -25,7 +25,7 @@ export function respondToHello(
     const own = `${CLIENT_PROTOCOL.min} to ${CLIENT_PROTOCOL.max}`;
     return ['PROTOCOL_MISMATCH', `this node supports client protocol ${own}, the client ${min} to ${max}`];
   }
-  if (expectedId !== null && expectedId !== clusterId && !predecessors.includes(expectedId)) {
+  if (expectedId !== null && expectedId !== clusterId && !originalClusters.includes(expectedId)) {
     const message = `this node belongs to cluster ${clusterId}, not to ${expectedId}`;
     return ['WRONG_CLUSTER', message, { hint: RESTORED_HINT }];
   }
@@ -38,7 +38,7 @@ export function respondToHello(
     nodeId: nodeNameOf(self),
     topology: members.topology(),
     limits: { maxKeyBytes, maxValueBytes, maxRequestBytes, maxInFlight },
-    predecessors,
+    originalClusters,
   };
 }
 

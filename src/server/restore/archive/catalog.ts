@@ -25,7 +25,7 @@ export interface SnapshotInfo {
   readonly name: string;
   readonly last: ArchivePosition;
   readonly revision: Revision;
-  readonly predecessors: readonly string[];
+  readonly originalClusters: readonly string[];
   readonly terms: readonly TermRun[];
 }
 
@@ -83,8 +83,8 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
     try {
       await using backup = await dir.openSnapshot(name);
       if (check === 'every byte') await backup.check(() => interrupt?.throwIfAborted());
-      const { revision, predecessors = [], terms } = backup.manifest;
-      snapshots.push({ name, last: endOfSnapshot(backup.manifest), revision, predecessors, terms });
+      const { revision, originalClusters = [], terms } = backup.manifest;
+      snapshots.push({ name, last: endOfSnapshot(backup.manifest), revision, originalClusters, terms });
     } catch (error) {
       await noteFailure(name, error);
     }
@@ -112,8 +112,8 @@ export async function readCatalog(dir: ArchiveDirectory, options: CatalogOptions
 
 /** Returns each cluster that has a snapshot, oldest first. */
 export function lineagesOf({ snapshots }: Catalog): readonly Lineage[] {
-  const byId = new Map(snapshots.map(({ last, predecessors }) => [last.clusterId, predecessors]));
-  return [...byId].map(([clusterId, predecessors]) => ({ clusterId, predecessors }));
+  const byId = new Map(snapshots.map(({ last, originalClusters }) => [last.clusterId, originalClusters]));
+  return [...byId].map(([clusterId, originalClusters]) => ({ clusterId, originalClusters }));
 }
 
 export function corruptFile(name: string, what: string): ArchiveCorruption {
@@ -129,7 +129,7 @@ export function mayInclude({ last, terms }: SnapshotInfo, position: ArchivePosit
 
 /**
  * The job begins each log file at the end of a snapshot or of another log file. If there is neither, a file is lost.
- * The exception is the oldest file of a history, whose predecessor was deleted with an old snapshot.
+ * The exception is the oldest file of a history, whose original cluster was deleted with an old snapshot.
  */
 function findMissingFiles(catalog: Catalog): readonly ArchiveCorruption[] {
   const { snapshots, logs, corruption } = catalog;

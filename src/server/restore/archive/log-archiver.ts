@@ -62,7 +62,7 @@ export interface LogArchiverOptions {
   readonly maxSnapshotPauseMs: Millis;
   /** Returns the addresses of the nodes, in the order in which they should be asked. */
   findNodes(timeoutMs: Millis): Promise<readonly string[]>;
-  /** Whether a successor of this cluster is known. `findNodes` and `saveSnapshot` then use only the successor. */
+  /** Whether a recovered cluster of this cluster is known. `findNodes` and `saveSnapshot` then use only the recovered cluster. */
   isReplaced?(clusterId: string): boolean;
   /** Returns the body of `GET /v1/log`. */
   fetchPage(node: string, after: LogIndex, timeoutMs: Millis): Promise<Uint8Array>;

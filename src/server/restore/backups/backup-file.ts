@@ -27,14 +27,14 @@ export interface BackupManifest extends SnapshotManifest {
   /** When the cluster had this state, in milliseconds since 1970. In doubt it is later, so that no key ends early. */
   readonly stateAtMs?: number | undefined;
   /** The clusters that this one has replaced. A backup job that restarts does not return to them. */
-  readonly predecessors?: readonly string[];
+  readonly originalClusters?: readonly string[];
 }
 
-export function hasValidBackupFields({ stateAtMs = 0, predecessors = [] }: BackupManifest): boolean {
+export function hasValidBackupFields({ stateAtMs = 0, originalClusters = [] }: BackupManifest): boolean {
   return (
     Number.isSafeInteger(stateAtMs) &&
-    Array.isArray(predecessors) &&
-    predecessors.every((id) => typeof id === 'string')
+    Array.isArray(originalClusters) &&
+    originalClusters.every((id) => typeof id === 'string')
   );
 }
 

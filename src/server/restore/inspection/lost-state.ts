@@ -93,9 +93,9 @@ async function findTakenOver(
   const around = await readFile(path.join(parent, IDENTITY_FILE))
     .then((record) => newestGenesisOf(decodeIdentity(record, parent)))
     .catch(() => null);
-  const known = [around ?? [], retired?.kind === 'succeeded' ? retired.successor : []].flat();
-  const successor = known.find((each) => each.clusterId === clusterId);
-  return genesis === null ? null : takenOverFrom(genesis.clusterId, successor);
+  const known = [around ?? [], retired?.kind === 'succeeded' ? retired.recoveredCluster : []].flat();
+  const recoveredCluster = known.find((each) => each.clusterId === clusterId);
+  return genesis === null ? null : takenOverFrom(genesis.clusterId, recoveredCluster);
 }
 
 function sharedIndexOf(

@@ -1,7 +1,7 @@
 /** Judges the reports of the nodes: which cluster they belong to, whose log is the newest, and whether it is complete. */
 import type { LogPosition } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { Succession } from '../../../wire/messages/peer-protocol.ts';
+import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { asMemberId, nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { Outlook } from './steps.ts';
 import type { LogSummary, SurvivorReport, SurvivorState } from '../../../admin/survivor-report.ts';
@@ -29,13 +29,13 @@ export type Absence = 'left-out' | 'peers-only' | 'no-answer' | 'not-asked';
 export interface Assessment extends Outlook {
   /** The newest cluster that the nodes know of; null if they know of none. */
   readonly clusterId: string | null;
-  readonly succession: Succession | null;
+  readonly recoveryOrigin: RecoveryOrigin | null;
   readonly answers: readonly Answer[];
   /** The nodes with a log of that cluster, the newest log first. */
   readonly survivors: readonly LogHolder[];
   /** The survivor with the newest log among those that have data and a trusted state; null if there is none. */
   readonly chosen: LogHolder | null;
-  /** The members that have no such log, but answer and can join a successor. */
+  /** The members that have no such log, but answer and can join a recovered cluster. */
   readonly empty: readonly Answer[];
   /** The names of the members that do not answer. */
   readonly missing: readonly string[];
@@ -77,7 +77,7 @@ export function assess(
     .filter((voters) => 2 * countIn(voters, missing) === voters.length);
   const found = {
     clusterId,
-    succession: own[0]?.succession ?? null,
+    recoveryOrigin: own[0]?.recoveryOrigin ?? null,
     answers,
     survivors,
     chosen,
@@ -90,7 +90,7 @@ export function assess(
     hasMajority: voterLists.at(-1)?.every((voters) => 2 * countIn(voters, running) > voters.length) ?? false,
     missingInitialMembers: namesOfMembers(missingInitialMembers),
     ...outlook,
-    // A missing initial member may have acknowledged writes as the leader of a successor.
+    // A missing initial member may have acknowledged writes as the leader of a recovered cluster.
     isLossless: outlook.isLossless && missingInitialMembers.length === 0,
   };
   return { ...found, obstacle: obstacleOf(found, bystanders) };
@@ -108,8 +108,11 @@ function obstacleOf(
   );
   if (reported !== undefined) return reported;
   const running = leftOut.filter(({ state }) => state.kind === 'running' || state.kind === 'busy');
-  const successor = running.find(({ succession }) => succession?.predecessors.some((id) => id === clusterId));
-  if (successor !== undefined) return `${successor.id} runs in its successor ${successor.clusterId}`;
+  const recoveredCluster = running.find(({ recoveryOrigin }) =>
+    recoveryOrigin?.originalClusters.some((id) => id === clusterId),
+  );
+  if (recoveredCluster !== undefined)
+    return `${recoveredCluster.id} runs in its recovered cluster ${recoveredCluster.clusterId}`;
   // A node that still opens its directory knows no cluster yet.
   const names = running.flatMap((each) => ((each.clusterId ?? clusterId) === clusterId ? each.id : []));
   const lists = survivors[0]?.state.log.voterLists.at(-1)?.map(namesOfMembers);
@@ -128,7 +131,7 @@ function namesOfMembers(members: readonly string[]): readonly string[] {
 }
 
 /**
- * False for a node that has joined, but has not fetched its first snapshot yet. It would bootstrap an empty successor, for
+ * False for a node that has joined, but has not fetched its first snapshot yet. It would bootstrap an empty recovered cluster, for
  * which it and every other node would then delete their former data.
  */
 export function hasData({ last }: LogSummary): boolean {
@@ -141,7 +144,7 @@ export function initialMemberOf({ state }: LogHolder): string | null {
 }
 
 function newestClusterOf(answers: readonly Answer[]): string | null {
-  const replaced = new Set(answers.flatMap(({ succession }) => succession?.predecessors ?? []));
+  const replaced = new Set(answers.flatMap(({ recoveryOrigin }) => recoveryOrigin?.originalClusters ?? []));
   const current = answers.filter(({ clusterId }) => clusterId !== null && !replaced.has(clusterId));
   const [first] = current;
   const other = current.find(({ clusterId }) => clusterId !== first?.clusterId);

@@ -3,8 +3,8 @@
  * reports still call for, and asks again. So it can be repeated after an interruption at any point.
  *
  *   retire   every survivor stops for good. Only from then on is its log final
- *   choose   every survivor records the one with the newest log, so that no later attempt bootstraps a second successor
- *   found    that one bootstraps the successor, and invites the others
+ *   choose   every survivor records the one with the newest log, so that no later attempt bootstraps a second recovered cluster
+ *   found    that one bootstraps the recovered cluster, and invites the others
  *   join     the procedure waits until they vote
  *
  * The conditions are checked before every step. `retire` and `found` cannot be undone, so a search directly precedes
@@ -14,7 +14,7 @@
 import { ChangeTracker } from '../../../admin/failures.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import type { Succession } from '../../../wire/messages/peer-protocol.ts';
+import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import { firstRevision } from '../backups/restored-directories.ts';
 import { type Answer, assess, type Assessment, initialMemberOf, type LogHolder } from './assessment.ts';
 import { search } from './search.ts';
@@ -58,9 +58,9 @@ export type RecoveryResult =
   | {
       readonly kind: 'recovered';
       readonly clusterId: string;
-      readonly succession: Succession;
+      readonly recoveryOrigin: RecoveryOrigin;
       readonly members: readonly string[];
-      /** What the initial member was told; null if an earlier command has bootstrapped the successor. */
+      /** What the initial member was told; null if an earlier command has bootstrapped the recovered cluster. */
       readonly outlook: Outlook | null;
     };
 
@@ -79,7 +79,7 @@ class Recovery {
   readonly #deadline: Millis;
   /** The nodes that have answered a search. If one falls silent, the procedure waits, since its log may be the best. */
   #participants: readonly Answer[] = [];
-  #bootstrapping: { readonly predecessor: string; readonly outlook: Outlook } | null = null;
+  #bootstrapping: { readonly originalCluster: string; readonly outlook: Outlook } | null = null;
   #isAssessed = false;
   /** Whether the current answers come from a search, or the next ones must. */
   #searchState: 'fresh' | 'stale' | 'due' = 'due';
@@ -139,9 +139,9 @@ class Recovery {
 
   /** Takes the next step, or waits a moment. Returns null if the procedure must go on. */
   async #advance(assessment: Assessment, patientUntil: Millis): Promise<RecoveryResult | null> {
-    const { clusterId, succession, answers, obstacle, hasMajority } = assessment;
-    if (clusterId !== null && succession !== null && this.#isRecovered(assessment, succession))
-      return await this.#awaitSurvivors(assessment, clusterId, succession);
+    const { clusterId, recoveryOrigin, answers, obstacle, hasMajority } = assessment;
+    if (clusterId !== null && recoveryOrigin !== null && this.#isRecovered(assessment, recoveryOrigin))
+      return await this.#awaitSurvivors(assessment, clusterId, recoveryOrigin);
     const silent = this.#participants.find(({ client }) => !answers.some((each) => each.client === client));
     if (silent !== undefined) return await this.#wait(`waiting for ${silent.id}, which no longer answers`);
     for (const { id, state } of answers)
@@ -169,27 +169,31 @@ class Recovery {
     return null;
   }
 
-  /** Whether the cluster is the successor that this command has bootstrapped, or one that only the survivors have joined. */
-  #isRecovered({ survivors, hasMajority }: Assessment, succession: Succession): boolean {
-    if (this.#bootstrapping !== null && succession.predecessors.includes(this.#bootstrapping.predecessor))
+  /** Whether the cluster is the recovered cluster that this command has bootstrapped, or one that only the survivors have joined. */
+  #isRecovered({ survivors, hasMajority }: Assessment, recoveryOrigin: RecoveryOrigin): boolean {
+    if (
+      this.#bootstrapping !== null &&
+      recoveryOrigin.originalClusters.includes(this.#bootstrapping.originalCluster)
+    )
       return true;
     const names = survivors[0]?.state.log.names ?? [];
-    return hasMajority && names.every((name) => succession.survivors.includes(name));
+    return hasMajority && names.every((name) => recoveryOrigin.survivors.includes(name));
   }
 
   async #awaitSurvivors(
     { survivors, missing }: Assessment,
     clusterId: string,
-    succession: Succession,
+    recoveryOrigin: RecoveryOrigin,
   ): Promise<RecoveryResult | null> {
     const leading = survivors.find(({ id, state }) => state.kind === 'running' && state.leader === id)?.state;
-    if (leading?.kind !== 'running') return await this.#wait('waiting until the successor has a leader');
+    if (leading?.kind !== 'running')
+      return await this.#wait('waiting until the recovered cluster has a leader');
     const members = leading.log.names.toSorted();
     if (leading.isSettled || this.#options.isDryRun)
       return {
         kind: 'recovered',
         clusterId,
-        succession,
+        recoveryOrigin,
         members,
         outlook: this.#bootstrapping?.outlook ?? null,
       };
@@ -226,14 +230,14 @@ class Recovery {
       });
       return await this.#askAll(earlier.length > 0 ? earlier : undecided, choose);
     }
-    this.#report(`bootstrapping the successor on ${chosen.id}`);
+    this.#report(`bootstrapping the recovered cluster on ${chosen.id}`);
     const outlook = {
       isLossless: isLossless && !this.#hasDroppedInitialMember,
       completeUntilMs,
       leaderLostAtMs,
       outageMs,
     };
-    this.#bootstrapping = { predecessor: clusterId, outlook };
+    this.#bootstrapping = { originalCluster: clusterId, outlook };
     const invited = [...survivors, ...empty].flatMap(({ id, zone }) =>
       id === chosen.id ? [] : { id, zone },
     );
@@ -288,7 +292,7 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
   'REPAIRING',
 ]);
 
-/** Returns the survivor that must bootstrap the successor. Throws RECOVERY_REJECTED if no recovery may take place. */
+/** Returns the survivor that must bootstrap the recovered cluster. Throws RECOVERY_REJECTED if no recovery may take place. */
 function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions): LogHolder {
   const { chosen, obstacle, missingInitialMembers } = assessment;
   if (obstacle !== null) throw notNeededError(obstacle);
@@ -296,7 +300,7 @@ function requireRecoverable(assessment: Assessment, { without }: RecoveryOptions
   const name = missingInitialMembers.find((each) => !without.includes(each));
   if (name !== undefined)
     throw rejection(
-      `an earlier attempt chose ${name}, which may have bootstrapped a successor and does not answer with its data`,
+      `an earlier attempt chose ${name}, which may have bootstrapped a recovered cluster and does not answer with its data`,
       `start ${name} and repeat the command. If it is lost for good, keep it off and add --without ${name} --accept-loss`,
     );
   return chosen;
@@ -313,8 +317,10 @@ function isChoosing({ survivors, chosen }: Assessment): boolean {
 function requireKnownNames(without: readonly string[], found: readonly Answer[]): void {
   const names = found.flatMap(({ id, state }) => [id, ...('log' in state ? state.log.names : [])]);
   const unknown = without.find((name) => !names.includes(name));
-  // A node that is starting knows no names yet. A successor no longer has those of a command that is repeated.
-  const isFormer = found.some(({ succession }) => succession?.formerPeers.some(({ id }) => id === unknown));
+  // A node that is starting knows no names yet. A recovered cluster no longer has those of a command that is repeated.
+  const isFormer = found.some(({ recoveryOrigin }) =>
+    recoveryOrigin?.formerPeers.some(({ id }) => id === unknown),
+  );
   if (unknown !== undefined && !isFormer && found.some(({ state }) => 'log' in state))
     throw new QuorateError(
       'INVALID_ARGUMENT',
@@ -330,14 +336,14 @@ function requireOtherHalfOff({ otherHalf }: Assessment, { without }: RecoveryOpt
   );
 }
 
-function noDataError({ succession, clusterId }: Assessment): QuorateError {
-  const data = succession === null ? 'DIR' : 'DIR/lost';
+function noDataError({ recoveryOrigin, clusterId }: Assessment): QuorateError {
+  const data = recoveryOrigin === null ? 'DIR' : 'DIR/lost';
   const restore = `otherwise quorate snapshot save --data ${data} saves what a stopped node has left, and quorate snapshot restore makes a cluster of that or of a backup`;
-  if (succession === null)
+  if (recoveryOrigin === null)
     return rejection('no node that answers has usable data', `start a node that has; ${restore}`);
   return rejection(
-    `no node that answers has the data of the successor ${clusterId}`,
-    `add one of ${succession.survivors.join(', ')} to --endpoints, or start it; ${restore}`,
+    `no node that answers has the data of the recovered cluster ${clusterId}`,
+    `add one of ${recoveryOrigin.survivors.join(', ')} to --endpoints, or start it; ${restore}`,
   );
 }
 
@@ -348,10 +354,10 @@ function lossError({ survivors }: Assessment): QuorateError {
   );
 }
 
-/** The successor would wait for the node for ever. With a placement, the other survivors get no vote until then. */
+/** The recovered cluster would wait for the node for ever. With a placement, the other survivors get no vote until then. */
 function lostSurvivorError(clusterId: string, name: string): QuorateError {
   return rejection(
-    `the successor ${clusterId} serves already, and waits for ${name}: a write may be on one disk only`,
+    `the recovered cluster ${clusterId} serves already, and waits for ${name}: a write may be on one disk only`,
     `run quorate member remove ${name}. If quorate placement shows a placement, first set one that does not need ${name}`,
   );
 }

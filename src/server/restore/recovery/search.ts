@@ -70,6 +70,6 @@ async function askFormerAddress(
   }
 }
 
-function clustersOf({ clusterId, succession }: SurvivorReport): readonly (string | null)[] {
-  return [clusterId, ...(succession?.predecessors ?? [])];
+function clustersOf({ clusterId, recoveryOrigin }: SurvivorReport): readonly (string | null)[] {
+  return [clusterId, ...(recoveryOrigin?.originalClusters ?? [])];
 }

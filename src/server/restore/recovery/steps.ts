@@ -50,7 +50,7 @@ const stepSchema = v.variant('step', [
     initialMember: initialMemberSchema,
     replaces: v.nullable(v.string()),
   }),
-  // Bootstraps the successor on the node that was chosen, unless it finds a working majority.
+  // Bootstraps the recovered cluster on the node that was chosen, unless it finds a working majority.
   v.object({
     step: v.literal('found'),
     clusterId,

@@ -1,11 +1,11 @@
 /**
  * A node's side of `quorate recover`. Every change is durable before the node reports it:
  *
- *   running ── retire ──► retired ── choose ──► retired, with an initial member ── found ──► running in the successor
+ *   running ── retire ──► retired ── choose ──► retired, with an initial member ── found ──► running in the recovered cluster
  *
  * Before `retire` and `found` the node asks its peers, and rejects if they show a working majority.
  *
- * The other survivors need no further step. Like every old node, they learn of the successor from the response to a
+ * The other survivors need no further step. Like every old node, they learn of the recovered cluster from the response to a
  * join request (cluster/peers.ts), and move their data to `lost/`. Unlike the others, they are invited.
  */
 import type { Membership, MembershipAt } from '../../../raft/contract/membership.ts';
@@ -30,7 +30,7 @@ import type { Logger } from '../../runtime/host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
 import type { LeaderView } from '../../runtime/core/leader-view.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
-import { bootstrapSuccessor } from './bootstrap-successor.ts';
+import { bootstrapRecoveredCluster } from './bootstrap-recovered-cluster.ts';
 import { type FoundStep, notNeededError, type RecoveryRequest } from './steps.ts';
 import type {
   LogSummary,
@@ -77,7 +77,8 @@ export class Survivor {
   /** Continues after the start of a retired node. */
   async resume(directory: NodeDirectory): Promise<void> {
     const { retired, genesis } = directory.identity;
-    if (retired?.kind === 'succeeded') await directory.yieldToSuccessor(retired.successor, retired.roster);
+    if (retired?.kind === 'succeeded')
+      await directory.yieldToRecoveredCluster(retired.recoveredCluster, retired.roster);
     else if (genesis !== null) await this.#readRetiredLog(directory, genesis);
   }
 
@@ -87,7 +88,7 @@ export class Survivor {
 
   /**
    * Rejects with CONFLICT or UNAVAILABLE if the step does not fit the node's state, with RECOVERY_REJECTED if the
-   * cluster works, or as `bootstrapSuccessor` does.
+   * cluster works, or as `bootstrapRecoveredCluster` does.
    */
   async handle(request: RecoveryRequest): Promise<SurvivorReport> {
     const { clock } = this.#node.host;
@@ -168,7 +169,7 @@ export class Survivor {
 
   async #found(
     directory: NodeDirectory,
-    predecessor: Genesis,
+    originalCluster: Genesis,
     step: FoundStep,
     timeOfDayMs: () => number,
   ): Promise<void> {
@@ -178,12 +179,12 @@ export class Survivor {
     let rejection: unknown = null;
     await this.#node.restart(async () => {
       try {
-        await bootstrapSuccessor({
+        await bootstrapRecoveredCluster({
           settings,
           host,
           log,
           directory,
-          predecessor,
+          originalCluster,
           step,
           timeOfDayMs,
           interrupt,
@@ -217,7 +218,7 @@ export class Survivor {
       lastClients: lastClients.filter(({ id, address }) => id !== settings.id && isAddress(address)),
       peers: canvass === null ? null : findingsOf(canvass),
       clusterId: identity === null ? null : clusterIdOf(identity),
-      succession: (identity === null ? null : newestGenesisOf(identity))?.succession ?? null,
+      recoveryOrigin: (identity === null ? null : newestGenesisOf(identity))?.recoveryOrigin ?? null,
       state: identity === null ? { kind: 'busy', reason: waitingFor } : this.#stateOf(identity, timeOfDayMs),
     };
   }
@@ -280,7 +281,7 @@ function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['reti
   const condition =
     initialMember === nodeId
       ? ''
-      : `, once ${initialMember}, which may have bootstrapped a successor, answers or is removed with quorate member remove ${initialMember}`;
+      : `, once ${initialMember}, which may have bootstrapped a recovered cluster, answers or is removed with quorate member remove ${initialMember}`;
   return `If that command was interrupted, repeat it. If the cluster serves again, ${nodeId} joins it by itself${condition}`;
 }
 
@@ -290,15 +291,15 @@ export function describeRetirement(
   keptDirectories: readonly KeptDirectory[],
 ): string | null {
   if (retired !== null) return `quorate recover has retired ${nodeId}. ${describeWayOn(nodeId, retired)}`;
-  const succession = replaces?.successor?.succession;
-  if (replaces === null || succession === undefined) return null;
+  const recoveryOrigin = replaces?.recoveredCluster?.recoveryOrigin;
+  if (replaces === null || recoveryOrigin === undefined) return null;
   const kept = keptDirectories.map(
     ({ path, fromIndex }) =>
       `${nodeId} keeps writes that may be lost${fromIndex === null ? '' : `, from index ${fromIndex} on`}: ` +
       `quorate export lost.jsonl --lost ${shellQuote(path)} saves them`,
   );
-  const next = succession.survivors.includes(nodeId)
-    ? `${nodeId} asks to join the successor`
+  const next = recoveryOrigin.survivors.includes(nodeId)
+    ? `${nodeId} asks to join the recovered cluster`
     : `To bring ${nodeId} back, run quorate member add ${nodeId}`;
   return [replaces.reason, ...kept, next].join('. ');
 }

@@ -201,7 +201,7 @@ export interface NodeIdentity {
   readonly self: MemberId;
   readonly clusterId: string;
   /** The ids of the clusters that this one has replaced; absent if there are none. */
-  readonly predecessors?: readonly string[] | undefined;
+  readonly originalClusters?: readonly string[] | undefined;
   /** This node's address for clients, as `host:port`. */
   readonly client: string;
 }

@@ -15,8 +15,8 @@ export class MonotonicClientViews {
   /** The highest revision that each client has seen. A client has one request at a time. */
   readonly #seen = new Map<string, Revision>();
   /**
-   * The origin of each later cluster, by its first revision. A restored cluster is its own origin, and a successor has that
-   * of its predecessor. Each cluster stays below the first revision of the next.
+   * The origin of each later cluster, by its first revision. A restored cluster is its own origin, and a recovered cluster has that
+   * of its original cluster. Each cluster stays below the first revision of the next.
    */
   readonly #origins = new Map<Revision, Revision>();
 
@@ -24,8 +24,8 @@ export class MonotonicClientViews {
     this.#origins.set(firstRevision, firstRevision);
   }
 
-  onSuccessor(firstRevision: Revision, predecessorsRevision: Revision): void {
-    this.#origins.set(firstRevision, this.#originOf(predecessorsRevision));
+  onRecoveredCluster(firstRevision: Revision, originalClusterRevision: Revision): void {
+    this.#origins.set(firstRevision, this.#originOf(originalClusterRevision));
   }
 
   #originOf(revision: Revision): Revision {

@@ -51,7 +51,7 @@ export class RestoreInvariants {
     this.#leases.set(lease, cluster);
   }
 
-  /** Reports that a client, which has followed a successor, has ended its lease itself. */
+  /** Reports that a client, which has followed a recovered cluster, has ended its lease itself. */
   onLeaseRevoked(lease: bigint): void {
     this.#revoked.add(lease);
   }

@@ -31,7 +31,7 @@ export class CorruptNodes {
   /** The member ids whose data the simulator has corrupted. They never count as intact again. */
   readonly #lost = new Set<MemberId>();
 
-  /** `clusters` returns the first cluster, or the successors that have replaced it. */
+  /** `clusters` returns the first cluster, or the recovered clusters that have replaced it. */
   constructor(nodes: readonly SimulatedNode[], clusters: () => readonly VoterView[]) {
     this.#nodes = nodes;
     this.#clusters = clusters;

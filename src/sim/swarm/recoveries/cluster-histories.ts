@@ -1,10 +1,10 @@
 /**
- * Follows the first cluster and each of its successors. Each has one history, with its own invariants of Raft, although
+ * Follows the first cluster and each of its recovered clusters. Each has one history, with its own invariants of Raft, although
  * they may run side by side. The clusters of a restore or of a second `init` are not followed.
  */
 import type { DurableState, Entry, LogIndex, MemberId } from '../../../raft/index.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
-import type { Succession } from '../../../wire/messages/peer-protocol.ts';
+import type { RecoveryOrigin } from '../../../wire/messages/peer-protocol.ts';
 import type { Observation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { SingleHistoryChecks } from '../checks/single-history-checks.ts';
@@ -14,21 +14,21 @@ export class ClusterHistory {
   readonly id: string;
   readonly checks: SingleHistoryChecks;
   /** null for the first cluster. */
-  readonly succession: Succession | null;
+  readonly recoveryOrigin: RecoveryOrigin | null;
   /** null until a node has loaded the cluster's first state. */
   revisions: { readonly first: number; last: number } | null = null;
   /** The revision after each entry that was committed in its own term. Every newer log has such an entry (Raft §5.4.2). */
   readonly ofLeadersTerm = new Map<LogIndex, number>();
   /** The index at which each key of the writers was first seen in a state; 0 if it was taken over. */
   readonly keys = new Map<string, LogIndex>();
-  /** When each key was acknowledged, by this cluster or by a predecessor from which it was taken over. */
+  /** When each key was acknowledged, by this cluster or by an original cluster from which it was taken over. */
   readonly acknowledged = new Map<string, number>();
   readonly retiredLogs = new Map<MemberId, DurableState>();
 
-  constructor(id: string, checks: SingleHistoryChecks, succession: Succession | null) {
+  constructor(id: string, checks: SingleHistoryChecks, recoveryOrigin: RecoveryOrigin | null) {
     this.id = id;
     this.checks = checks;
-    this.succession = succession;
+    this.recoveryOrigin = recoveryOrigin;
   }
 }
 
@@ -48,9 +48,9 @@ export class ClusterHistories {
     return [...this.#byId.values()];
   }
 
-  /** The clusters without a successor. Two of them are rivals. */
+  /** The clusters without a recovered cluster. Two of them are rivals. */
   get current(): readonly ClusterHistory[] {
-    const replaced = this.all.flatMap(({ succession }) => succession?.predecessors ?? []);
+    const replaced = this.all.flatMap(({ recoveryOrigin }) => recoveryOrigin?.originalClusters ?? []);
     return this.all.filter(({ id }) => !replaced.includes(id));
   }
 
@@ -63,32 +63,36 @@ export class ClusterHistories {
     return this.#byMember.get(member);
   }
 
-  /** Takes every event before the checks do. Returns the successor that the event shows for the first time. */
+  /** Takes every event before the checks do. Returns the recovered cluster that the event shows for the first time. */
   observe(seen: Observation, node: SimulatedNode): ClusterHistory | null {
     if (seen.type === 'started') this.#beginHistory(seen.node, seen.recovered);
     if ((seen.type !== 'opened' && seen.type !== 'bootstrapped') || seen.cluster === null) return null;
     const { cluster } = seen;
-    const succession = this.#byId.has(cluster) ? undefined : node.disk.identity?.genesis?.succession;
+    const recoveryOrigin = this.#byId.has(cluster) ? undefined : node.disk.identity?.genesis?.recoveryOrigin;
     if (this.#byId.size === 0) this.#byId.set(cluster, new ClusterHistory(cluster, this.#first, null));
-    if (succession !== undefined) {
+    if (recoveryOrigin !== undefined) {
       const plan = { ...this.#plan, size: 1, spares: this.#plan.size + this.#plan.spares - 1 };
       this.#byId.set(
         cluster,
-        new ClusterHistory(cluster, new SingleHistoryChecks(plan, [seen.node]), succession),
+        new ClusterHistory(cluster, new SingleHistoryChecks(plan, [seen.node]), recoveryOrigin),
       );
     }
     this.#byMember.set(seen.node, this.#byId.get(cluster));
-    return succession === undefined ? null : (this.#byId.get(cluster) ?? null);
+    return recoveryOrigin === undefined ? null : (this.#byId.get(cluster) ?? null);
   }
 
-  /** The invariants expect a log from index 1 on. So empty entries stand for the first snapshot of a successor. */
+  /** The invariants expect a log from index 1 on. So empty entries stand for the first snapshot of a recovered cluster. */
   #beginHistory(node: MemberId, recovered: DurableState): void {
     const history = this.of(node);
     const {
       base,
       memberships: [first],
     } = recovered;
-    if (history?.succession === null || history?.checks.archive.committed.length !== 0 || first === undefined)
+    if (
+      history?.recoveryOrigin === null ||
+      history?.checks.archive.committed.length !== 0 ||
+      first === undefined
+    )
       return;
     const entries = Array.from(
       { length: base.index },

@@ -2,7 +2,7 @@
  * Follows every copy of each acknowledged write: in the log or state of a node, or in its `lost/`. A fault or the
  * operator may destroy the last copy, and the write then no longer counts. A node may not.
  *
- *   n1 and n2 have "x", which the successor on n3 lacks; both move it to lost/, rejoin, and delete that      <- broken
+ *   n1 and n2 have "x", which the recovered cluster on n3 lacks; both move it to lost/, rejoin, and delete that      <- broken
  */
 import type { LogIndex, MemberId } from '../../../raft/index.ts';
 import { InvariantViolation, type Observation } from '../../invariants/model/invariant.ts';
@@ -77,7 +77,7 @@ export class LastCopies {
     } else if (seen.type === 'started') {
       const written = [...(this.#histories.of(seen.node)?.keys ?? [])];
       const compacted = written.filter(([, index]) => Math.max(1, index) <= seen.recovered.base.index);
-      // The keys of a successor are not known before its initial member has loaded them.
+      // The keys of a recovered cluster are not known before its initial member has loaded them.
       copies.state = new Set(written.length === 0 ? copies.keys : compacted.map(([key]) => key));
       copies.log.clear();
       for (const entry of seen.entries) copies.log.set(entry.index, keysOfEntry(entry));

@@ -29,8 +29,8 @@ import { RECOVERS, WayBack, type WayBackWorld } from './way-back.ts';
 /** What the summary of a run counts. */
 export const RECOVERY_EVENTS = [
   'runs of quorate recover',
-  'successors bootstrapped',
-  'rival successors',
+  'recovered clusters bootstrapped',
+  'rival recovered clusters',
   'recoveries checked to the end',
   'writes that only lost/ has',
   'recoveries without a loss',
@@ -47,7 +47,7 @@ export interface RecoveriesWorld extends Omit<WayBackWorld, 'invariants' | 'hist
   count(situation: (typeof RECOVERY_EVENTS)[number], times?: number): void;
   /** Called whenever a retired node opens its log. */
   onRetired(node: SimulatedNode): void;
-  onSuccessor(): void;
+  onRecoveredCluster(): void;
 }
 
 export class Recoveries {
@@ -91,8 +91,8 @@ export class Recoveries {
     const node = world.nodes.find(({ id }) => id === nodeNameOf(seen.node));
     if (node === undefined) return;
     if (seen.type === 'ended') this.operator.watchMajorities();
-    const successor = this.histories.observe(seen, node);
-    if (successor !== null) this.#onSuccessor(successor, seen.node);
+    const recoveredCluster = this.histories.observe(seen, node);
+    if (recoveredCluster !== null) this.#onRecoveredCluster(recoveredCluster, seen.node);
     this.copies.observe(seen, node);
     const history = this.histories.of(seen.node);
     if (history === undefined) return;
@@ -130,7 +130,7 @@ export class Recoveries {
     for (const client of [...this.#writers, this.#probe]) client?.stop();
     world.count('runs of quorate recover', this.operator.commandCount);
     world.count('recoveries without a loss', this.#invariants.losslessCount);
-    if (world.isJudged()) world.count('rival successors', this.histories.current.length - 1);
+    if (world.isJudged()) world.count('rival recovered clusters', this.histories.current.length - 1);
     if (!hasRetired) return;
     await kernel.run(kernel.now() + CALL_MS + RESOLVE_MS);
     if (!world.isJudged()) return;
@@ -155,26 +155,26 @@ export class Recoveries {
     });
   }
 
-  #onSuccessor(successor: ClusterHistory, initialMember: MemberId): void {
+  #onRecoveredCluster(recoveredCluster: ClusterHistory, initialMember: MemberId): void {
     const world = this.#world;
-    world.count('successors bootstrapped');
-    world.forkTolerant.creation.onClusterRestored(successor.id);
-    world.onSuccessor();
-    if (world.isJudged()) this.#invariants.onBootstrapped(successor, initialMember);
+    world.count('recovered clusters bootstrapped');
+    world.forkTolerant.creation.onClusterRestored(recoveredCluster.id);
+    world.onRecoveredCluster();
+    if (world.isJudged()) this.#invariants.onBootstrapped(recoveredCluster, initialMember);
   }
 
   #onFirstState(history: ClusterHistory, machine: StateMachine): void {
     const { kernel, plan, isJudged, forkTolerant } = this.#world;
-    const { id: cluster, succession } = history;
+    const { id: cluster, recoveryOrigin } = history;
     history.revisions = { first: machine.revision, last: machine.revision };
-    if (succession === null) return;
-    forkTolerant.views.onSuccessor(machine.revision, succession.revision);
+    if (recoveryOrigin === null) return;
+    forkTolerant.views.onRecoveredCluster(machine.revision, recoveryOrigin.revision);
     if (!isJudged()) return;
     this.#invariants.onFirstState(history, machine);
     this.#probe?.stop();
     this.#probe = new RestoredClusterClient({
       driver: this.#connect(`probe-${cluster.slice(0, 8)}`, { cluster }),
-      // The other clients follow the successor, and give these keys new deadlines.
+      // The other clients follow the recovered cluster, and give these keys new deadlines.
       inheritance: { cluster, ...inheritedStateOf(machine), expiringKeys: [] },
       invariant: this.#invariants.restores,
       recording: { kernel, fail: (error) => void (isJudged() && kernel.fail(error)) },

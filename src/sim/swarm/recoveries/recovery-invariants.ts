@@ -19,14 +19,14 @@ import { hasKey, keysOfEntry, keysOfState } from './written-keys.ts';
 
 const MAJORITY_STAYS = 'a reachable majority is never replaced';
 const RETIRED_FOR_GOOD = 'a retired node never runs in its old cluster again';
-const ONE_SUCCESSOR = 'the same survivors found one successor';
+const ONE_RECOVERED_CLUSTER = 'the same survivors found one recovered cluster';
 const LOSSLESS = 'a recovery that reports no loss keeps every committed entry';
-const KEEPS_SURVIVORS_WRITES = 'a successor has every committed write that a survivor had';
-const WITHIN_AGE = 'a successor has every write from before the reported time';
+const KEEPS_SURVIVORS_WRITES = 'a recovered cluster has every committed write that a survivor had';
+const WITHIN_AGE = 'a recovered cluster has every write from before the reported time';
 const WRITES_KEPT = 'a cluster keeps the writes that it has acknowledged or taken over';
-export const NEVER_RETURNS = 'a client never returns to a predecessor';
+export const NEVER_RETURNS = 'a client never returns to an original cluster';
 
-/** The circumstances in which a command has told a node to bootstrap a successor. */
+/** The circumstances in which a command has told a node to bootstrap a recovered cluster. */
 export interface BootstrapOrder {
   readonly initialMember: MemberId;
   readonly survivors: readonly SurvivorReport[];
@@ -43,7 +43,7 @@ interface Bootstrapping extends BootstrapOrder {
 }
 
 export class RecoveryInvariants {
-  /** The invariants that a successor shares with a restored cluster: tokens and leases. */
+  /** The invariants that a recovered cluster shares with a restored cluster: tokens and leases. */
   readonly restores: RestoreInvariants;
   /** The orders that no node has rejected. */
   readonly orders = new Set<BootstrapOrder>();
@@ -89,16 +89,16 @@ export class RecoveryInvariants {
     const revision = machine.revision - Number(machine.isUnfinished);
     if (node.term === term) history.ofLeadersTerm.set(index, revision);
     history.revisions.last = Math.max(history.revisions.last, revision);
-    for (const { operation } of history.succession === null ? [] : requestsOf(entry))
+    for (const { operation } of history.recoveryOrigin === null ? [] : requestsOf(entry))
       if (operation.type === 'leaseRevoke') this.restores.onLeaseRevoked(operation.id);
     for (const { old, isLossless, log } of this.#foundings.values())
       if (old === history && isLossless && !contains(log, index, term))
         this.fail(LOSSLESS, `${node.id} applies entry ${index} of ${old.id} after the recovery`);
   }
 
-  /** Checks that this successor was allowed to begin. */
-  onBootstrapped(successor: ClusterHistory, initialMember: MemberId): void {
-    const old = this.#histories.withId(successor.succession?.predecessors[0]);
+  /** Checks that this recovered cluster was allowed to begin. */
+  onBootstrapped(recoveredCluster: ClusterHistory, initialMember: MemberId): void {
+    const old = this.#histories.withId(recoveredCluster.recoveryOrigin?.originalClusters[0]);
     const order = [...this.orders].findLast((each) => each.initialMember === initialMember);
     const log = old?.retiredLogs.get(initialMember);
     if (old === undefined || order === undefined || log === undefined)
@@ -110,7 +110,7 @@ export class RecoveryInvariants {
       if (this.#histories.of(member) === old && names.some((name) => known.includes(name)))
         this.fail(
           MAJORITY_STAYS,
-          `${initialMember} bootstraps a successor, although ${host} could reach ${names.join(', ')} throughout`,
+          `${initialMember} bootstraps a recovered cluster, although ${host} could reach ${names.join(', ')} throughout`,
         );
     }
     const members = order.survivors.map(({ member }) => member);
@@ -121,16 +121,16 @@ export class RecoveryInvariants {
       );
       if (other.old === old && common !== undefined && !isGivenUp)
         this.fail(
-          ONE_SUCCESSOR,
+          ONE_RECOVERED_CLUSTER,
           `${common.id} is a survivor for both ${other.initialMember} and ${initialMember}`,
         );
     }
-    this.#foundings.set(successor, { ...order, old, log, isLossless: false });
+    this.#foundings.set(recoveredCluster, { ...order, old, log, isLossless: false });
   }
 
-  /** Checks the first state of a successor. */
-  onFirstState(successor: ClusterHistory, machine: StateMachine): void {
-    const bootstrapping = this.#foundings.get(successor);
+  /** Checks the first state of a recovered cluster. */
+  onFirstState(recoveredCluster: ClusterHistory, machine: StateMachine): void {
+    const bootstrapping = this.#foundings.get(recoveredCluster);
     if (bootstrapping === undefined) return;
     const { old, log, initialMember } = bootstrapping;
     if (machine.revision <= (old.revisions?.last ?? 0))
@@ -144,9 +144,9 @@ export class RecoveryInvariants {
     if (isLossless && last !== undefined && !contains(log, last.index, last.term))
       this.fail(LOSSLESS, `${initialMember} lacks entry ${last.index}`);
     const kept = keysOfState(machine);
-    for (const key of kept) successor.keys.set(key, 0);
+    for (const key of kept) recoveredCluster.keys.set(key, 0);
     const heldIndex = lastIndexHeld(bootstrapping);
-    if ((successor.succession?.revision ?? 0) < (old.ofLeadersTerm.get(heldIndex) ?? 0))
+    if ((recoveredCluster.recoveryOrigin?.revision ?? 0) < (old.ofLeadersTerm.get(heldIndex) ?? 0))
       this.fail(KEEPS_SURVIVORS_WRITES, `${initialMember} lacks the revision of entry ${heldIndex}`);
     for (const [key, index] of old.keys)
       if (!kept.has(key) && (isLossless || index <= heldIndex))
@@ -156,7 +156,7 @@ export class RecoveryInvariants {
         );
     const untilMs = (completeUntilMs ?? 0) - BEGIN_MS - maxClockLossMs(this.#plan, 0, this.#now());
     for (const [key, atMs] of old.acknowledged) {
-      if (kept.has(key)) successor.acknowledged.set(key, atMs);
+      if (kept.has(key)) recoveredCluster.acknowledged.set(key, atMs);
       else if (atMs < untilMs) this.fail(WITHIN_AGE, `${initialMember} lacks ${key}`);
     }
   }
@@ -228,13 +228,13 @@ function contains({ base, last, terms }: DurableState, index: LogIndex, term: Te
   );
 }
 
-/** Returns what `quorate report` shows about the recovery of this predecessor. */
-function recordOf(predecessor: string, machine: StateMachine): RecoveryRecord {
+/** Returns what `quorate report` shows about the recovery of this original cluster. */
+function recordOf(originalCluster: string, machine: StateMachine): RecoveryRecord {
   const records = machine.eventLog.failover.map(
     ({ details }): FailoverRecord => JSON.parse(Buffer.from(details).toString()),
   );
-  const recovery = records.find(({ from }) => from === predecessor)?.recovery;
+  const recovery = records.find(({ from }) => from === originalCluster)?.recovery;
   if (recovery === undefined)
-    throw new Error(`the successor of ${predecessor} has no record of its recovery`);
+    throw new Error(`the recovered cluster of ${originalCluster} has no record of its recovery`);
   return recovery;
 }

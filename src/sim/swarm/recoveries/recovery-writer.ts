@@ -1,6 +1,6 @@
 /**
  * A client that follows its cluster through recoveries. It puts new keys, and in between it writes and reads a register.
- * Each cluster has its own register, which begins empty, so its history can be checked without that of a predecessor.
+ * Each cluster has its own register, which begins empty, so its history can be checked without that of an original cluster.
  */
 import type { EngineDriver } from '../../../client/requests/driver.ts';
 import type { RandomStream } from '../../kernel/random.ts';
@@ -93,7 +93,7 @@ export class RecoveryWriter {
     const sending = this.#send(draws.chance(40) ? this.#put(key) : read);
     const unanswered = this.#call;
     const ended = await sending;
-    // The response of a successor says nothing about this cluster.
+    // The response of a recovered cluster says nothing about this cluster.
     const call = driver.status().clusterId === clusterId ? ended : unanswered;
     if (call !== null) onRegisterCall(clusterId, { ...call, client: `${call.client}.${call.callId}` });
   }

@@ -10,8 +10,8 @@ import type { CarelessOperator } from './careless-operator.ts';
 import type { ClusterHistories, ClusterHistory } from './cluster-histories.ts';
 import type { CommandOutcome, CommandWorld } from './recover-command.ts';
 
-const OLD_NODES_STOP = 'an old node stops soon after it can reach the successor';
-const RIVALS_NOTICE = 'two successors of one cluster both raise the alarm';
+const OLD_NODES_STOP = 'an old node stops soon after it can reach the recovered cluster';
+const RIVALS_NOTICE = 'two recovered clusters of one cluster both raise the alarm';
 export const RECOVERS = 'a recovery ends, and all nodes and clients follow it';
 
 const POLL_MS = 500;
@@ -91,13 +91,13 @@ export class WayBack {
 
   #findOldNode(): string | null {
     const { histories } = this.#world;
-    for (const successor of histories.all) {
-      const names = this.#nodesOf(successor).map(({ id }) => id);
+    for (const recoveredCluster of histories.all) {
+      const names = this.#nodesOf(recoveredCluster).map(({ id }) => id);
       const old = histories.all
-        .filter(({ id }) => successor.succession?.predecessors.includes(id) === true)
+        .filter(({ id }) => recoveredCluster.recoveryOrigin?.originalClusters.includes(id) === true)
         .flatMap((each) => this.#nodesOf(each))
         .find((node) => namesKnownTo(node).some((name) => names.includes(name)));
-      if (old !== undefined) return `${old.id} has not given way to ${successor.id}`;
+      if (old !== undefined) return `${old.id} has not given way to ${recoveredCluster.id}`;
     }
     return null;
   }
@@ -117,7 +117,7 @@ export class WayBack {
     const { nodes, histories, wipe, isJudged } = this.#world;
     const kept = histories.all.findLast((history) => this.#nodesOf(history).length > 0);
     if (kept === undefined || !isJudged()) return;
-    const lineage = [kept.id, ...(kept.succession?.predecessors ?? [])];
+    const lineage = [kept.id, ...(kept.recoveryOrigin?.originalClusters ?? [])];
     for (const node of nodes) {
       const { genesis, replaces } = node.disk.identity ?? {};
       const isElsewhere =

@@ -61,7 +61,7 @@ test.each([
     { isAdopted: true, revision: 5, writes: 1 },
   ],
   [
-    'the rules of a successor count',
+    'the rules of a recovered cluster count',
     { ...applied(4), logId: 'second' },
     { isAdopted: true, revision: 4, writes: 1 },
   ],

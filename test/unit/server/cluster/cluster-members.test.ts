@@ -253,7 +253,7 @@ test.each([
   },
 );
 
-test('a node believes in a successor only at an address of its roster, not at one that a copy of a member reports', () => {
+test('a node believes in a recovered cluster only at an address of its roster, not at one that a copy of a member reports', () => {
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   const request = {
     type: 'joinRequest',

@@ -45,7 +45,7 @@ test.for([
     'a majority of its voters runs (a, b)',
   ],
   ['the leader of an unrelated cluster', [node('a', { ...LED, lineage: ['X'] })], [], null],
-  ['a successor', [node('a', { lineage: ['S', 'O'] })], [], 'a runs in its successor S'],
+  ['a recovered cluster', [node('a', { lineage: ['S', 'O'] })], [], 'a runs in its recovered cluster S'],
 ] as const)('a retired node that hears %s judges the recovery', ([, heard, busy, obstacle]) => {
   expect(obstacleToRecovery({ own: RETIRED, heard, busy })).toBe(obstacle);
 });
@@ -60,7 +60,7 @@ test.for([
   ['the initial member is still chosen', false, [SERVING, node('d', { state: 'chosen' })], 'd'],
   ['the initial member has withdrawn', true, [SERVING, node('d', { state: 'idle' })], 'd'],
   ['the initial member was removed', true, [{ ...SERVING, voterLists: [ids('abce')] }], 'd'],
-  ['a successor answers', false, [SERVING, node('d', { lineage: ['S', 'O'] })], null],
+  ['a recovered cluster answers', false, [SERVING, node('d', { lineage: ['S', 'O'] })], null],
 ] as const)('if %s, "a retired node returns" is %s', ([, expected, heard, initialMember]) => {
   expect(
     mayReturn({ own: RETIRED, heard, busy: [] }, initialMember === null ? null : asMemberId(initialMember)),

@@ -37,7 +37,7 @@ function survivor(id: string, voters: string, last = '9@1', changes: Partial<Log
     lastClients: [],
     peers: { running: [], obstacle: null },
     clusterId: CLUSTER,
-    succession: null,
+    recoveryOrigin: null,
     state,
   };
 }
@@ -207,8 +207,8 @@ test('the assessment says why each member takes no part', () => {
   expect(absences.map(({ why }) => why)).toEqual(['left-out', 'peers-only', 'no-answer', 'not-asked']);
 });
 
-const SUCCESSION = {
-  predecessors: ['old'],
+const RECOVERY_ORIGIN = {
+  originalClusters: ['old'],
   lastIndex: 9,
   revision: 1,
   terms: [],
@@ -217,10 +217,10 @@ const SUCCESSION = {
   formerPeers: [],
 };
 
-test('a node that has joined a successor, but has not fetched its data, bootstraps nothing', async () => {
-  const joined = { ...survivor('b', 'a', '0@0'), succession: SUCCESSION };
+test('a node that has joined a recovered cluster, but has not fetched its data, bootstraps nothing', async () => {
+  const joined = { ...survivor('b', 'a', '0@0'), recoveryOrigin: RECOVERY_ORIGIN };
   expect(await stepsOf([joined], { acceptsLoss: true })).toEqual([
-    expect.stringContaining('no node that answers has the data of the successor'),
+    expect.stringContaining('no node that answers has the data of the recovered cluster'),
   ]);
 });
 
@@ -228,7 +228,7 @@ test('the command names a survivor that is lost while it joins, and does not wai
   const { state, ...initialMember } = survivor('a', 'a', '11@2', { names: ['a', 'b'] });
   if (state.kind !== 'running') expect.unreachable();
   const answers = [
-    { ...initialMember, succession: SUCCESSION, state: { ...state, leader: 'a', isSettled: false } },
+    { ...initialMember, recoveryOrigin: RECOVERY_ORIGIN, state: { ...state, leader: 'a', isSettled: false } },
   ];
   expect(await stepsOf(answers)).toEqual([expect.stringContaining('No answer from b')]);
   expect(await stepsOf(answers, { without: ['b'] })).toEqual([expect.stringContaining('waits for b')]);

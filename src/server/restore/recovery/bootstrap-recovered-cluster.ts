@@ -1,5 +1,5 @@
 /**
- * Bootstraps a successor cluster in the data directory of the chosen survivor, with the code of a restore:
+ * Bootstraps a recovered cluster in the data directory of the chosen survivor, with the code of a restore:
  *
  *   1  load the newest snapshot and apply the whole log, because any entry may have been committed by the others
  *   2  change the state into that of a new cluster (kv/state/new-cluster.ts), and add the record of the recovery
@@ -31,9 +31,9 @@ import type { FailoverRecord } from '../../runtime/events/failover-recorder.ts';
 import { applyEntry, restoreState, stateOptions } from '../../maintenance/snapshots/restore.ts';
 import type { FoundStep } from './steps.ts';
 
-/** How many predecessors a genesis record lists. Nodes and clients of an even older cluster see an unrelated one. */
-const MAX_PREDECESSORS = 16;
-/** How many terms of each predecessor it lists. An old node whose log ends before them keeps its data. */
+/** How many original clusters a genesis record lists. Nodes and clients of an even older cluster see an unrelated one. */
+const MAX_ORIGINAL_CLUSTERS = 16;
+/** How many terms of each original cluster it lists. An old node whose log ends before them keeps its data. */
 const MAX_TAKEN_TERMS = 32;
 /** How many addresses of former members it lists. */
 const MAX_FORMER_PEERS = 4 * MAX_MEMBERS;
@@ -45,7 +45,7 @@ export interface Bootstrapping {
   readonly host: NodeHost;
   readonly log: Logger;
   readonly directory: NodeDirectory;
-  readonly predecessor: Genesis;
+  readonly originalCluster: Genesis;
   readonly step: FoundStep;
   /** Returns the time of day by the clock of the command. */
   readonly timeOfDayMs: () => number;
@@ -54,23 +54,23 @@ export interface Bootstrapping {
 
 /**
  * Rejects with CORRUPT or REPAIRING if the data is corrupt, with NO_SPACE, with INVALID_ARGUMENT if the clock gives no
- * revision, or with the reason of `interrupt`. The directory then still belongs to the predecessor.
+ * revision, or with the reason of `interrupt`. The directory then still belongs to the original cluster.
  */
-export async function bootstrapSuccessor(bootstrapping: Bootstrapping): Promise<void> {
-  const { settings, host, directory, predecessor } = bootstrapping;
-  const log = await directory.openLog(genesisMembership(predecessor).membership);
+export async function bootstrapRecoveredCluster(bootstrapping: Bootstrapping): Promise<void> {
+  const { settings, host, directory, originalCluster } = bootstrapping;
+  const log = await directory.openLog(genesisMembership(originalCluster).membership);
   const warn = (message: string): void => bootstrapping.log.warn({}, message);
   let machine: StateMachine | null = null;
   try {
     ({ machine } = await restoreState(
       directory.snapshots,
       log.baseIndex,
-      { ...stateOptions(settings, host), genesis: predecessor },
+      { ...stateOptions(settings, host), genesis: originalCluster },
       warn,
     ));
     await applyLogThrough(log.recovered.last.index, log, machine, bootstrapping.interrupt);
     await log.close();
-    await storeSuccessor(bootstrapping, machine, log.recovered);
+    await storeRecoveredCluster(bootstrapping, machine, log.recovered);
   } finally {
     machine?.close();
     await log.close();
@@ -94,30 +94,30 @@ async function applyLogThrough(
   }
 }
 
-async function storeSuccessor(
+async function storeRecoveredCluster(
   bootstrapping: Bootstrapping,
   machine: StateMachine,
   { last, terms, memberships }: LogStore['recovered'],
 ): Promise<void> {
-  const { settings, host, directory, predecessor, step, interrupt } = bootstrapping;
+  const { settings, host, directory, originalCluster, step, interrupt } = bootstrapping;
   const { id } = settings;
   const others = new Set(step.invited.flatMap((each) => (each.id === id ? [] : each.id)));
   const invited = [...others].toSorted().slice(0, MAX_MEMBERS - 1);
   const clusterId = Buffer.from(host.randomBytes(16)).toString('hex');
-  const succession = {
-    predecessors: [predecessor.clusterId, ...(predecessor.succession?.predecessors ?? [])].slice(
-      0,
-      MAX_PREDECESSORS,
-    ),
+  const recoveryOrigin = {
+    originalClusters: [
+      originalCluster.clusterId,
+      ...(originalCluster.recoveryOrigin?.originalClusters ?? []),
+    ].slice(0, MAX_ORIGINAL_CLUSTERS),
     lastIndex: last.index,
     revision: machine.revision,
     terms: terms.slice(-MAX_TAKEN_TERMS),
-    earlier: takenOverBy(predecessor).slice(0, MAX_PREDECESSORS - 1),
+    earlier: takenOverBy(originalCluster).slice(0, MAX_ORIGINAL_CLUSTERS - 1),
     survivors: [id, ...invited].toSorted(),
     formerPeers: formerPeersOf(bootstrapping, memberships),
   };
   const voters = [{ id, incarnation: directory.identity.incarnation }];
-  const genesis = { clusterId, clusterName: predecessor.clusterName, voters, succession };
+  const genesis = { clusterId, clusterName: originalCluster.clusterName, voters, recoveryOrigin };
   const membership = firstMembership(bootstrapping, invited, memberships.at(-1)?.membership);
   const clock = { timeOfDayMs: bootstrapping.timeOfDayMs(), bumpRevision: step.bumpRevision ?? undefined };
   machine.beginNewCluster({
@@ -129,22 +129,22 @@ async function storeSuccessor(
   recordRecovery(machine, bootstrapping, term);
   const source = { machine, randomBytes: (count: number) => host.randomBytes(count), interrupt };
   const start = await writeFirstSnapshot([directory.snapshots], { clusterId, term, membership }, source);
-  await directory.bootstrapSuccessor(genesis, start);
-  const { predecessors, lastIndex, revision, survivors } = succession;
+  await directory.bootstrapRecoveredCluster(genesis, start);
+  const { originalClusters, lastIndex, revision, survivors } = recoveryOrigin;
   bootstrapping.log.warn(
-    { clusterId, predecessors, lastIndex, revision, survivors },
-    'this node has bootstrapped a successor cluster',
+    { clusterId, originalClusters, lastIndex, revision, survivors },
+    'this node has bootstrapped a recovered cluster',
   );
 }
 
-function takenOverBy({ succession }: Genesis): readonly TakenOver[] {
-  if (succession === undefined) return [];
-  const { lastIndex, revision, terms, earlier } = succession;
+function takenOverBy({ recoveryOrigin }: Genesis): readonly TakenOver[] {
+  if (recoveryOrigin === undefined) return [];
+  const { lastIndex, revision, terms, earlier } = recoveryOrigin;
   return [{ lastIndex, revision, terms }, ...earlier];
 }
 
 function formerPeersOf(
-  { settings, directory, predecessor }: Bootstrapping,
+  { settings, directory, originalCluster }: Bootstrapping,
   memberships: readonly MembershipAt[],
 ): readonly NamedAddress[] {
   const roster = [directory.identity.membership, memberships.at(-1)].flatMap(
@@ -153,7 +153,7 @@ function formerPeersOf(
   const all = [
     ...roster.map(({ id, address }) => ({ id: nodeNameOf(id), address })),
     ...settings.peers.map(({ id, address }) => ({ id, address: formatEndpoint(address) })),
-    ...(predecessor.succession?.formerPeers ?? []),
+    ...(originalCluster.recoveryOrigin?.formerPeers ?? []),
   ];
   return [...new Map(all.map((each) => [`${each.id}=${each.address}`, each])).values()].slice(
     0,
