@@ -395,7 +395,7 @@ export class DataDirectory {
    */
   async yieldToRecoveredCluster(recoveredCluster: Genesis, roster: readonly MemberRecord[]): Promise<void> {
     const { genesis, replaces } = this.#identity;
-    const retired = { kind: 'succeeded', recoveredCluster, roster } as const;
+    const retired = { kind: 'superseded', recoveredCluster, roster } as const;
     const replaced = replacedByRecoveredCluster(replaces?.incarnation ?? null, retired);
     if (genesis === null) return await this.#updateIdentityFile({ replaces: replaced });
     await this.#updateIdentityFile({ retired: { ...retired, log: await this.#readLogTail() } });

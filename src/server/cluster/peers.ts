@@ -63,7 +63,7 @@ export interface PeersOwner {
   /** Called when this node must stop, because it has another history than its cluster. */
   forked(forked: ForkPoint): void;
   /** Called when a recovered cluster has replaced this node's cluster. `roster` has the members that this node knows. */
-  succeeded(recoveredCluster: Genesis, roster: readonly MemberRecord[]): void;
+  superseded(recoveredCluster: Genesis, roster: readonly MemberRecord[]): void;
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   timeoutMultiplier(): number;
   readonly leaderTasks: LeaderTasks;
@@ -228,7 +228,7 @@ export class Peers {
         replaced: (reason) => effects.replaced(reason),
         onMemberFound: (peer) => this.#onExistingClusterFound(peer),
         onWaiting: (reason) => recentEvents.log.warn({}, reason),
-        succeeded: (address, recoveredCluster) => this.#onRecoveredClusterNamed(address, recoveredCluster),
+        superseded: (address, recoveredCluster) => this.#onRecoveredClusterNamed(address, recoveredCluster),
         reported: (peer, report) => this.forks.onJoinResponse(peer, report),
         failed: (error) => effects.failed(error),
       },
@@ -350,7 +350,7 @@ export class Peers {
   #onRecoveredClusterNamed(address: string, recoveredCluster: Genesis): void {
     const roster = this.members.rosterContaining(address);
     if (roster !== null && isRecoveredFrom(recoveredCluster, clusterIdOf(this.#directory.identity)))
-      this.#effects.succeeded(recoveredCluster, roster);
+      this.#effects.superseded(recoveredCluster, roster);
   }
 
   #logAlarm({ peer, index, message }: Fork): void {

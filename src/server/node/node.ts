@@ -398,7 +398,7 @@ export class RunningNode {
         replaced: (reason) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(reason)),
         returned: (...given) => this.#rejoinCluster(peers, () => directory.returnToCluster(...given)),
         forked: (forked) => this.#rejoinCluster(peers, () => directory.saveForkPoint(forked)),
-        succeeded: (...recoveredCluster) =>
+        superseded: (...recoveredCluster) =>
           this.#rejoinCluster(peers, () => directory.yieldToRecoveredCluster(...recoveredCluster)),
         leaderTasks: leaderTasksOf(this.#admin),
         report: (call, sender) => reportToPeer(this.#admin, call, sender),

@@ -56,7 +56,7 @@ export type Retirement =
   | SurvivorRecord
   /** This node has met the recovered cluster of its cluster, and is about to move its data to `lost/`. */
   | {
-      readonly kind: 'succeeded';
+      readonly kind: 'superseded';
       readonly recoveredCluster: Genesis;
       readonly roster: readonly MemberRecord[];
       /** How its log ends; null if the log is corrupt. */
@@ -124,7 +124,7 @@ const retirementSchema = v.variant('kind', [
     isLogCovered: v.exactOptional(v.literal(true)),
   }),
   v.object({
-    kind: v.literal('succeeded'),
+    kind: v.literal('superseded'),
     recoveredCluster: genesisSchema,
     roster: v.array(memberSchema),
     log: v.nullable(logTailSchema),

@@ -49,7 +49,7 @@ export function judgeLostDirectory({ former }: LostDirectory, own: IdentityRecor
     return own.memberSince > former.memberSince ? { kind: 'superseded' } : CANNOT_TELL;
   }
   const taken = takenOverFrom(genesis.clusterId, own.genesis ?? own.replaces?.recoveredCluster);
-  const log = retired?.kind === 'succeeded' ? retired.log : null;
+  const log = retired?.kind === 'superseded' ? retired.log : null;
   if (taken === null || log === null) return CANNOT_TELL;
   const shared = lastSharedIndex(log, taken);
   // Every log of a recovered cluster begins with its first snapshot, which ends one entry behind what was taken over.

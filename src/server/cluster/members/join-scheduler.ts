@@ -54,7 +54,7 @@ export interface JoinSchedulerEffects {
   /** Called when a peer answers that it has another history than this node. */
   reported(peer: string, report: LogHistoryMessage): void;
   /** Called when the node at `address` answers that a recovered cluster has replaced this node's cluster. */
-  succeeded(address: string, recoveredCluster: Genesis): void;
+  superseded(address: string, recoveredCluster: Genesis): void;
   failed(error: QuorateError): void;
 }
 
@@ -186,7 +186,7 @@ export class JoinScheduler {
       },
       onRejected: (peer, reason, code) => this.#onRejected(peer, reason, code),
       onHistoryReport: (peer, report) => this.#effects.reported(peer, report),
-      onRecoveredCluster: (address, genesis) => this.#effects.succeeded(formatEndpoint(address), genesis),
+      onRecoveredCluster: (address, genesis) => this.#effects.superseded(formatEndpoint(address), genesis),
       onWrongServer: (peer, message, code) => {
         if (code === 'UNAUTHENTICATED')
           this.#certificateRejections.set(peer, { at: this.#options.clock.now(), message });

@@ -93,7 +93,7 @@ async function findTakenOver(
   const around = await readFile(path.join(parent, IDENTITY_FILE))
     .then((record) => newestGenesisOf(decodeIdentity(record, parent)))
     .catch(() => null);
-  const known = [around ?? [], retired?.kind === 'succeeded' ? retired.recoveredCluster : []].flat();
+  const known = [around ?? [], retired?.kind === 'superseded' ? retired.recoveredCluster : []].flat();
   const recoveredCluster = known.find((each) => each.clusterId === clusterId);
   return genesis === null ? null : takenOverFrom(genesis.clusterId, recoveredCluster);
 }
@@ -104,7 +104,7 @@ function sharedIndexOf(
   clusterId: string | null,
 ): LogIndex | null {
   if (forked !== null && genesis?.clusterId === clusterId) return forked.index - 1;
-  const log = retired?.kind === 'succeeded' ? retired.log : null;
+  const log = retired?.kind === 'superseded' ? retired.log : null;
   return log === null || taken === null ? null : lastSharedIndex(log, taken);
 }
 

@@ -77,7 +77,7 @@ export class Survivor {
   /** Continues after the start of a retired node. */
   async resume(directory: NodeDirectory): Promise<void> {
     const { retired, genesis } = directory.identity;
-    if (retired?.kind === 'succeeded')
+    if (retired?.kind === 'superseded')
       await directory.yieldToRecoveredCluster(retired.recoveredCluster, retired.roster);
     else if (genesis !== null) await this.#readRetiredLog(directory, genesis);
   }

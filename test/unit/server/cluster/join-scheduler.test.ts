@@ -72,7 +72,7 @@ class Asking {
         replaced: () => expect.unreachable(),
         onWaiting: () => expect.unreachable(),
         reported: () => expect.unreachable('no history has forked'),
-        succeeded: () => expect.unreachable('no history has forked'),
+        superseded: () => expect.unreachable('no history has forked'),
         onMemberFound: (peer) => this.members.add(peer),
         failed: ({ code }) => this.failures.push(code),
       },
