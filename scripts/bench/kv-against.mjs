@@ -21,7 +21,7 @@ const KEY_BYTES = 16;
 const VALUE_BYTES = 256;
 const WRITES_IN_BLOCK = 100;
 /** Number of revisions. */
-const HISTORY_KEPT = 50_000;
+const HISTORY_RETENTION = 50_000;
 
 const { values: flags } = parseArgs({
   options: {
@@ -112,8 +112,8 @@ function applied(machine, requests) {
   const cpu = process.cpuUsage();
   machine.apply(machine.appliedIndex + 1, 0, requests);
   const hasHistory = 'cleanUp' in machine;
-  if (hasHistory && machine.appliedIndex % 100 === 0 && machine.revision > HISTORY_KEPT) {
-    const revision = machine.revision - HISTORY_KEPT;
+  if (hasHistory && machine.appliedIndex % 100 === 0 && machine.revision > HISTORY_RETENTION) {
+    const revision = machine.revision - HISTORY_RETENTION;
     if (revision > machine.history.compactRevision) {
       machine.apply(machine.appliedIndex + 1, 0, [request({ type: 'compact', revision })]);
     }

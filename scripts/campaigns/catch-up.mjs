@@ -41,7 +41,7 @@ if (!Number.isInteger(mib) || mib < 8) throw new Error('--mib is a whole number 
 if (only !== undefined && only !== 'waits' && only !== 'deaths') throw new Error('--only is waits or deaths');
 const keys = (mib * MIB) / VALUE_BYTES;
 
-const args = ['--snapshot-log-bytes', String((mib * MIB) / 8), '--history-kept-revisions', '1000'];
+const args = ['--snapshot-log-bytes', String((mib * MIB) / 8), '--history-retention-revisions', '1000'];
 const cluster = await Cluster.start({ name: 'catch-up', args });
 try {
   const db = await connect(cluster.endpoints, { timeoutMs: 60_000 });

@@ -38,7 +38,7 @@ if (existsSync(target) || changelog.includes(`\n## ${level}.0 – 2`)) {
 const cluster = await Cluster.start({
   nodes: 1,
   name: 'kept',
-  args: ['--history-kept-ms', String(30 * DAY_MS)],
+  args: ['--history-retention-ms', String(30 * DAY_MS)],
 });
 try {
   const staging = path.join(cluster.backend.dir, 'recording');

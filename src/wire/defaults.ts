@@ -57,9 +57,9 @@ export const MAX_KEYS_IN_READ = 10_000;
 /** How much history a node keeps. A change is compacted once it exceeds any of the limits. */
 export const DEFAULT_HISTORY = {
   /** No limit by age, as in etcd: its clients resume a quiet watch from its last event, however old that is. */
-  keptMs: Infinity,
+  retentionMs: Infinity,
   /** How many revisions of history are kept; 1 to 1,000,000,000. */
-  keptRevisions: 1_000_000,
+  retainedRevisions: 1_000_000,
   /** How many bytes of keys and replaced values the history holds; 1 MiB to 1 TiB. A small disk or memory lowers this. */
   keptBytes: KIB * KIB * KIB,
 } as const;

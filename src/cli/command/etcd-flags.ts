@@ -26,7 +26,7 @@ const COUNTERPARTS: readonly (readonly [pattern: string, advice: string])[] = [
   ['heartbeat-interval', 'use --heartbeat-ms'],
   ['election-timeout', 'use --min-election-timeout-ms and --max-election-timeout-ms'],
   ['watch-progress-notify-interval', 'use --watch-progress-ms'],
-  ['auto-compaction-(mode|retention)', 'use --history-kept-ms or --history-kept-revisions'],
+  ['auto-compaction-(mode|retention)', 'use --history-retention-ms or --history-retention-revisions'],
   ['snapshot-(count|catchup-entries)|max-(snapshots|wals)', 'use --snapshot-log-bytes'],
   ['quota-backend-bytes', 'there is no quota; --disk-reserve-bytes says how much of the disk stays free'],
   ['client-cert-auth', 'use --require-client-certificate, with --tls'],

@@ -2,9 +2,9 @@
 import type { Revision } from '../contract/operation-and-query-types.ts';
 
 export interface HistoryRetention {
-  /** A change stays in history until it is older than `keptMs` milliseconds or `keptRevisions` revisions. */
-  readonly keptMs: number;
-  readonly keptRevisions: number;
+  /** A change stays in history until it is older than `retentionMs` milliseconds or `retainedRevisions` revisions. */
+  readonly retentionMs: number;
+  readonly retainedRevisions: number;
   /** It also leaves once the later changes hold this many bytes: their keys, and the values that they replaced. */
   readonly keptBytes: number;
 }
@@ -16,11 +16,11 @@ export interface HistoryRetention {
  */
 export function dueCompactRevision(
   history: HistoryInfo,
-  { keptMs, keptRevisions, keptBytes }: HistoryRetention,
+  { retentionMs, retainedRevisions, keptBytes }: HistoryRetention,
 ): Revision | null {
-  const reached = history.revisionAt(history.clusterTimeMs - keptMs);
+  const reached = history.revisionAt(history.clusterTimeMs - retentionMs);
   const old = reached === history.revision ? reached + 1 : reached;
-  const due = Math.max(old, history.revision - keptRevisions, history.revisionKeeping(keptBytes));
+  const due = Math.max(old, history.revision - retainedRevisions, history.revisionKeeping(keptBytes));
   return due > history.compactRevision && due > 0 ? due : null;
 }
 

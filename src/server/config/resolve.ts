@@ -69,9 +69,9 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     memoryBytes,
     memoryBudgetBytes: given.get(memory.MEMORY_BUDGET_BYTES) ?? memory.memoryBudgetFor(memoryBytes),
     history: {
-      keptMs: given.get(table.HISTORY_KEPT_MS) ?? DEFAULT_HISTORY.keptMs,
-      keptRevisions: given.require(table.HISTORY_KEPT_REVISIONS),
-      keptBytes: given.get(table.HISTORY_KEPT_BYTES) ?? memory.historyBytesFor(memoryBytes),
+      retentionMs: given.get(table.HISTORY_RETENTION_MS) ?? DEFAULT_HISTORY.retentionMs,
+      retainedRevisions: given.require(table.HISTORY_RETENTION_REVISIONS),
+      keptBytes: given.get(table.HISTORY_RETENTION_BYTES) ?? memory.historyBytesFor(memoryBytes),
     },
     snapshotLogBytes: given.require(table.SNAPSHOT_LOG_BYTES),
     allowedOrigins: given.require(table.ALLOWED_ORIGINS),

@@ -281,8 +281,8 @@ export const DISK_RESERVE_BYTES: Setting<number> = {
   fallback: { type: 'value', value: 256 * MIB },
 };
 
-export const HISTORY_KEPT_MS: Setting<number> = {
-  key: 'historyKeptMs',
+export const HISTORY_RETENTION_MS: Setting<number> = {
+  key: 'historyRetentionMs',
   kind: kinds.integer('ms', 10_000, 30 * DAY_MS),
   group: 'history',
   about:
@@ -291,18 +291,18 @@ export const HISTORY_KEPT_MS: Setting<number> = {
   fallback: { type: 'derived', from: 'no limit' },
 };
 
-export const HISTORY_KEPT_REVISIONS: Setting<number> = {
-  key: 'historyKeptRevisions',
+export const HISTORY_RETENTION_REVISIONS: Setting<number> = {
+  key: 'historyRetentionRevisions',
   kind: kinds.integer('count', 1, 1_000_000_000),
   group: 'history',
   about:
     'Maximum number of revisions that remain readable. Limits the space that old values take: beyond this number, ' +
     'the oldest revisions are discarded. The leader’s setting applies.',
-  fallback: { type: 'value', value: DEFAULT_HISTORY.keptRevisions },
+  fallback: { type: 'value', value: DEFAULT_HISTORY.retainedRevisions },
 };
 
-export const HISTORY_KEPT_BYTES: Setting<number> = {
-  key: 'historyKeptBytes',
+export const HISTORY_RETENTION_BYTES: Setting<number> = {
+  key: 'historyRetentionBytes',
   kind: kinds.integer('bytes', MIB, 1_024 * 1_024 * MIB),
   group: 'history',
   about:
@@ -389,8 +389,8 @@ export const SETTINGS: readonly SettingRow[] = [
   toSettingRow(DISK_RESERVE_BYTES),
   toSettingRow(MEMORY_BUDGET_BYTES),
   toSettingRow(CLIENT_MEMORY_BYTES),
-  toSettingRow(HISTORY_KEPT_MS),
-  toSettingRow(HISTORY_KEPT_REVISIONS),
-  toSettingRow(HISTORY_KEPT_BYTES),
+  toSettingRow(HISTORY_RETENTION_MS),
+  toSettingRow(HISTORY_RETENTION_REVISIONS),
+  toSettingRow(HISTORY_RETENTION_BYTES),
   toSettingRow(SNAPSHOT_LOG_BYTES),
 ];

@@ -84,11 +84,11 @@ export interface NodeSettingOptions {
   /** Memory limit for watches, partly received requests and unread answers. */
   readonly clientMemoryBytes?: number | undefined;
   /** How long earlier revisions remain readable. */
-  readonly historyKeptMs?: number | undefined;
+  readonly historyRetentionMs?: number | undefined;
   /** Maximum number of revisions that remain readable. */
-  readonly historyKeptRevisions?: number | undefined;
+  readonly historyRetentionRevisions?: number | undefined;
   /** Amount of writes after which a revision is discarded. */
-  readonly historyKeptBytes?: number | undefined;
+  readonly historyRetentionBytes?: number | undefined;
   /** Log growth after which a snapshot is taken. */
   readonly snapshotLogBytes?: number | undefined;
 }

@@ -40,7 +40,7 @@ test('on small disks, the history of a large value is compacted before a write i
   for (const node of cluster.nodes) await disks.diskOf(node).leave(RESERVE + 128 * MIB);
   const db = await cluster.connect();
   const { revision } = await db.put('large', 'first');
-  // That is three times an eighth of the room, and far below `historyKeptBytes`.
+  // That is three times an eighth of the room, and far below `historyRetentionBytes`.
   for (let rewrite = 0; rewrite < 96; rewrite += 1) await db.put('large', Buffer.alloc(MIB / 2, rewrite));
   await expect(db.get('large', { atRevision: revision })).rejects.toMatchObject({ code: 'COMPACTED' });
 });

@@ -41,7 +41,7 @@ describe.each(VERSIONS)('the files recorded from version %s', (version) => {
   });
 
   test('include a data directory that this version opens with the same contents', async () => {
-    const args = ['--history-kept-ms', String(KEPT_MS)];
+    const args = ['--history-retention-ms', String(KEPT_MS)];
     await using cluster = await planCluster({ nodes: 1, name: 'kept', args });
     const n1 = cluster.node('n1');
     await unpack(at('data.tar.gz'), n1.dataDir);

@@ -79,7 +79,7 @@ test('a node with only the required settings has the documented defaults', () =>
     memoryBudgetBytes: 1_073_741_824,
     snapshotLogBytes: 67_108_864,
     watchProgressMs: 5_000,
-    history: { keptMs: Infinity, keptRevisions: 1_000_000, keptBytes: 1_024 ** 3 },
+    history: { retentionMs: Infinity, retainedRevisions: 1_000_000, keptBytes: 1_024 ** 3 },
     loginTtlMs: 3_600_000,
     allowedOrigins: [],
     allowedHosts: [],
@@ -406,9 +406,9 @@ test('a small machine keeps less history by default, and its peers do not warn o
   const { settings } = resolveSettings(small);
   expect(settings.history.keptBytes).toBe(232 << 20);
   expect(sharedSettings(settings)).toEqual(sharedSettings(resolveSettings({ flags: ENOUGH }).settings));
-  const flags = { ...ENOUGH, historyKeptBytes: 1 << 30, historyKeptMs: 60_000 };
+  const flags = { ...ENOUGH, historyRetentionBytes: 1 << 30, historyRetentionMs: 60_000 };
   expect(resolveSettings({ ...small, flags }).settings.history).toMatchObject({
     keptBytes: 1 << 30,
-    keptMs: 60_000,
+    retentionMs: 60_000,
   });
 });

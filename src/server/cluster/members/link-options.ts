@@ -22,10 +22,10 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
     maxKeyBytes,
     maxValueBytes,
     maxRequestBytes,
-    historyKeptMs: history.keptMs === Infinity ? 'unset' : history.keptMs,
-    historyKeptRevisions: history.keptRevisions,
+    historyRetentionMs: history.retentionMs === Infinity ? 'unset' : history.retentionMs,
+    historyRetentionRevisions: history.retainedRevisions,
     // Machines with different memory have different defaults, which deserves no warning.
-    historyKeptBytes:
+    historyRetentionBytes:
       history.keptBytes === historyBytesFor(settings.memoryBytes)
         ? DEFAULT_HISTORY.keptBytes
         : history.keptBytes,

@@ -129,10 +129,10 @@ export class AutoCompactor {
     if (machine.isUnfinished) return this.#retentionTimer.runBy(now);
     this.#nextCheckAt = now + COMPACTION_CHECK_INTERVAL_MS;
     this.#retentionTimer.at = this.#nextCheckAt;
-    const { keptMs, keptRevisions, isFull } = policy;
+    const { retentionMs, retainedRevisions, isFull } = policy;
     const kept = {
-      keptMs: isFull() ? Math.min(keptMs, KEPT_WHEN_FULL_MS) : keptMs,
-      keptRevisions,
+      retentionMs: isFull() ? Math.min(retentionMs, KEPT_WHEN_FULL_MS) : retentionMs,
+      retainedRevisions,
       keptBytes: this.#keptBytes,
     };
     const revision = dueCompactRevision(machine.history, kept);

@@ -1,7 +1,7 @@
 /** Judges whether the processes of the long run need more and more. */
 import { median } from '../../trials/figures.mjs';
 
-/** The default of `historyKeptRevisions`. Until the history is this long, a node grows by design. */
+/** The default of `historyRetentionRevisions`. Until the history is this long, a node grows by design. */
 export const KEPT_REVISIONS = 1_000_000;
 
 /** `slack` is growth that counts as noise, beside `NOISE_SHARE`. A resource with `cycles` rises and falls by itself. */

@@ -155,7 +155,7 @@ export class Bench {
         meters: this.meters,
         limits: { ...DEFAULT_LIMITS, principalWeights },
         ...CORE_LIMITS,
-        history: { keptMs: 3_600_000, keptRevisions: 3, keptBytes: Infinity },
+        history: { retentionMs: 3_600_000, retainedRevisions: 3, keptBytes: Infinity },
         clusterTimeMs: 0,
         restored: { index: 0, term: 0 },
         heartbeatMs: HEARTBEAT_MS,

@@ -62,7 +62,7 @@ test('expired history is removed in limited steps per turn, and the loop sleeps 
   const compactor = startCompactor({
     machine,
     view: viewOf(false),
-    policy: { keptMs: 1, keptRevisions: 1, isFull: () => false, ...NO_BYTE_LIMIT },
+    policy: { retentionMs: 1, retainedRevisions: 1, isFull: () => false, ...NO_BYTE_LIMIT },
     propose: () => expect.unreachable('a follower decides nothing'),
   });
   apply(machine, { type: 'compact', revision: machine.revision });
@@ -82,7 +82,7 @@ test('a node that applies much log in a turn frees as much more of the expired h
   const compactor = startCompactor({
     machine,
     view: viewOf(false),
-    policy: { keptMs: 1, keptRevisions: 1, isFull: () => false, ...NO_BYTE_LIMIT },
+    policy: { retentionMs: 1, retainedRevisions: 1, isFull: () => false, ...NO_BYTE_LIMIT },
     propose: () => expect.unreachable('a follower decides nothing'),
   });
   apply(machine, { type: 'compact', revision: machine.revision });
@@ -138,7 +138,7 @@ test('the leader compacts the history every ten seconds to the configured length
   for (const leads of [true, false]) {
     const proposed: Operation[] = [];
     const machine = written(100);
-    const kept = { keptMs: 3_600_000, keptRevisions: 30, isFull: () => false, ...NO_BYTE_LIMIT };
+    const kept = { retentionMs: 3_600_000, retainedRevisions: 30, isFull: () => false, ...NO_BYTE_LIMIT };
     const compactor = startCompactor({
       machine,
       view: viewOf(leads),
@@ -161,8 +161,8 @@ test.each([
 ])('while large values are written, history spans %s', (_name, leads, limit, expected) => {
   const machine = written(0);
   const terms = {
-    keptMs: 3_600_000,
-    keptRevisions: 1_000,
+    retentionMs: 3_600_000,
+    retainedRevisions: 1_000,
     isFull: () => false,
     ...NO_BYTE_LIMIT,
     ...limit,
@@ -187,7 +187,7 @@ test.each([
   'without further writes, the whole history is removed after %s, including the last replaced values',
   (_, isFull, afterMs) => {
     const machine = written(10);
-    const kept = { keptMs: 3_600_000, keptRevisions: 1_000, isFull: () => isFull, ...NO_BYTE_LIMIT };
+    const kept = { retentionMs: 3_600_000, retainedRevisions: 1_000, isFull: () => isFull, ...NO_BYTE_LIMIT };
     const propose = (operation: Operation): void => apply(machine, operation);
     const compactor = startCompactor({ machine, view: viewOf(true), policy: kept, propose });
     const compactRevisions: number[] = [];
