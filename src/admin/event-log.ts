@@ -84,7 +84,7 @@ export const startedDrillSchema = fields({
   atMs: v.nullable(v.number()),
 });
 
-/** Only `at` is certain, because a client with all rights can write any record. `wellFormed` checks the rest. */
+/** Only `at` is certain, because a client with all permissions can write any record. `wellFormed` checks the rest. */
 const records = list(fields({ at: v.string() }));
 
 export const eventLogSchema = fields({ backup: records, drill: records, failover: records });

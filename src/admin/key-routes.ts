@@ -1,4 +1,4 @@
-/** The rows of `/v1/kv`. The node's event loop checks their rights, and writes their audit records. */
+/** The rows of `/v1/kv`. The node's event loop checks their permissions, and writes their audit records. */
 import * as v from 'valibot';
 import { fields, list } from './json.ts';
 import { flag, integer, key, longInteger, text, timeoutMs } from './params.ts';
@@ -35,7 +35,7 @@ export const KEY_ROUTES = {
   get: route({
     method: 'GET',
     path: '/v1/kv/KEY',
-    right: 'read',
+    permission: 'read',
     to: 'any',
     about: 'the value as bytes, with its revisions in headers',
     params: READ,
@@ -45,7 +45,7 @@ export const KEY_ROUTES = {
   scan: route({
     method: 'GET',
     path: '/v1/kv/',
-    right: 'read',
+    permission: 'read',
     to: 'any',
     about: 'one page of records as JSON, in the order of their keys',
     params: {
@@ -75,7 +75,7 @@ export const KEY_ROUTES = {
   put: route({
     method: 'PUT',
     path: '/v1/kv/KEY',
-    right: 'write',
+    permission: 'write',
     to: 'any',
     about: 'stores the body as the value',
     params: {
@@ -94,7 +94,7 @@ export const KEY_ROUTES = {
   increment: route({
     method: 'POST',
     path: '/v1/kv/KEY',
-    right: 'write',
+    permission: 'write',
     to: 'any',
     about: 'adds ?increment=N to a counter, atomically',
     params: {
@@ -108,7 +108,7 @@ export const KEY_ROUTES = {
   delete: route({
     method: 'DELETE',
     path: '/v1/kv/KEY',
-    right: 'write',
+    permission: 'write',
     to: 'any',
     about: 'deletes the key',
     params: { timeoutMs, ...CONDITIONS },

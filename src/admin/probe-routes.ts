@@ -11,7 +11,7 @@ export const PROBE_ROUTES = {
   live: route({
     method: 'GET',
     path: '/livez',
-    right: 'none',
+    permission: 'none',
     to: 'node',
     about: '200 while the process answers',
     params: { verbose },
@@ -21,7 +21,7 @@ export const PROBE_ROUTES = {
   started: route({
     method: 'GET',
     path: '/startupz',
-    right: 'none',
+    permission: 'none',
     to: 'node',
     about: '200 once the node has joined its cluster and opened its log',
     params: {},
@@ -31,7 +31,7 @@ export const PROBE_ROUTES = {
   ready: route({
     method: 'GET',
     path: '/readyz',
-    right: 'none',
+    permission: 'none',
     to: 'node',
     about: '200 while the node has a leader, is caught up, and has a committed vote or is a replica',
     params: { maxLagMs, verbose, exclude: v.optional(text('a check to leave out')) },
@@ -41,7 +41,7 @@ export const PROBE_ROUTES = {
   readyCheck: route({
     method: 'GET',
     path: '/readyz/CHECK',
-    right: 'none',
+    permission: 'none',
     to: 'node',
     about: 'makes only one of the checks that ?verbose lists',
     params: { maxLagMs, verbose },
@@ -51,7 +51,7 @@ export const PROBE_ROUTES = {
   leads: route({
     method: 'GET',
     path: '/leader',
-    right: 'none',
+    permission: 'none',
     to: 'node',
     about: '200 on the leader only',
     params: {},
@@ -61,7 +61,7 @@ export const PROBE_ROUTES = {
   health: route({
     method: 'GET',
     path: '/health',
-    right: 'none',
+    permission: 'none',
     to: 'node',
     about: 'readiness as JSON, for clients of etcd',
     params: {
@@ -74,7 +74,7 @@ export const PROBE_ROUTES = {
   version: route({
     method: 'GET',
     path: '/version',
-    right: 'none',
+    permission: 'none',
     to: 'node',
     about: "the version of etcd's API, whose JSON gateway is at /v3/",
     params: {},

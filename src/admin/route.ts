@@ -9,7 +9,7 @@ export interface Route<Schemas extends ParamSchemas = ParamSchemas> {
   /** A last part in capitals stands for any text. */
   readonly path: `/${string}`;
   /** With `any`, every login may use the route; with `none`, it needs no login. */
-  readonly right: 'none' | 'any' | 'read' | 'write' | 'observe' | 'snapshot' | 'all';
+  readonly permission: 'none' | 'any' | 'read' | 'write' | 'observe' | 'snapshot' | 'all';
   /**
    * Where the handler runs:
    *
@@ -34,7 +34,7 @@ export interface Route<Schemas extends ParamSchemas = ParamSchemas> {
   isRepeatable?(params: Partial<ParamsOutput<Schemas>>): boolean;
   /** Tells an operator how to find out an unknown outcome. */
   readonly unknownHint?: string;
-  /** The name of the request in the audit trail and in the check of rights. @default the last part of the path */
+  /** The name of the request in the audit trail and in the check of permissions. @default the last part of the path */
   operation?(query: URLSearchParams): string;
   /** The target in the audit record of a change; null for no record. @default the parameters */
   auditTarget?(params: ParamsOutput<Schemas>): string | null;
@@ -65,13 +65,13 @@ export const ROUTE_GROUPS = ['Health', 'Keys', 'Observe', 'Administer'] as const
 export type RouteGroup = (typeof ROUTE_GROUPS)[number];
 
 /** The routes of the group `Administer` need `ADMIN_REQUEST_HEADER`. */
-export function groupOf({ method, right }: Route): RouteGroup {
-  if (right === 'read' || right === 'write') return 'Keys';
-  if (method !== 'GET' || right === 'snapshot' || right === 'all') return 'Administer';
-  return right === 'none' ? 'Health' : 'Observe';
+export function groupOf({ method, permission }: Route): RouteGroup {
+  if (permission === 'read' || permission === 'write') return 'Keys';
+  if (method !== 'GET' || permission === 'snapshot' || permission === 'all') return 'Administer';
+  return permission === 'none' ? 'Health' : 'Observe';
 }
 
-/** Whether a node fetches the response from the peer that the parameter `node` names. That needs the right `observe`. */
+/** Whether a node fetches the response from the peer that the parameter `node` names. That needs the permission `observe`. */
 export function isRelayable(row: Route): boolean {
   return groupOf(row) === 'Observe' && 'node' in row.params;
 }

@@ -21,7 +21,7 @@ const everyMs = v.optional(
 );
 
 const node = v.optional(
-  text('the name of a connected member, whose response this node relays. Needs the right `observe`'),
+  text('the name of a connected member, whose response this node relays. Needs the permission `observe`'),
 );
 
 /** The handler or the node's event loop writes the record, or the request completes one that has a record. */
@@ -34,7 +34,7 @@ export const ROUTES = {
   metrics: route({
     method: 'GET',
     path: '/metrics',
-    right: 'observe',
+    permission: 'observe',
     to: 'node',
     about: 'the metrics, for Prometheus',
     params: {},
@@ -44,7 +44,7 @@ export const ROUTES = {
   status: route({
     method: 'GET',
     path: '/v1/status',
-    right: 'observe',
+    permission: 'observe',
     to: 'node',
     about: 'what this node knows, as JSON',
     params: { node },
@@ -53,7 +53,7 @@ export const ROUTES = {
   nextStart: route({
     method: 'GET',
     path: '/v1/next-start',
-    right: 'observe',
+    permission: 'observe',
     to: 'node',
     about: 'what would stop the next start of this node',
     params: { timeoutMs },
@@ -62,7 +62,7 @@ export const ROUTES = {
   events: route({
     method: 'GET',
     path: '/v1/events',
-    right: 'observe',
+    permission: 'observe',
     to: 'node',
     about: 'recent events and load of this node',
     params: { sinceMs: v.optional(integer('the `uptimeMs` of the previous answer', 0), 0), node },
@@ -71,28 +71,30 @@ export const ROUTES = {
   clients: route({
     method: 'GET',
     path: '/v1/clients',
-    right: 'observe',
+    permission: 'observe',
     to: 'node',
     about: 'the clients of this node, and what they use',
     params: { node },
     response: clientsSchema,
   }),
-  rights: route({
+  permissions: route({
     method: 'GET',
-    path: '/v1/rights',
-    right: 'any',
+    path: '/v1/permissions',
+    permission: 'any',
     to: 'any',
-    about: 'the principal and rights of the caller, with ranges of keys in Base64',
+    about: 'the principal and permissions of the caller, with ranges of keys in Base64',
     params: {},
     response: fields({
       principal: v.string(),
-      rights: list(fields({ right: v.string(), start: v.optional(v.string()), end: v.nullish(v.string()) })),
+      permissions: list(
+        fields({ permission: v.string(), start: v.optional(v.string()), end: v.nullish(v.string()) }),
+      ),
     }),
   }),
   ages: route({
     method: 'GET',
     path: '/v1/ages',
-    right: 'any',
+    permission: 'any',
     to: 'node',
     about:
       'how long ago revisions were created; null if this node does not know. Time without a leader does not count',
@@ -108,7 +110,7 @@ export const ROUTES = {
   members: route({
     method: 'GET',
     path: '/v1/members',
-    right: 'observe',
+    permission: 'observe',
     to: 'any',
     about: 'the members, with every change that was answered',
     params: { timeoutMs },
@@ -117,7 +119,7 @@ export const ROUTES = {
   eventLog: route({
     method: 'GET',
     path: '/v1/event-log',
-    right: 'observe',
+    permission: 'observe',
     to: 'any',
     about: 'the records of failovers, drills and backups, the oldest first',
     params: { timeoutMs },
@@ -127,7 +129,7 @@ export const ROUTES = {
   init: route({
     method: 'POST',
     path: '/v1/init',
-    right: 'all',
+    permission: 'all',
     to: 'node',
     about:
       'bootstraps a new cluster; never for a node that has lost its data. The body may hold the first access rules',
@@ -145,7 +147,7 @@ export const ROUTES = {
   changeMembers: route({
     method: 'POST',
     path: '/v1/members',
-    right: 'all',
+    permission: 'all',
     to: 'any',
     about: 'changes one member, and answers when that is committed',
     params: {
@@ -169,7 +171,7 @@ export const ROUTES = {
   place: route({
     method: 'POST',
     path: '/v1/placement',
-    right: 'all',
+    permission: 'all',
     to: 'any',
     about: 'sets or clears the placement, and answers when that is committed',
     params: {
@@ -189,7 +191,7 @@ export const ROUTES = {
   transfer: route({
     method: 'POST',
     path: '/v1/transfer',
-    right: 'all',
+    permission: 'all',
     to: 'leader',
     about: 'makes another node the leader',
     params: { to: v.optional(text('the next leader. Without it, the leader chooses')), timeoutMs },
@@ -206,7 +208,7 @@ export const ROUTES = {
   access: route({
     method: 'GET',
     path: '/v1/access',
-    right: 'all',
+    permission: 'all',
     to: 'any',
     about: 'users, roles, tokens and revocations, as the changes that build them',
     params: { timeoutMs },
@@ -216,7 +218,7 @@ export const ROUTES = {
   changeAccess: route({
     method: 'POST',
     path: '/v1/access',
-    right: 'all',
+    permission: 'all',
     to: 'any',
     about: 'applies the list of changes in the body, all or none',
     params: { ifRevision: v.optional(integer('only if the access rules have this revision', 1)), timeoutMs },
@@ -228,7 +230,7 @@ export const ROUTES = {
   compact: route({
     method: 'POST',
     path: '/v1/compact',
-    right: 'all',
+    permission: 'all',
     to: 'any',
     about: 'removes the history before ?revision=N',
     params: { revision: integer('the oldest revision that stays readable', 1), timeoutMs },
@@ -238,7 +240,7 @@ export const ROUTES = {
   snapshot: route({
     method: 'GET',
     path: '/v1/snapshot',
-    right: 'snapshot',
+    permission: 'snapshot',
     to: 'node',
     about: 'a backup of all data, as a file',
     params: {
@@ -254,7 +256,7 @@ export const ROUTES = {
   reportBackup: route({
     method: 'POST',
     path: '/v1/backup',
-    right: 'snapshot',
+    permission: 'snapshot',
     to: 'node',
     about: 'reports whether backups are stored; only for quorate snapshot save',
     params: {
@@ -271,7 +273,7 @@ export const ROUTES = {
   log: route({
     method: 'GET',
     path: '/v1/log',
-    right: 'snapshot',
+    permission: 'snapshot',
     to: 'node',
     about: 'the committed log entries after ?after=INDEX, for an archive',
     params: { after: integer('the index of an entry', 0), timeoutMs },
@@ -281,7 +283,7 @@ export const ROUTES = {
   drill: route({
     method: 'POST',
     path: '/v1/drill',
-    right: 'all',
+    permission: 'all',
     to: 'leader',
     about: 'makes the leader fail for a while, if drills are allowed',
     params: {
@@ -297,7 +299,7 @@ export const ROUTES = {
   measureDrill: route({
     method: 'POST',
     path: '/v1/event-log',
-    right: 'all',
+    permission: 'all',
     to: 'any',
     about: 'adds measurements to a drill; only for quorate drill',
     params: { drill: integer('the `atMs` of the recorded drill', 0), timeoutMs },
@@ -310,7 +312,7 @@ export const ROUTES = {
   recover: route({
     method: 'POST',
     path: '/v1/recover',
-    right: 'all',
+    permission: 'all',
     to: 'node',
     about: 'one step of quorate recover; only for that command',
     params: { step: text('the name of the step'), request: text('its arguments, as JSON') },
@@ -323,7 +325,7 @@ export const ROUTES = {
   import: route({
     method: 'POST',
     path: '/v1/import',
-    right: 'all',
+    permission: 'all',
     to: 'any',
     about: 'one step of quorate import etcd; only for that command',
     params: { timeoutMs },

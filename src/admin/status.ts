@@ -269,7 +269,7 @@ export const statusSchema = fields({
   insecure: v.boolean(),
   /**
    * The access rules that this node last applied; null until it has the cluster's state. `isEnabled` says whether users
-   * are limited to the rights of their roles.
+   * are limited to the permissions of their roles.
    */
   access: v.nullable(
     fields({

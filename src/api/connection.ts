@@ -1,7 +1,7 @@
 /**
  * The one interface through which requests enter a node. The adapter of a protocol (WebSocket, HTTP or etcd) opens a
  * `ApiConnection`, sends typed requests over it, and gets typed responses through its `ProtocolAdapter`. Checks,
- * limits, rights, the audit trail, backpressure and memory accounting are all behind this interface, so they are the
+ * limits, permissions, the audit trail, backpressure and memory accounting are all behind this interface, so they are the
  * same for every protocol.
  *
  *   adapter ── send, onUnsentBytesChanged, setBufferedRequestBytes, close ──► node

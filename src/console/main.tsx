@@ -51,7 +51,7 @@ function Console(): VNode | null {
 }
 
 function Frame({ session, logOut }: { readonly session: Session; readonly logOut: () => void }): VNode {
-  const { db, health, login, rights } = session;
+  const { db, health, login, permissions } = session;
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const [hasService, setHasService] = useState(true);
   useEffect(() => {
@@ -93,9 +93,9 @@ function Frame({ session, logOut }: { readonly session: Session; readonly logOut
               <span>{headline}</span>
             </a>
           )}
-          {rights.user !== null && (
+          {permissions.user !== null && (
             <span class="quiet user">
-              <span>Logged in as</span> <Name text={rights.user} limit={40} />
+              <span>Logged in as</span> <Name text={permissions.user} limit={40} />
             </span>
           )}
           {login !== null && (

@@ -14,9 +14,9 @@ export function checkRejectedNodes(facts: ClusterFacts): readonly Finding[] {
 
 /** The nodes with data have the right name, because a node does not start on the data of another cluster. */
 function checkClusterName({ report }: ClusterFacts, { id, status }: NodeReport): Finding | null {
-  const right = statusesOf(report.nodes).find(({ clusterId }) => clusterId !== null)?.cluster;
-  if (status?.clusterId !== null || right === undefined || status.cluster === right) return null;
-  const what = `${id} was started with --cluster ${status.cluster}, but the cluster is named "${right}": restart ${id} with --cluster ${right}`;
+  const permission = statusesOf(report.nodes).find(({ clusterId }) => clusterId !== null)?.cluster;
+  if (status?.clusterId !== null || permission === undefined || status.cluster === permission) return null;
+  const what = `${id} was started with --cluster ${status.cluster}, but the cluster is named "${permission}": restart ${id} with --cluster ${permission}`;
   return { cause: 'node-cut-off', nodes: [id], what, command: null };
 }
 

@@ -80,7 +80,9 @@ function* roleChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): G
 
 /** A role of etcd can have several permissions for the same keys, and all count. Here a grant replaces the earlier one. */
 function combine(grant: KeyGrant, earlier: KeyGrant | undefined): KeyGrant {
-  return earlier === undefined || earlier.right === grant.right ? grant : { ...grant, right: 'readwrite' };
+  return earlier === undefined || earlier.permission === grant.permission
+    ? grant
+    : { ...grant, permission: 'readwrite' };
 }
 
 function* userChanges(rules: AccessRules, etcd: EtcdRules, notices: string[]): Generator<AccessChange> {

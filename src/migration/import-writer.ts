@@ -139,7 +139,7 @@ export class ImportWriter {
 
   /**
    * Throws what `finish` would throw, and leaves the import running. The cluster checks the revision of the rules after
-   * the sizes, the rights and the records, so this sends one that the rules never have.
+   * the sizes, the permissions and the records, so this sends one that the rules never have.
    */
   async rehearseFinish(revision: Revision, { changes }: AccessUpdate): Promise<void> {
     try {

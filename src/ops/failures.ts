@@ -53,7 +53,7 @@ type QuotaExceeded<Code extends string> = Code extends string
   : never;
 
 export type StepFailure =
-  /** At the write's place in the log, its sender lacks a right to its keys, or to the keys of its lease. */
+  /** At the write's place in the log, its sender lacks a permission to its keys, or to the keys of its lease. */
   | { readonly code: 'PERMISSION_DENIED' }
   /**
    * A condition of the write was false, or the key of a sequential put exists. `current` is the key's current record;

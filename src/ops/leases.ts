@@ -16,7 +16,7 @@ export const leaseGrant = defineOp({
   request: {
     id: 'int64',
     ttlMs: 'ttlMs',
-    /** If set, the rights to the lease's keys decide who may use it, as in etcd. Otherwise only its owner may. */
+    /** If set, the permissions to the lease's keys decide who may use it, as in etcd. Otherwise only its owner may. */
     shared: 'shared',
   },
   response: { lease: 'int64', ttlMs: 'count' },

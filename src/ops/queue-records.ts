@@ -15,7 +15,7 @@
  *              ▲          ▲        │  └────► dead
  *              └──────────┴────────┘
  *
- * A client with the right to use a queue can write these keys by hand, so the parsers here accept any text.
+ * A client with the permission to use a queue can write these keys by hand, so the parsers here accept any text.
  */
 
 export const JOB_STATUSES = ['waiting', 'delayed', 'running', 'dead'] as const;

@@ -18,9 +18,9 @@ export interface BasicRequestFieldTypes {
   revision: Revision;
   /** A key or a range of keys. A request can have only one, and a range cannot be combined with conditions. */
   target: KeyRange;
-  /** The handler checks them. They need the right to read the written keys, because a CONFLICT has the record. */
+  /** The handler checks them. They need the permission to read the written keys, because a CONFLICT has the record. */
   conditions: readonly Condition[];
-  /** Whether the response has the replaced records. If set, it needs the right to read the written keys. */
+  /** Whether the response has the replaced records. If set, it needs the permission to read the written keys. */
   returnPrevious: boolean;
   fence: Fence;
   valueOrKeep: Bytes | 'keep';
@@ -106,7 +106,7 @@ export type OpFieldValues<F, Types = BasicRequestFieldTypes> = {
   readonly [K in keyof F as F[K] extends OptionalFieldType ? never : K]: Types[F[K] & keyof Types];
 } & { readonly [K in keyof F as F[K] extends OptionalFieldType ? K : never]?: Types[F[K] & keyof Types] };
 
-/** Keys that a request reads or changes. Rights, audit, fences and the checks of transactions are derived from them. */
+/** Keys that a request reads or changes. Permissions, audit, fences and the checks of transactions are derived from them. */
 export type KeyAccess =
   | {
       readonly does: 'write';
@@ -144,10 +144,10 @@ export type OperationPriority = 'sheddable' | 'normal' | 'keepAlive' | 'renewal'
 /**
  * Which principals may send an operation if there are access rules.
  *
- *   keys     a principal with the rights to all keys that the request touches
+ *   keys     a principal with the permissions to all keys that the request touches
  *   writer   a principal that may write some key. For leases and sessions: they take memory, and serve only writes
  *   owner    every principal. The state machine checks who may use the lease or session
- *   admin    a principal with the right `all`, because the operation affects all clients. It is always audited
+ *   admin    a principal with the permission `all`, because the operation affects all clients. It is always audited
  *   leader   no client, with or without rules
  */
 export type Permission = 'keys' | 'writer' | 'owner' | 'admin' | 'leader';

@@ -52,7 +52,7 @@ const ON_OTHER_KEYS: readonly Row[] = [
   ['Lease/LeaseLeases', {}, 'leaseList'],
 ];
 
-/** The members and the revision do not exist. The missing right is reported first. */
+/** The members and the revision do not exist. The missing permission is reported first. */
 const ON_THE_CLUSTER: readonly Row[] = [
   ['KV/Compact', { 1: 99 }, 'compact'],
   ['Cluster/MemberAdd', { 1: 'https://n1@10.0.0.1:7401' }, 'members'],
@@ -108,7 +108,7 @@ test('an open watch ends when the rules no longer allow it', async () => {
   ]);
 });
 
-test('actions on the cluster need their right, and are in the trail', async () => {
+test('actions on the cluster need their permission, and are in the trail', async () => {
   for (const [method, request] of ON_THE_CLUSTER)
     expect(await node.call('writer', method, request), method).toBe(DENIED);
   expect(await node.call('ops', 'KV/Compact', { 1: 1 })).toBe('OK');

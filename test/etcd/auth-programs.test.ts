@@ -29,7 +29,7 @@ async function enableAuth(nodes: readonly LocalNode[]): Promise<void> {
     await etcdctl(nodes, ...command.split(' '));
 }
 
-test('etcdctl manages users and roles, and has the rights of its user', async () => {
+test('etcdctl manages users and roles, and has the permissions of its user', async () => {
   await using cluster = await startCluster();
   const { nodes } = cluster;
   await enableAuth(nodes);

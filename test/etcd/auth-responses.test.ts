@@ -1,5 +1,5 @@
 /**
- * Asks etcd 3.5 and Quorate the same questions about users and roles, and calls every other method with too few rights.
+ * Asks etcd 3.5 and Quorate the same questions about users and roles, and calls every other method with too few permissions.
  * The tests of a transport share their servers, and each continues with the users of the one before.
  * @module-tag newest-etcd
  * @module-tag long
@@ -269,24 +269,27 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     same();
   });
 
-  test.for(['app/a', 'w', 'secret/9'])('the rights to the key %s decide who uses its lease', async (key) => {
-    for (const user of ['app', 'peer', 'reader', 'none', 'all']) {
-      await both.ask('app', rpc.GRANT, { ID: 9n, TTL: 600 });
-      await both.ask(user, rpc.KEEP_ALIVE, { ID: 9n });
-      await both.ask('root', rpc.PUT, put(key, '', { lease: 9n }));
-      await both.ask(user, rpc.TIME_TO_LIVE, { ID: 9n });
-      await both.ask(user, rpc.TIME_TO_LIVE, { ID: 9n, keys: true });
-      await both.ask(user, rpc.KEEP_ALIVE, { ID: 9n });
-      await both.ask(user, rpc.PUT, put('app/b', '', { lease: 9n }));
-      await both.ask(user, rpc.TXN, { success: [ops.put('app/c', '', { lease: 9n })] });
-      await both.ask(user, rpc.REVOKE, { ID: 9n });
-      await both.ask('root', rpc.REVOKE, { ID: 9n });
-    }
-    same();
-  });
+  test.for(['app/a', 'w', 'secret/9'])(
+    'the permissions to the key %s decide who uses its lease',
+    async (key) => {
+      for (const user of ['app', 'peer', 'reader', 'none', 'all']) {
+        await both.ask('app', rpc.GRANT, { ID: 9n, TTL: 600 });
+        await both.ask(user, rpc.KEEP_ALIVE, { ID: 9n });
+        await both.ask('root', rpc.PUT, put(key, '', { lease: 9n }));
+        await both.ask(user, rpc.TIME_TO_LIVE, { ID: 9n });
+        await both.ask(user, rpc.TIME_TO_LIVE, { ID: 9n, keys: true });
+        await both.ask(user, rpc.KEEP_ALIVE, { ID: 9n });
+        await both.ask(user, rpc.PUT, put('app/b', '', { lease: 9n }));
+        await both.ask(user, rpc.TXN, { success: [ops.put('app/c', '', { lease: 9n })] });
+        await both.ask(user, rpc.REVOKE, { ID: 9n });
+        await both.ask('root', rpc.REVOKE, { ID: 9n });
+      }
+      same();
+    },
+  );
 
   test('the listed differences', async () => {
-    // The list of leases needs the right `observe`.
+    // The list of leases needs the permission `observe`.
     expect(codesOf(await both.askWithoutComparing('all', rpc.LEASES, {}))).toEqual([0, 7]);
     // A user who may write nothing gets no lease.
     expect(codesOf(await both.askWithoutComparing('reader', rpc.GRANT, { ID: 10n, TTL: 600 }))).toEqual([
@@ -315,7 +318,7 @@ describe.each(['gRPC', 'JSON'] as const)('over %s', (via) => {
     same();
   });
 
-  test('a change of rights applies to old tokens, and all is open once authentication is off', async () => {
+  test('a change of permissions applies to old tokens, and all is open once authentication is off', async () => {
     await both.ask('root', rpc.ROLE_DELETE, { role: 'reader' });
     await both.ask('app', rpc.USER_GET, { name: 'app' });
     await both.ask('app', rpc.RANGE, keys('c'));

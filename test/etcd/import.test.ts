@@ -268,7 +268,7 @@ test('a role that cannot be imported ends the import when it is added, without E
 test.each([
   ['the installed etcd, which is 3.4 on Debian 12', () => Promise.resolve('etcd')],
   ['etcd 3.5', etcdToCompareAccess],
-])('a password and a right that change during the import carry over from %s', async (_, program) => {
+])('a password and a permission that change during the import carry over from %s', async (_, program) => {
   await using etcd = await EtcdProcess.start(await program(), { 'bcrypt-cost': '4' });
   await using cluster = await startCluster({ nodes: 1 });
   const source = ctlOf(etcd.client);
@@ -312,7 +312,7 @@ test('a lease that is granted anew during the import gets its new time to live',
   expect(await ctlOf(cluster.nodes[0]?.client)('lease keep-alive --once 7')).toContain('TTL(3000)');
 });
 
-test('a role with two permissions for the same range keeps both rights', async () => {
+test('a role with two permissions for the same range keeps both permissions', async () => {
   await using etcd = await EtcdProcess.start(await etcdToCompareAccess());
   await using cluster = await startCluster({ nodes: 1 });
   const source = ctlOf(etcd.client);

@@ -1,4 +1,4 @@
-/** The SDK as a user who has some rights but not all, so that each request is checked. */
+/** The SDK as a user who has some permissions but not all, so that each request is checked. */
 import { open as openAs } from './quorate.mjs';
 
 const password = 'benchmark';

@@ -69,7 +69,7 @@ function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) =>
     .summary('tell whether a user may do something')
     .description('Print yes or no, and why. The exit code is 0 for yes and 1 for no.')
     .argument('<USER>', 'the name of the user')
-    .argument('<RIGHT...>', 'as in the rules: read config/db, lock nightly, observe, …')
+    .argument('<PERMISSION...>', 'as in the rules: read config/db, lock nightly, observe, …')
     .addOption(
       flagWithoutEnv(
         '--file <FILE>',
@@ -78,15 +78,15 @@ function addRuleCommands(access: Command, io: Io, setExitCode: (code: number) =>
       ),
     )
     .action(
-      (user: string, right: readonly string[], { file }: { readonly file?: string }, command: Command) =>
+      (user: string, permission: readonly string[], { file }: { readonly file?: string }, command: Command) =>
         run(command, io, async (context, { checkPermission }) =>
-          setExitCode(await checkPermission(context, user, right, file)),
+          setExitCode(await checkPermission(context, user, permission, file)),
         ),
     );
   addClientFlags(access.command('enable'))
-    .summary('limit users to their rights')
+    .summary('limit users to their permissions')
     .description(
-      'Require a login, and limit users to their rights. apply does this too, unless the file says auth off.',
+      'Require a login, and limit users to their permissions. apply does this too, unless the file says auth off.',
     )
     .action((_flags: object, command: Command) =>
       run(command, io, (context, { enableRules }) => enableRules(context)),
@@ -183,7 +183,7 @@ A user is the name in a client's certificate, or logs in with a token or a passw
   snapshot                       save all data; includes observe
   all                            everything, including access, members, leadership, drills, compaction and fences
 
-The user root has all rights. So has the certificate root of quorate certs, whatever the rules say.
+The user root has all permissions. So has the certificate root of quorate certs, whatever the rules say.
 
 Examples:
   quorate access apply access-rules --tls certs/root

@@ -12,7 +12,7 @@ import { formatRules } from '../../server/access/authorization/rules-printer.ts'
 import { AccessState } from '../../kv/access/access-state.ts';
 import type { AccessChange } from '../../kv/access/changes.ts';
 import { differenceOf } from '../../kv/access/difference.ts';
-import { rightsOfGrant } from '../../kv/access/rights.ts';
+import { permissionsOfGrant } from '../../kv/access/permissions.ts';
 import { applyChanges } from '../../kv/access/rules-draft.ts';
 import { NO_RULES } from '../../kv/access/rules.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -72,20 +72,20 @@ export async function checkRules(out: Output, io: Io, file: string): Promise<voi
   );
 }
 
-/** Prints whether the user has a right, such as `['read', 'config/*']`, in the cluster or by the rules in `file`. */
+/** Prints whether the user has a permission, such as `['read', 'config/*']`, in the cluster or by the rules in `file`. */
 export async function checkPermission(
   context: AccessContext,
   user: string,
-  right: readonly string[],
+  permission: readonly string[],
   file: string | undefined,
 ): Promise<ExitCode> {
-  const required = parseGrants(right.map(quoteKey).join(' '), 'RIGHT').flatMap(rightsOfGrant);
+  const required = parseGrants(permission.map(quoteKey).join(' '), 'PERMISSION').flatMap(permissionsOfGrant);
   const sender = { principal: `user:${requireName(user)}` } as const;
   const state =
     file === undefined
       ? (await fetchAccess(context)).state
       : new AccessState(rulesOfFile(await readRulesFile(file, context.io), NO_RULES));
-  const denial = describeDenial(sender, state.rightsOf(sender)?.check(required) ?? null);
+  const denial = describeDenial(sender, state.permissionsOf(sender)?.check(required) ?? null);
   const reason = denial?.message ?? (state.rules.isEnabled ? 'the rules allow it' : 'auth is off');
   const answer = denial === null ? 'yes' : 'no';
   await context.out.printOne({ json: { answer, reason }, raw: answer, cells: [`${answer}: ${reason}`] });

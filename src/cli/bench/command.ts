@@ -48,4 +48,4 @@ const BENCH_EXAMPLES = `
 Examples:
   quorate bench
   quorate bench put --concurrency 1            # the latency of one write at a time
-  quorate bench --prefix app/ --duration 30s   # with rights only below app/`;
+  quorate bench --prefix app/ --duration 30s   # with permissions only below app/`;

@@ -15,7 +15,7 @@ export function addCertsCommand(parent: Command, io: Io): void {
     .summary('make the certificates, settings and services of a cluster')
     .description(
       'Create a CA, and a directory for each node and client with its certificate, its key and the CA certificate. ' +
-        'The client root has all rights; it is made if it is missing. If the CA already exists, the certificates of ' +
+        'The client root has all permissions; it is made if it is missing. If the CA already exists, the certificates of ' +
         'the given nodes and clients are renewed, and keep all their names: copy them over the old ones. The nodes ' +
         'load them without a restart.',
     )

@@ -11,7 +11,7 @@ import { listDirectories, readTextIfExists } from './file-io.ts';
 
 /** Host names that every node's certificate includes, so that programs on the node's own machine can connect. */
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
-/** The client whose certificate has all rights, whatever the cluster's rules say. */
+/** The client whose certificate has all permissions, whatever the cluster's rules say. */
 const ROOT = 'root';
 const NAMES = listOf(name, 'NAME,…');
 

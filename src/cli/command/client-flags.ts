@@ -115,7 +115,7 @@ export async function withClient(
   // `lazy` delays connecting until the first request, so that one timeout covers both.
   const db = await connect(connection.endpoints, { ...credentialsOf(connection), timeoutMs, lazy: true });
   const stdin = async (): Promise<Uint8Array> => {
-    // Report an unreachable cluster before the user types a value. An empty transaction needs no right to any key.
+    // Report an unreachable cluster before the user types a value. An empty transaction needs no permission to any key.
     await db.txn({ do: [] });
     return await readValueFromStdin(io, signal);
   };

@@ -77,7 +77,7 @@ export class KeyspaceView<In, Out> {
 
   /**
    * Returns the name that a lock, election, semaphore or queue of this namespace has in the whole store. The
-   * prefix goes before the name, where the right `use PREFIX*` expects it.
+   * prefix goes before the name, where the permission `use PREFIX*` expects it.
    */
   fullName(kind: WaitQueueKind, name: string): string {
     return checkWaitQueueName(kind, name, this.prefixText);

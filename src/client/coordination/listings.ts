@@ -18,7 +18,7 @@ export type LockKind = (typeof LOCK_KINDS)[number];
 
 export interface ListOptions extends CallOptions {
   /**
-   * Lists only the names that begin with this text. A principal with the right `use app/*` must pass `app/`.
+   * Lists only the names that begin with this text. A principal with the permission `use app/*` must pass `app/`.
    *
    * @default ''
    */

@@ -18,7 +18,7 @@ const WITHOUT_STATUS: Readonly<Record<PollFailure, string>> = {
   silent: 'The node that served this page does not answer',
   late: 'The node that served this page does not answer',
   rejecting: 'This node does not answer the status request of the page',
-  locked: 'The health of the cluster needs a login with the right "observe"',
+  locked: 'The health of the cluster needs a login with the permission "observe"',
 };
 
 const TONES: Readonly<Record<Severity, StatusTone>> = { critical: 'bad', warning: 'warn', note: 'good' };

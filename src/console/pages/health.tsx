@@ -23,7 +23,7 @@ const EVENTS_SHOWN = 40;
 const BACKUP_WAIT_MS = 3_600_000;
 
 export function HealthPage(): VNode {
-  const { health, rights } = useSession();
+  const { health, permissions } = useSession();
   const { cluster, history } = health;
   const now = performance.now();
   const { members } = cluster;
@@ -52,8 +52,8 @@ export function HealthPage(): VNode {
           <div class="row heading">
             <h2>Nodes</h2>
             <span class="quiet">{describeLastBackup(cluster.report)}</span>
-            {rights.has('snapshot') && <BackupButton />}
-            {rights.has('all') && <TransferButton leader={leader} />}
+            {permissions.has('snapshot') && <BackupButton />}
+            {permissions.has('all') && <TransferButton leader={leader} />}
           </div>
           <NodesTable members={members} leader={leader} now={now} />
         </section>

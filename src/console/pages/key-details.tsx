@@ -21,7 +21,7 @@ const PAGE_VERSIONS = 10;
 const COMPARED_AT_ONCE_BYTES = 16 * 1_024;
 
 export function KeyDetails({ name, params }: Props): VNode {
-  const { db, rights } = useSession();
+  const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const { prefix, q, from, tab } = params;
   const list = { prefix, q, from };
@@ -56,8 +56,8 @@ export function KeyDetails({ name, params }: Props): VNode {
         <h2 ref={heading} tabindex={-1}>
           <Name text={name} limit={4_096} />
         </h2>
-        {!rights.mayWrite(name) && <span class="state">Read only</span>}
-        {shown !== undefined && tab !== 'edit' && rights.mayWrite(name) && (
+        {!permissions.mayWrite(name) && <span class="state">Read only</span>}
+        {shown !== undefined && tab !== 'edit' && permissions.mayWrite(name) && (
           <>
             <a class="button" href={link('edit')}>
               Edit
@@ -84,7 +84,7 @@ export function KeyDetails({ name, params }: Props): VNode {
       <Loaded live={live}>
         {({ entry }) => {
           if (tab === 'history') return <History name={name} params={params} current={entry} />;
-          if (tab === 'edit' && rights.mayWrite(name))
+          if (tab === 'edit' && permissions.mayWrite(name))
             return <KeyEditor name={name} entry={entry} list={list} />;
           if (entry !== undefined)
             return (
@@ -159,7 +159,7 @@ function Versions({
   current,
   history,
 }: HistoryProps & { readonly history: KeyHistory }): VNode {
-  const { db, rights } = useSession();
+  const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const { versions, compactRevision } = history;
   const page = versions.slice(0, PAGE_VERSIONS);
@@ -203,7 +203,7 @@ function Versions({
                   <span class="state">Current</span>
                 ) : (
                   entry !== undefined &&
-                  rights.mayWrite(name) && (
+                  permissions.mayWrite(name) && (
                     <button type="button" onClick={() => revert(version)}>
                       Revert to this
                     </button>

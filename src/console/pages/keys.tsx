@@ -16,7 +16,7 @@ import { KeyEditor } from './key-editor.tsx';
 type Props = Pick<Address, 'params'>;
 
 export function KeysPage({ params }: Props): VNode {
-  const { rights } = useSession();
+  const { permissions } = useSession();
   const { prefix = '', q = '', from, key, tab } = params;
   const list = { prefix, q, from };
   const isOpen = key !== undefined || tab === 'new' || tab === 'changes';
@@ -30,7 +30,7 @@ export function KeysPage({ params }: Props): VNode {
           <a class="button" href={linkTo('keys', { ...list, tab: 'changes' })}>
             Recent changes
           </a>
-          {rights.mayWriteSomeKey() && (
+          {permissions.mayWriteSomeKey() && (
             <a class="button filled" href={linkTo('keys', { ...list, tab: 'new' })}>
               New key
             </a>
@@ -123,7 +123,7 @@ function moveFocus(event: KeyboardEvent): void {
   const rows = [...tree.querySelectorAll<HTMLElement>('a, button')];
   if (key === 'ArrowDown' || key === 'ArrowUp')
     rows[rows.indexOf(target) + (key === 'ArrowUp' ? -1 : 1)]?.focus();
-  else if (key === 'ArrowRight' && target.ariaExpanded === 'false') target.click();
+  else if (key === 'ArrowPermission' && target.ariaExpanded === 'false') target.click();
   else if (key === 'ArrowLeft' && target.ariaExpanded === 'true') target.click();
   else return;
   event.preventDefault();

@@ -75,7 +75,7 @@ function OneLease({ id }: { readonly id: string }): VNode {
 }
 
 function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNode {
-  const { db, rights } = useSession();
+  const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const revoke = ({ id, keyCount }: LeaseState): void =>
     ask({
@@ -109,7 +109,7 @@ function LeaseTable({ leases }: { readonly leases: readonly LeaseState[] }): VNo
         ),
         Keys: ({ keyCount }) => formatCount(keyCount),
         Action: (lease) =>
-          rights.mayRevokeLeaseOf(lease.principal) && (
+          permissions.mayRevokeLeaseOf(lease.principal) && (
             <button type="button" class="danger" onClick={() => revoke(lease)}>
               Revoke
             </button>

@@ -41,7 +41,7 @@ interface KindProps {
 }
 
 function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
-  const { db, rights } = useSession();
+  const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const live = useLive((signal) => db.listLocks({ kind, prefix, after, limit: PAGE_LOCKS, signal }), 'poll', [
     kind,
@@ -114,7 +114,7 @@ function LocksOfKind({ kind, title, prefix, after }: KindProps): VNode {
                   ),
                 Waiting: ({ lock }) => <Waiters lock={lock} />,
                 Action: ({ lock, holder }) =>
-                  rights.mayWrite(`${waitQueueNamePrefix(kind, lock.name)}#`) && (
+                  permissions.mayWrite(`${waitQueueNamePrefix(kind, lock.name)}#`) && (
                     <button type="button" class="danger" onClick={() => release(lock, holder)}>
                       Release
                     </button>

@@ -212,7 +212,7 @@ function Facts({ facts }: { readonly facts: Readonly<Record<string, string | und
 }
 
 function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job: JobInfo }): VNode | null {
-  const { db, rights } = useSession();
+  const { db, permissions } = useSession();
   const { ask } = useFeedback();
   const offer = (method: Method): void => {
     const { verb, effect, done, needs } = ACTIONS[method];
@@ -233,7 +233,7 @@ function Actions({ queue, job: { id, status, value } }: OfQueue & { readonly job
       },
     });
   };
-  if (!rights.mayWrite(`${prefixOf(queue)}${status}/`)) return null;
+  if (!permissions.mayWrite(`${prefixOf(queue)}${status}/`)) return null;
   return (
     <span class="row end">
       {METHODS[status].map((method) => (

@@ -2,7 +2,7 @@
 import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { QuorateError } from '../../client/exports.ts';
-import type { ListSubject } from '../store/rights.ts';
+import type { ListSubject } from '../store/permissions.ts';
 import { type Live, useSession } from './live.ts';
 import { Name } from './text.tsx';
 
@@ -49,7 +49,7 @@ export function Loaded<T>({
 }
 
 function ReadableParts({ subject }: { readonly subject: ListSubject }): VNode {
-  const parts = useSession().rights.readableParts(subject);
+  const parts = useSession().permissions.readableParts(subject);
   if (parts.length === 0) return <p class="empty">Your login may not list these {subject}s.</p>;
   return (
     <>

@@ -3,12 +3,12 @@ import { connect, type Db, type ReadOptions } from '../../client/index.browser.t
 import { CONSOLE_CLIENT_NAME } from '../../wire/versions.ts';
 import { HealthMonitor } from '../data/health-monitor.ts';
 import { HOME_NODE, type Login, NodeHttpClient } from '../data/node-http-client.ts';
-import { LoginRights } from './rights.ts';
+import { LoginPermissions } from './permissions.ts';
 
 export interface Session {
   /** Null if the cluster needs no login, or the browser has a certificate. */
   readonly login: Login | null;
-  readonly rights: LoginRights;
+  readonly permissions: LoginPermissions;
   readonly db: Db;
   readonly nodes: NodeHttpClient;
   readonly health: HealthMonitor;
@@ -19,7 +19,7 @@ export async function openSession(login: Login | null, onEnded: () => void): Pro
   const first = { isRejected: false };
   const answer = await new NodeHttpClient(login, () => (first.isRejected = true)).poll(
     HOME_NODE,
-    'rights',
+    'permissions',
     {},
   );
   if (first.isRejected) return null;
@@ -29,8 +29,8 @@ export async function openSession(login: Login | null, onEnded: () => void): Pro
   // A first call makes the client learn the other nodes while this one still runs. The views report failures.
   db.txn({ do: [] }).catch(() => {});
   const nodes = new NodeHttpClient(login, onEnded);
-  const rights = new LoginRights('json' in answer ? answer.json : undefined);
-  return { login, rights, db, nodes, health: new HealthMonitor(nodes) };
+  const permissions = new LoginPermissions('json' in answer ? answer.json : undefined);
+  return { login, permissions, db, nodes, health: new HealthMonitor(nodes) };
 }
 
 /** Returns the options of a read of keys. While the cluster has no leader, one node answers from its own state. */

@@ -1,6 +1,6 @@
 /**
  * Implements etcd's `Auth` service over the replicated access rules (kv/access). etcd's permissions are the grants that
- * have keys, so these methods neither show nor change the rights `observe`, `snapshot` and `all` of a role.
+ * have keys, so these methods neither show nor change the permissions `observe`, `snapshot` and `all` of a role.
  */
 import { unescape } from 'node:querystring';
 import type { AccessChange, ChangeRejectionReason } from '../../kv/access/changes.ts';
@@ -20,7 +20,7 @@ type Changed = AsyncResponse<typeof HeaderResponse>;
 type ErrorName = keyof typeof ETCD_ERRORS;
 type Header = ReturnType<typeof responseHeader>;
 
-const RIGHTS = { READ: 'read', WRITE: 'write', READWRITE: 'readwrite' } as const;
+const PERMISSIONS = { READ: 'read', WRITE: 'write', READWRITE: 'readwrite' } as const;
 const PERMISSION_TYPES = { read: 'READ', write: 'WRITE', readwrite: 'READWRITE' } as const;
 
 /** Stands for the empty name, which a change may not contain. `percentEncode` never returns it. */
@@ -33,7 +33,7 @@ const ERRORS_BY_REASON: ReadonlyMap<unknown, ErrorName> = new Map<ChangeRejectio
   ['the role exists', 'roleExists'],
   ['no such role', 'roleNotFound'],
   ['the user does not have the role', 'roleNotGranted'],
-  ['the role does not have the right', 'permissionNotGranted'],
+  ['the role does not have the permission', 'permissionNotGranted'],
   ['the user root does not exist', 'noRootUser'],
   ['the user root does not have the role root', 'noRootRole'],
   ['root is needed while the rules are enforced', 'invalidAuthManagement'],
@@ -178,7 +178,7 @@ export async function revokePermission(
   call: CallContext,
 ): Changed {
   const [role, keys] = [oldName(request.role), toKeys(request)];
-  if (keys !== null) return await change(call, { type: 'revoke', role, grant: { right: 'read', keys } });
+  if (keys !== null) return await change(call, { type: 'revoke', role, grant: { permission: 'read', keys } });
   const { state } = await readAccess(call);
   requireAdmin(call);
   throw etcdError(state.rules.roles.has(role) ? 'permissionNotGranted' : 'roleNotFound');
@@ -188,7 +188,7 @@ export async function revokePermission(
 export function toKeyGrant(permission: schema.Permission): KeyGrant | null {
   const { permType } = permission;
   const keys = toKeys(permission);
-  return keys === null || permType === UNKNOWN_VALUE ? null : { right: RIGHTS[permType], keys };
+  return keys === null || permType === UNKNOWN_VALUE ? null : { permission: PERMISSIONS[permType], keys };
 }
 
 /** Returns null if etcd does not accept the range. etcd writes all keys as those from the byte 0 on. */
@@ -200,9 +200,9 @@ function toKeys({ key, range_end }: Omit<schema.Permission, 'permType'>): KeyGra
   return start < end ? { start, end } : null;
 }
 
-function toPermission({ right, keys: { start, end } }: KeyGrant): schema.Permission {
+function toPermission({ permission, keys: { start, end } }: KeyGrant): schema.Permission {
   return {
-    permType: PERMISSION_TYPES[right],
+    permType: PERMISSION_TYPES[permission],
     key: Buffer.from(start === '' ? '\0' : start, 'latin1'),
     range_end: Buffer.from(end === `${start}\0` ? '' : (end ?? '\0'), 'latin1'),
   };
@@ -232,7 +232,7 @@ function sortedNames(encoded: Iterable<string>): readonly string[] {
 }
 
 function requireAdmin(call: CallContext): void {
-  call.actions().requireAdminRight('access');
+  call.actions().requireAdminPermission('access');
 }
 
 /** Returns the rules with every change that was acknowledged before the call. */

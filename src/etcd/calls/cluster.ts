@@ -52,7 +52,7 @@ export async function addMember(
   { peerURLs, isLearner }: MessageOf<typeof schema.MemberAddRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.MemberAddResponse>>> {
-  call.actions().requireAdminRight('members');
+  call.actions().requireAdminPermission('members');
   const [id, peerUrls] = [call.actions().newMemberNumber(), normalizeUrls(peerURLs).toSorted()];
   await changeMembers(call, { type: 'register', id, peerUrls, isReplica: isLearner });
   return { ...buildMembersResponse(call), member: { ID: BigInt(`0x${id}`), peerURLs: peerUrls, isLearner } };
@@ -110,7 +110,7 @@ function buildMembersResponse(call: CallContext): MembersResponseDraft {
 
 /** Checks the client's right first. Then catches up, because the member may just have been added through another node. */
 async function requireMember(call: CallContext, id: bigint): Promise<EtcdMember> {
-  call.actions().requireAdminRight('members');
+  call.actions().requireAdminPermission('members');
   await currentRevision(call);
   const member = call.node.cluster().members.find((each) => each.id === id);
   if (member === undefined) throw etcdError('memberNotFound');

@@ -15,7 +15,7 @@ const ALL_RECORDS = { maxRecords: Infinity, reverse: false, keysOnly: false, fil
 /** Timeout for creating a snapshot. It is long enough for a large store. */
 const SNAPSHOT_TIMEOUT_MS = 60_000;
 
-/** Needs a login but no right, as in etcd from 3.5.32 on. Programs call it to learn the version. */
+/** Needs a login but no permission, as in etcd from 3.5.32 on. Programs call it to learn the version. */
 export async function status(
   _: unknown,
   call: CallContext,
@@ -45,7 +45,7 @@ export async function alarm(
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.AlarmResponse>>> {
   // As in etcd, every user may list them: `etcdctl endpoint health` does so.
-  if (action !== 'GET') call.actions().requireObserveRight('Maintenance/Alarm');
+  if (action !== 'GET') call.actions().requireObservePermission('Maintenance/Alarm');
   const cluster = call.node.cluster();
   const alarms = cluster.membersOutOfSpace.map((memberID) => ({ memberID, alarm: 'NOSPACE' as const }));
   if (action === UNKNOWN_VALUE) throw etcdError('invalidAlarm');
@@ -60,7 +60,7 @@ export async function defragment(
   _: unknown,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.HeaderResponse>>> {
-  call.actions().requireObserveRight('Maintenance/Defragment');
+  call.actions().requireObservePermission('Maintenance/Defragment');
   return {};
 }
 
@@ -111,7 +111,7 @@ export async function moveLeader(
   { targetID }: MessageOf<typeof schema.MoveLeaderRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof schema.HeaderResponse>>> {
-  call.actions().requireAdminRight('transfer');
+  call.actions().requireAdminPermission('transfer');
   const { leader, members } = call.node.cluster();
   if (leader !== call.node.identity().memberId) throw etcdError('notLeader');
   const target = members.find(({ id }) => id === targetID);

@@ -87,7 +87,7 @@ export interface ClusterActions {
   logIn(name: string, password: string, call: PasswordCall): Promise<string | null>;
   /**
    * Resolves with rules that include every acknowledged change, and the client's user. The caller checks the client's
-   * rights.
+   * permissions.
    */
   readAccess(timeoutMs: number): Promise<{ readonly state: AccessState; readonly user: string | null }>;
   hashPassword(password: string, call: PasswordCall): Promise<string>;
@@ -96,12 +96,12 @@ export interface ClusterActions {
   /** Resolves when the change has taken effect. Rejects with ACCESS_CHANGE_REJECTED if it is not possible. */
   changeAccess(change: AccessChange, timeoutMs: number): Promise<void>;
   /** Throws unless the client has permission to read the node's status. */
-  requireObserveRight(method: string): void;
+  requireObservePermission(method: string): void;
   /**
    * Throws unless the client has the administrator permission, `all`. Handlers call this before any other check, so
    * that an unauthorized client always gets a permission error.
    */
-  requireAdminRight(operation: 'access' | 'compact' | 'members' | 'transfer'): void;
+  requireAdminPermission(operation: 'access' | 'compact' | 'members' | 'transfer'): void;
   /** Works only on the leader. */
   transfer(to: string): Promise<void>;
   /** Returns a random `id` for the change `register`. */

@@ -56,7 +56,7 @@ export class AccessTable {
     const maxBytes = MAX_ACCESS_BYTES * (changes.every(({ type }) => type === 'revokeCertificate') ? 2 : 1);
     if (totals.bytes > Math.max(maxBytes, this.#totals.bytes))
       return { reason: 'the rules would be too large', subject: `the limit is ${MAX_ACCESS_BYTES} bytes` };
-    // The next check of rights merges all grants of a changed role again (rights.ts).
+    // The next check of permissions merges all grants of a changed role again (permissions.ts).
     for (const role of new Set(changes.filter((each) => 'grant' in each).map((each) => each.role)))
       this.#meter.charge(COST_US.row * (changed.roles.get(role)?.size ?? 0));
     this.#set(next, totals);

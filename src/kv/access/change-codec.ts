@@ -44,10 +44,10 @@ const passwordHash = orNull(isPasswordHash);
 const isOn: Check = (value) => typeof value === 'boolean';
 const key: Check = (value) => typeof value === 'string' && !/[\u{100}-\u{10FFFF}]/u.test(value);
 const keyGrant = objectOf({
-  right: matching(/^(?:read|write|readwrite)$/u),
+  permission: matching(/^(?:read|write|readwrite)$/u),
   keys: objectOf({ start: key, end: orNull(key) }),
 });
-const clusterGrant = objectOf({ right: matching(/^(?:observe|snapshot|all)$/u) });
+const clusterGrant = objectOf({ permission: matching(/^(?:observe|snapshot|all)$/u) });
 const grant: Check = (value) => keyGrant(value) || clusterGrant(value);
 
 const FIELDS: Readonly<Record<AccessChange['type'], Readonly<Record<string, Check>>>> = {

@@ -7,7 +7,7 @@ export type AccessChange =
   | { readonly type: 'deleteUser'; readonly user: string }
   | { readonly type: 'grantRole' | 'revokeRole'; readonly user: string; readonly role: string }
   | { readonly type: 'addRole' | 'deleteRole'; readonly role: string }
-  /** `grant` replaces the role's grant for the same keys, and `revoke` removes it whatever its right. */
+  /** `grant` replaces the role's grant for the same keys, and `revoke` removes it whatever its permission. */
   | { readonly type: 'grant' | 'revoke'; readonly role: string; readonly grant: Grant }
   | ({ readonly type: 'addToken' } & AccessToken)
   | { readonly type: 'revokeToken'; readonly id: string }
@@ -23,14 +23,14 @@ export type ChangeRejectionReason =
   | 'the role exists'
   | 'no such role'
   | 'the user does not have the role'
-  | 'the role does not have the right'
+  | 'the role does not have the permission'
   | 'the user has too many roles'
   | 'the token exists'
   | 'no such token'
   | 'the user root does not exist'
   | 'the user root does not have the role root'
   | 'root is needed while the rules are enforced'
-  | 'without TLS, a user with all rights needs a password'
+  | 'without TLS, a user with all permissions needs a password'
   | 'the rules would be too large'
   | 'the rules have changed meanwhile'
   | 'the changes are malformed';

@@ -3,7 +3,7 @@
  * write into the log, so that the state machine can reject a write whose credential was revoked before it.
  *
  *   certificate:1F,0A    the serial numbers of a certificate and of its intermediate CAs
- *   root:1F              the same for a certificate named root from the CA for peers, which has all rights
+ *   root:1F              the same for a certificate named root from the CA for peers, which has all permissions
  *   token:9c41…          the id of an access token
  *   password:Qx3…        the end of the password's hash; also for login tokens
  */

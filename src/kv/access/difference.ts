@@ -23,7 +23,7 @@ function* roleChanges(role: string, from: Role | undefined, to: Role): Iterable<
   if (from === undefined) yield { type: 'addRole', role };
   for (const [target, grant] of from ?? []) if (!to.has(target)) yield { type: 'revoke', role, grant };
   for (const [target, grant] of to)
-    if (from?.get(target)?.right !== grant.right) yield { type: 'grant', role, grant };
+    if (from?.get(target)?.permission !== grant.permission) yield { type: 'grant', role, grant };
 }
 
 function* userChanges(
@@ -45,7 +45,7 @@ function* tokenChanges(from: AccessRules['tokens'], to: AccessRules['tokens']): 
 
 function* removals(from: AccessRules, to: AccessRules): Iterable<AccessChange> {
   for (const user of from.users.keys()) if (!to.users.has(user)) yield { type: 'deleteUser', user };
-  // The role root has all rights whether or not it was added, and deleting it would take it from its users.
+  // The role root has all permissions whether or not it was added, and deleting it would take it from its users.
   for (const role of from.roles.keys())
     if (role !== ROOT && !to.roles.has(role)) yield { type: 'deleteRole', role };
   for (const serial of to.revokedSerials)

@@ -9,7 +9,7 @@ import { differenceOf } from './difference.ts';
 import {
   type AccessRules,
   type AccessToken,
-  hasAllRights,
+  hasAllPermissions,
   NO_RULES,
   ROOT,
   targetOf,
@@ -35,7 +35,9 @@ export function applyChanges(
     const rejection = draft.apply(change);
     if (rejection !== null) return rejection;
   }
-  return draft.isLockedOut() ? rejected('without TLS, a user with all rights needs a password', '') : draft;
+  return draft.isLockedOut()
+    ? rejected('without TLS, a user with all permissions needs a password', '')
+    : draft;
 }
 
 /** Converts rules that `applyChanges` has not made, such as those of a file. */
@@ -71,7 +73,7 @@ class Draft implements AccessRules {
   /** The users of each role and the tokens of each user, so that a deletion need not search. */
   #usersOfRole: Index = new SortedMap();
   #tokensOfUser: Index = new SortedMap();
-  /** The user with all rights and a password that `isLockedOut` has found last, and checks first. */
+  /** The user with all permissions and a password that `isLockedOut` has found last, and checks first. */
   #administrator = ROOT;
   readonly #onItem: ItemListener;
 
@@ -96,7 +98,7 @@ class Draft implements AccessRules {
   }
 
   #mayAdminister(user: User | undefined): boolean {
-    return user !== undefined && user.passwordHash !== null && hasAllRights(this, user);
+    return user !== undefined && user.passwordHash !== null && hasAllPermissions(this, user);
   }
 
   apply(change: AccessChange): ChangeRejection | null {
@@ -207,7 +209,7 @@ class Draft implements AccessRules {
     const target = targetOf(grant);
     const present = grants.get(target);
     if (present !== undefined) this.#onItem(-1, { type: 'grant', role, grant: present });
-    else if (type === 'revoke') return rejected('the role does not have the right', role);
+    else if (type === 'revoke') return rejected('the role does not have the permission', role);
     this.roles = this.roles.with(
       role,
       type === 'grant' ? grants.with(target, grant) : grants.without(target),

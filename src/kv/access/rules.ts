@@ -1,15 +1,15 @@
 /** The data of access control. Names are percent-encoded as in a principal, so they are printable ASCII. */
 import type { TextRange } from '../tables/key-text.ts';
 
-/** The name of the user that must exist while the rules are enforced, and of the role that has all rights. */
+/** The name of the user that must exist while the rules are enforced, and of the role that has all permissions. */
 export const ROOT = 'root';
 
 export interface KeyGrant {
-  readonly right: 'read' | 'write' | 'readwrite';
+  readonly permission: 'read' | 'write' | 'readwrite';
   readonly keys: TextRange;
 }
 
-export type Grant = KeyGrant | { readonly right: 'observe' | 'snapshot' | 'all' };
+export type Grant = KeyGrant | { readonly permission: 'observe' | 'snapshot' | 'all' };
 
 /** The grants of a role, each under its `targetOf`. */
 export type Role = Iterable<[string, Grant]> &
@@ -32,7 +32,7 @@ export interface AccessToken {
 export type SerialSet = Iterable<string> & Pick<ReadonlySet<string>, 'size' | 'has'>;
 
 export interface AccessRules {
-  /** Whether users are limited to the rights of their roles: etcd's `auth enable`. It implies that a login is needed. */
+  /** Whether users are limited to the permissions of their roles: etcd's `auth enable`. It implies that a login is needed. */
   readonly isEnabled: boolean;
   /** Whether a cluster with TLS serves clients without a login, as long as `isEnabled` is false. */
   readonly allowsAnonymous: boolean;
@@ -58,10 +58,10 @@ export const NO_RULES: AccessRules = {
 
 /** Returns what a grant is about. A role has one grant for each range of keys, as in etcd. */
 export function targetOf(grant: Grant): string {
-  return 'keys' in grant ? JSON.stringify([grant.keys.start, grant.keys.end]) : grant.right;
+  return 'keys' in grant ? JSON.stringify([grant.keys.start, grant.keys.end]) : grant.permission;
 }
 
-export function hasAllRights({ roles }: Pick<AccessRules, 'roles'>, user: User): boolean {
+export function hasAllPermissions({ roles }: Pick<AccessRules, 'roles'>, user: User): boolean {
   return user.roles.some((role) => role === ROOT || roles.get(role)?.has('all') === true);
 }
 

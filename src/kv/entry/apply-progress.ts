@@ -2,7 +2,7 @@
  * Tracks how far the log is applied: the current entry, the current operation within it, and the store's revision. The
  * subclass `KvState` adds the tables that hold the data.
  */
-import type { Rights } from '../access/rights.ts';
+import type { Permissions } from '../access/permissions.ts';
 import { invariant } from '../contract/assert.ts';
 import type { Principal } from '../contract/principal.ts';
 import type { Revision } from '../contract/operation-and-query-types.ts';
@@ -44,7 +44,7 @@ export class ApplyProgress {
   #ordinal = 0;
   #valueMode: ValueReadMode = 'value';
   #principal: Principal = 'node';
-  #rights: Rights | null = null;
+  #permissions: Permissions | null = null;
   #weight = 1;
 
   get appliedIndex(): number {
@@ -69,9 +69,9 @@ export class ApplyProgress {
     return this.#principal;
   }
 
-  /** The rights of the current client; null if it may do everything. */
-  get rights(): Rights | null {
-    return this.#rights;
+  /** The permissions of the current client; null if it may do everything. */
+  get permissions(): Permissions | null {
+    return this.#permissions;
   }
 
   /** The current client's quota weight. A client with weight n gets n times the usual quota (`PrincipalWeights`). */
@@ -106,17 +106,17 @@ export class ApplyProgress {
 
   /**
    * Starts an operation. `ordinal` is the operation's position within the log entry. `valueMode` says whether the
-   * response needs the bytes of record values, only their lengths, or neither. `rights` is null if the sender may do
+   * response needs the bytes of record values, only their lengths, or neither. `permissions` is null if the sender may do
    * everything.
    */
   beginOperation(
     ordinal: number,
     valueMode: ValueReadMode = 'value',
     { principal, weight = 1 }: RequestSender = OWN_REQUEST,
-    rights: Rights | null = null,
+    permissions: Permissions | null = null,
   ): void {
     this.#principal = principal;
-    this.#rights = rights;
+    this.#permissions = permissions;
     this.#weight = weight;
     this.#ordinal = ordinal;
     this.#valueMode = valueMode;

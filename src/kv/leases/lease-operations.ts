@@ -9,7 +9,7 @@ import type {
 import { ALL_KEYS, keyAfter, keyToLatin1, latin1ToBytes } from '../tables/key-text.ts';
 import type { AccessTable } from '../access/access-table.ts';
 import type { LeaseLimit } from './lease-limit.ts';
-import { hasRightToAllKeys, type LeaseClient, maySeeLease, mayUseLease } from './lease-rights.ts';
+import { hasPermissionToAllKeys, type LeaseClient, maySeeLease, mayUseLease } from './lease-permissions.ts';
 import { type LeaseTable, type StoredLease, UNKNOWN_LEASE_OWNER } from './lease-table.ts';
 import type {
   Failure,
@@ -30,7 +30,7 @@ type LeaseTables = { readonly leases: LeaseTable; readonly access: AccessTable }
 
 const DENIED = { code: 'PERMISSION_DENIED' } as const;
 
-/** Returns the lease, or why the client cannot use it (lease-rights.ts). */
+/** Returns the lease, or why the client cannot use it (lease-permissions.ts). */
 function findLease(state: StateWithTables<LeaseTables>, id: bigint): StoredLease | Failure {
   const lease = state.tables.leases.find(id);
   if (lease === null || !maySeeLease(state, lease)) return { code: 'LEASE_NOT_FOUND', lease: id };
@@ -79,7 +79,7 @@ function grantLease(
   return { type: 'leaseGrant', revision: state.revision, lease, ttlMs };
 }
 
-/** Renews no lease if the client lacks the rights to one of them. */
+/** Renews no lease if the client lacks the permissions to one of them. */
 function* renewLeases(
   state: LeaseTableState,
   { ids }: OperationOf<'leaseRenew'>,
@@ -102,8 +102,8 @@ function* renewLeases(
 function revokeLease(state: LeaseTableState, id: bigint): HandlerResult<'leaseRevoke'> {
   const lease = findLease(state, id);
   if ('code' in lease) return failureResponse(state, lease);
-  // Otherwise a user without any right could end each new shared lease before it gets its first key.
-  if (state.principal !== lease.owner.principal && state.rights?.check([{ right: 'someWrite' }]))
+  // Otherwise a user without any permission could end each new shared lease before it gets its first key.
+  if (state.principal !== lease.owner.principal && state.permissions?.check([{ permission: 'someWrite' }]))
     return failureResponse(state, DENIED);
   const deleted = removeLease(state, lease);
   return { type: 'leaseRevoke', revision: state.revision, deleted };
@@ -159,13 +159,13 @@ export function runLeaseQuery(
     return { type: 'leaseLimit', maxLeases: leases.quotas.maxRows, leaseCount: leases.size };
   const nowMs = Math.max(state.clusterTimeMs, clusterTimeMs);
   if (query.type === 'leaseInspect') {
-    const rights = state.tables.access.current.rightsOf(sender);
-    const client = { principal: sender.principal, rights, meter: state.meter };
+    const permissions = state.tables.access.current.permissionsOf(sender);
+    const client = { principal: sender.principal, permissions, meter: state.meter };
     const lease = leases.find(query.id);
     if (lease === null || !maySeeLease(client, lease)) return { type: 'leaseInspect', lease: null, keys: [] };
     const info = withoutHiddenOwner(toLeaseInfo(lease, nowMs), client);
     // All keys decide, and not those of the page: a client could otherwise find a name by trying values of `after`.
-    if (!hasRightToAllKeys(client, 'read', lease))
+    if (!hasPermissionToAllKeys(client, 'read', lease))
       return { type: 'leaseInspect', lease: { ...info, keyCount: 0 }, keys: null };
     const start = query.after === null ? '' : keyAfter(keyToLatin1(query.after));
     const texts = firstPage(
@@ -183,9 +183,9 @@ export function runLeaseQuery(
   return { type: 'leaseList', leases: infos, more: ids.length > max };
 }
 
-/** The names of other principals need the right `observe`. */
-function withoutHiddenOwner(info: LeaseInfo, { principal, rights }: LeaseClient): LeaseInfo {
-  const isHidden = principal !== info.principal && rights?.check([{ right: 'observe' }]);
+/** The names of other principals need the permission `observe`. */
+function withoutHiddenOwner(info: LeaseInfo, { principal, permissions }: LeaseClient): LeaseInfo {
+  const isHidden = principal !== info.principal && permissions?.check([{ permission: 'observe' }]);
   return isHidden ? { ...info, principal: UNKNOWN_LEASE_OWNER } : info;
 }
 

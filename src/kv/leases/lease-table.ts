@@ -27,7 +27,7 @@ export interface StoredLease {
   readonly deadlineMs: number;
   /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
   readonly isInherited: boolean;
-  /** True if the rights to its keys decide who may use the lease (lease-rights.ts). */
+  /** True if the permissions to its keys decide who may use the lease (lease-permissions.ts). */
   readonly isShared: boolean;
   /** The identity and quota usage of the client that the lease was granted to. */
   readonly owner: Readonly<QuotaUsage>;

@@ -9,8 +9,8 @@ import {
   type ResponseOf,
 } from '../../ops/index.ts';
 import { executeAccessChange } from '../access/access-table.ts';
-import { requiredRights } from '../access/required-rights.ts';
-import { codeOfDenial } from '../access/rights.ts';
+import { requiredPermissions } from '../access/required-permissions.ts';
+import { codeOfDenial } from '../access/permissions.ts';
 import { unreachable } from '../contract/assert.ts';
 import { isInt64, parseCounter, formatCounter } from '../records/counter.ts';
 import { checkFence, FENCE_HANDLERS } from '../fences/fence-operations.ts';
@@ -78,8 +78,13 @@ export function* executeEntryRequests(
     const { session, operation } = request;
     if (!order.isSorted && mayReadRange(state, operation)) yield* order.sortInSteps();
     const isInSession = session !== 0n && !isSessionOperation(operation);
-    const rights = state.tables.access.current.rightsOf(request);
-    state.beginOperation(ordinal, isInSession || isAwaited(ordinal) ? 'value' : 'length', request, rights);
+    const permissions = state.tables.access.current.permissionsOf(request);
+    state.beginOperation(
+      ordinal,
+      isInSession || isAwaited(ordinal) ? 'value' : 'length',
+      request,
+      permissions,
+    );
     // An operation on sessions stores no response, but it may carry an acknowledgement.
     if (session !== 0n && !isInSession) applyAcknowledgement(state, request);
     const admitted = isInSession ? admitToSession(state, request) : Number.POSITIVE_INFINITY;
@@ -88,7 +93,7 @@ export function* executeEntryRequests(
     if (typeof admitted === 'number') {
       const start = state.savepoint();
       // This follows the session's check: a repeated write that was applied must not be reported as denied.
-      const denial = rights?.check(requiredRights(operation)) ?? null;
+      const denial = permissions?.check(requiredPermissions(operation)) ?? null;
       const done =
         denial === null
           ? executeOperation(state, operation)
@@ -226,8 +231,10 @@ function readCurrentRecord(
  * this uses `get` rather than `read`: only `get` moves frequently read values from disk back into memory.
  */
 function conflictResponse(state: KvState, row: RowNumber | undefined, key: Bytes): FailureResponse {
-  // A sequential put can conflict although it needs no right to read.
-  const denial = state.rights?.check([{ right: 'read', keys: toLatin1Range({ start: key, end: null }) }]);
+  // A sequential put can conflict although it needs no permission to read.
+  const denial = state.permissions?.check([
+    { permission: 'read', keys: toLatin1Range({ start: key, end: null }) },
+  ]);
   const found = row === undefined || denial ? null : state.tables.records.get(row, key, state.valueMode);
   const current = found && withRemainingMs(found, state.clusterTimeMs);
   return failureResponse(state, { code: 'CONFLICT', current });

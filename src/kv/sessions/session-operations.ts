@@ -60,14 +60,14 @@ export function applyAcknowledgement(
 
 /** Returns the session with this id, or a failure if the session does not exist or belongs to another client. */
 function findOwnSession(
-  { tables, principal, rights }: SessionTableState,
+  { tables, principal, permissions }: SessionTableState,
   id: bigint,
 ): StoredSession | SessionFailure {
   const session = tables.sessions.find(id);
   if (session === null) return { code: 'SESSION_EXPIRED' };
   const owner = session.owner.principal;
   if (isSameOwner(principal, owner)) return session;
-  return rights !== null ? { code: 'SESSION_EXPIRED' } : { code: 'SESSION_NOT_OWNED', owner };
+  return permissions !== null ? { code: 'SESSION_EXPIRED' } : { code: 'SESSION_NOT_OWNED', owner };
 }
 
 export const SESSION_HANDLERS: OperationHandlers<SessionTableState, SessionName> = {
@@ -117,11 +117,11 @@ function openSession(
  */
 function closeSession(state: SessionTableState, idOrNumber: bigint): HandlerResult<'sessionClose'> {
   const { sessions } = state.tables;
-  const { revision, principal, rights } = state;
+  const { revision, principal, permissions } = state;
   const numbered = sessions.findByNumber(idOrNumber);
   const session = numbered?.owner.principal === principal ? numbered : findOwnSession(state, idOrNumber);
   if (!('code' in session)) return { type: 'sessionClose', revision, closed: sessions.close(session.id) };
-  if (rights !== null) return { type: 'sessionClose', revision, closed: false };
+  if (permissions !== null) return { type: 'sessionClose', revision, closed: false };
   if (numbered !== null)
     return failureResponse(state, { code: 'SESSION_NOT_OWNED', owner: numbered.owner.principal });
   if (session.code === 'SESSION_NOT_OWNED') return failureResponse(state, session);

@@ -1,4 +1,4 @@
-/** Changes the users, roles, tokens and revocations (docs/operate/access.md), and tells a caller its rights. */
+/** Changes the users, roles, tokens and revocations (docs/operate/access.md), and tells a caller its permissions. */
 import { invalidArgumentError } from '../../admin/params.ts';
 import type { KvClient } from '../../api/local-client.ts';
 import { MAX_ACCESS_BYTES } from '../../kv/access/access-table.ts';
@@ -44,12 +44,12 @@ export async function changeAccess(
 }
 
 /** A range is `[start, end)` in Base64, and `end` is null if it has none. */
-export const handleRights: Handler<'rights'> = async (_params, { admin, caller }) => {
+export const handlePermissions: Handler<'permissions'> = async (_params, { admin, caller }) => {
   await admin.node.waitForLongStep(caller.principal);
-  const rights = admin.rightsOf(caller).map((each) => {
+  const permissions = admin.permissionsOf(caller).map((each) => {
     if (!('keys' in each)) return each;
     const { start, end } = each.keys;
-    return { right: each.right, start: btoa(start), end: end === null ? null : btoa(end) };
+    return { permission: each.permission, start: btoa(start), end: end === null ? null : btoa(end) };
   });
-  return { principal: caller.principal, rights };
+  return { principal: caller.principal, permissions };
 };

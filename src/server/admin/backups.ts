@@ -53,7 +53,7 @@ export async function saveBackup(
       const stateAtMs = wallClock === null ? undefined : Math.ceil(wallClock.nowMs - leaderlessMs);
       const manifest = { ...snapshot.manifest, originalClusters, stateAtMs };
       const pieces = encodeBackup(manifest, async (chunk) => {
-        admin.require(caller, { right: 'snapshot' }, 'snapshot');
+        admin.require(caller, { permission: 'snapshot' }, 'snapshot');
         return await snapshot.read(chunk);
       });
       await save({ id: manifest.id, bytes: backupLength(manifest), pieces });

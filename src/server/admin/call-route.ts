@@ -1,5 +1,5 @@
 /**
- * Does for a request what its row says: checks the right and the parameters, runs the handler here or on another node, and
+ * Does for a request what its row says: checks the permission and the parameters, runs the handler here or on another node, and
  * writes the audit record. The node that the client has asked writes that record, because it knows the client's address.
  */
 import { formatQuery, invalidArgumentError, parseQuery } from '../../admin/params.ts';
@@ -27,11 +27,11 @@ export async function callRoute(
 ): Promise<unknown> {
   const route: Route = ROUTES[name];
   const { admin, caller } = request;
-  requireRight(route, query, request);
+  requirePermission(route, query, request);
   const params = parseQuery(route.params, query);
   const { node, ...others } = params;
   if (isRelayable(route) && typeof node === 'string' && node !== admin.status().id) {
-    admin.require(caller, { right: 'observe' }, name);
+    admin.require(caller, { permission: 'observe' }, name);
     const call = { type: 'route', name, query: formatQuery(others) } as const;
     const json = await admin.node.relay().callRoute(node, call, caller);
     await admin.node.waitForLongStep(caller.principal);
@@ -49,17 +49,18 @@ export async function callRoute(
 }
 
 /**
- * Throws PERMISSION_DENIED if the caller lacks the route's right. Logins and rights to keys are not checked here: the
+ * Throws PERMISSION_DENIED if the caller lacks the route's permission. Logins and permissions to keys are not checked here: the
  * listener has checked the login, and the event loop checks the keys.
  */
-export function requireRight(
+export function requirePermission(
   route: Route,
   query: URLSearchParams,
   { admin, caller }: Pick<AdminRequest, 'admin' | 'caller'>,
 ): void {
-  const { right } = route;
-  if (right === 'none' || right === 'any' || right === 'read' || right === 'write') return;
-  admin.require(caller, { right }, operationOf(route, query));
+  const { permission } = route;
+  if (permission === 'none' || permission === 'any' || permission === 'read' || permission === 'write')
+    return;
+  admin.require(caller, { permission }, operationOf(route, query));
 }
 
 /** Returns how the node checks and runs the requests for the leader. It never passes one on again. */
@@ -67,8 +68,8 @@ export function leaderTasksOf(admin: NodeAdmin): LeaderTasks {
   return {
     authorize: async (caller, timeoutMs, task) => {
       await admin.catchUp(timeoutMs);
-      if (task.type !== 'route') admin.require(caller, { right: 'all' }, 'members');
-      else requireRight(ROUTES[leaderRouteOf(task)], new URLSearchParams(task.query), { admin, caller });
+      if (task.type !== 'route') admin.require(caller, { permission: 'all' }, 'members');
+      else requirePermission(ROUTES[leaderRouteOf(task)], new URLSearchParams(task.query), { admin, caller });
     },
     handle: async (call, caller) => {
       const name = leaderRouteOf(call);
@@ -78,7 +79,7 @@ export function leaderTasksOf(admin: NodeAdmin): LeaderTasks {
   };
 }
 
-/** Answers a request that another node relays. It checks the right again, because that node's rules may be old. */
+/** Answers a request that another node relays. It checks the permission again, because that node's rules may be old. */
 export async function reportToPeer(
   admin: NodeAdmin,
   { name, query }: RouteCall,
@@ -87,7 +88,7 @@ export async function reportToPeer(
   if (!hasHandler(name) || !isRelayable(ROUTES[name]))
     throw invalidArgumentError(`the request "${name}" cannot be relayed`);
   await admin.node.waitForLongStep(caller.principal);
-  admin.require(caller, { right: 'observe' }, name);
+  admin.require(caller, { permission: 'observe' }, name);
   const params = parseQuery<Route['params']>(ROUTES[name].params, new URLSearchParams(query));
   return JSON.stringify(await handle(name, params, requestWithoutHttp(admin, caller)));
 }

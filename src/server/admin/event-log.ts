@@ -7,8 +7,8 @@ import type { Handler } from './handler.ts';
 
 export const handleEventLog: Handler<'eventLog'> = async ({ timeoutMs }, { admin, caller }) => {
   const { backup, drill, failover } = await admin.readEventLog(timeoutMs);
-  // The node may have been behind when it first checked the right.
-  admin.require(caller, { right: 'observe' }, 'eventLog');
+  // The node may have been behind when it first checked the permission.
+  admin.require(caller, { permission: 'observe' }, 'eventLog');
   return { backup: oldestFirst(backup), drill: oldestFirst(drill), failover: oldestFirst(failover) };
 };
 

@@ -6,7 +6,7 @@ import type { AdminCaller, NodeAdmin } from './node-admin.ts';
 export interface AdminRequest {
   readonly admin: NodeAdmin;
   readonly caller: AdminCaller;
-  /** Reads and writes as the caller. The node's event loop checks the rights, and writes the audit records. */
+  /** Reads and writes as the caller. The node's event loop checks the permissions, and writes the audit records. */
   readonly client: KvClient;
   /** Rejects with REQUEST_TOO_LARGE if the body has more than `maxBytes`. */
   readonly body: (maxBytes: number) => Promise<Buffer>;
@@ -18,7 +18,7 @@ export interface AdminRequest {
 
 export type HandledRouteName = Exclude<RouteName, RawRouteName>;
 
-/** The caller has the right of the route, and the parameters are valid. */
+/** The caller has the permission of the route, and the parameters are valid. */
 export type Handler<Name extends HandledRouteName> = (
   params: ParamsOf<Name>,
   request: AdminRequest,

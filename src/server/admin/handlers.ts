@@ -7,7 +7,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { decodeOperation } from '../../wire/operations/operation-codec.ts';
 import { sumUsage } from '../loop/clients/client-usage.ts';
 import { parseRecoveryRequest } from '../restore/recovery/steps.ts';
-import { handleAccessChange, handleRights } from './access.ts';
+import { handleAccessChange, handlePermissions } from './access.ts';
 import { handleBackupReport } from './backups.ts';
 import type { HandledRouteName, Handler } from './handler.ts';
 import { handleDrillMeasurements, handleEventLog } from './event-log.ts';
@@ -26,7 +26,7 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = 
   ages: ({ revisions }, { admin }) => ({
     ages: revisions.split(',').map((revision) => admin.node.core()?.ageOf(Number(revision)) ?? null),
   }),
-  rights: handleRights,
+  permissions: handlePermissions,
   changeAccess: handleAccessChange,
   members: handleMemberList,
   changeMembers: handleMemberChange,

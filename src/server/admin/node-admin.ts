@@ -22,7 +22,7 @@ import { errorFromFailure } from '../../wire/failure-to-error.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
 import { type DrillTarget, Drills } from './drills.ts';
-import type { AccessRight } from '../../kv/access/required-rights.ts';
+import type { AccessPermission } from '../../kv/access/required-permissions.ts';
 import type { AuditSink, AuditRecord } from '../runtime/host/audit.ts';
 import type { RequestRejection } from '../access/authorization/rejections.ts';
 import type { TransferOutcome } from '../runtime/core/loop-types.ts';
@@ -92,7 +92,7 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   /** The rules that the node last applied (authentication/node-access.ts). */
   readonly access: {
     readonly state: AccessState | null;
-    check(sender: Sender, right: AccessRight, operation: string): RequestRejection | null;
+    check(sender: Sender, permission: AccessPermission, operation: string): RequestRejection | null;
   };
   /** Resolves when the rules that the node has applied would also hold after a crash. */
   accessSaved(): Promise<void>;
@@ -164,17 +164,17 @@ export class NodeAdmin {
     }
   }
 
-  /** Returns the sender's rights by this node's rules. Throws UNAVAILABLE while the node has none. */
-  rightsOf(sender: Sender): readonly AccessRight[] {
+  /** Returns the sender's permissions by this node's rules. Throws UNAVAILABLE while the node has none. */
+  permissionsOf(sender: Sender): readonly AccessPermission[] {
     const { state } = this.node.access;
     if (state === null)
       throw new QuorateError('UNAVAILABLE', 'the node does not know the rules yet; use another node');
-    return state.rightsOf(sender)?.granted ?? [{ right: 'all' }];
+    return state.permissionsOf(sender)?.granted ?? [{ permission: 'all' }];
   }
 
-  /** Throws PERMISSION_DENIED if the sender lacks the right. `operation` names the request in the audit trail. */
-  require(sender: AdminCaller, right: AccessRight, operation: string): void {
-    const denial = this.node.access.check(sender, right, operation);
+  /** Throws PERMISSION_DENIED if the sender lacks the permission. `operation` names the request in the audit trail. */
+  require(sender: AdminCaller, permission: AccessPermission, operation: string): void {
+    const denial = this.node.access.check(sender, permission, operation);
     if (denial === null) return;
     const { code, message, details = {} } = denial;
     const { principal, address } = sender;
@@ -234,7 +234,8 @@ export class NodeAdmin {
         grpc: etcd.traffic,
         putCount: this.node.core()?.putCount ?? 0,
         watchCount: this.node.core()?.watchCount ?? 0,
-        queues: depths === undefined || rules === null ? null : queueMetrics(depths, rules.rightsOf(caller)),
+        queues:
+          depths === undefined || rules === null ? null : queueMetrics(depths, rules.permissionsOf(caller)),
         lastDrillAt: this.drills.lastAt,
         lastBackupAt: this.lastBackup?.atMs ?? 0,
         archivedIndex: this.backupJobs.archivedIndex,
@@ -308,12 +309,12 @@ export class NodeAdmin {
         `${id} is replaying its log or fetching its data; use another node`,
       );
     if (this.status().isImporting) throw errorFromFailure({ code: 'IMPORTING' });
-    // The node may have been behind when it first checked the right.
-    this.require(caller, { right: 'snapshot' }, 'snapshot');
+    // The node may have been behind when it first checked the permission.
+    this.require(caller, { permission: 'snapshot' }, 'snapshot');
     return await this.#requireCore().takeSnapshot(caller.principal);
   }
 
-  /** Resolves with rules that include every change that was answered before the call. It checks no right. */
+  /** Resolves with rules that include every change that was answered before the call. It checks no permission. */
   async readAccess({ principal }: AdminCaller, timeoutMs: number): Promise<AccessState> {
     await this.catchUp(timeoutMs);
     // One read barrier releases many callers, and each may go on to list thousands of names.
@@ -359,7 +360,7 @@ export class NodeAdmin {
    * FUTURE_REVISION if that index is not in the log.
    */
   async readLog(caller: AdminCaller, after: LogIndex, maxBytes: number): Promise<CommittedEntries> {
-    this.require(caller, { right: 'snapshot' }, 'log');
+    this.require(caller, { permission: 'snapshot' }, 'log');
     return await this.#requireCore().readLog(after, maxBytes);
   }
 

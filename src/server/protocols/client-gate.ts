@@ -31,7 +31,7 @@ import { extractToken, parsePasswordToken } from '../access/authentication/token
 
 /** These need no login. Load balancers have no credentials, and the console's page shows nothing by itself. */
 const OPEN_PATHS: ReadonlySet<string> = new Set([
-  ...Object.values(ROUTES).flatMap(({ path, right }) => (right === 'none' ? path : [])),
+  ...Object.values(ROUTES).flatMap(({ path, permission }) => (permission === 'none' ? path : [])),
   ...CHECK_PATHS.keys(),
   ...ANONYMOUS_GATEWAY_PATHS,
   ...ANONYMOUS_GRPC_PATHS,
@@ -138,7 +138,8 @@ export class ClientGate {
     }
     const message = hasToken ? problem : this.#describeMissingLogin(problem);
     // The console asks in this way whether it must show its form. That is no failed login.
-    if (!hasToken && !hasCertificate && request.url === ROUTES.rights.path) return unauthenticated(message);
+    if (!hasToken && !hasCertificate && request.url === ROUTES.permissions.path)
+      return unauthenticated(message);
     failures.record(
       hasToken ? 'token' : hasCertificate ? 'certificate' : 'none',
       this.#proxies.addressOf(request),
@@ -175,7 +176,7 @@ export class ClientGate {
     return null;
   }
 
-  /** The certificate of a forwarded request belongs to the proxy, whose rights the client must not get. */
+  /** The certificate of a forwarded request belongs to the proxy, whose permissions the client must not get. */
   #certificateOf(request: IncomingRequest): CertificateCheckResult {
     if (this.#certificates === null || this.#proxies.isForwarded(request)) return NO_CERTIFICATE;
     return this.#certificates.clientCertificateOf(request);

@@ -20,7 +20,7 @@ export const TURN: Readonly<Record<LaneName, LaneBudget>> = {
    * principal that arrives in the same turn.
    */
   io: { maxUs: 14_750, maxPrincipalUs: 10_650 },
-  /** Removes watches and rechecks their rights. Blocking the loop for longer could delay an election. */
+  /** Removes watches and rechecks their permissions. Blocking the loop for longer could delay an election. */
   background: { maxUs: 4_000 },
   /** Applies entries. A deletion that takes seconds is spread over many turns, with heartbeats and votes in between. */
   apply: { maxUs: 4_096 },

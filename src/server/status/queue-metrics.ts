@@ -1,5 +1,5 @@
 /** Decides which queues get series of their own. Clients choose the names, so their number and length are bounded here. */
-import type { Rights } from '../../kv/access/rights.ts';
+import type { Permissions } from '../../kv/access/permissions.ts';
 import type { QueueDepth, QueueDepths } from '../../kv/queues/queue-depths.ts';
 import { keyAfter } from '../../kv/tables/key-text.ts';
 import { JOB_STATUSES } from '../../ops/queue-records.ts';
@@ -17,12 +17,15 @@ interface QueueSeries extends Omit<QueueDepth, 'prefix'> {
   readonly queue: string;
 }
 
-/** `rights` are those of the caller; null if it has all. */
-export function queueMetrics({ queues, isTruncated }: QueueDepths, rights: Rights | null): QueueMetrics {
+/** `permissions` are those of the caller; null if it has all. */
+export function queueMetrics(
+  { queues, isTruncated }: QueueDepths,
+  permissions: Permissions | null,
+): QueueMetrics {
   const named: QueueSeries[] = [];
   const others = { queue: '', jobs: { waiting: 0, delayed: 0, running: 0, dead: 0 }, oldestAgeMs: 0 };
   for (const { prefix, jobs, oldestAgeMs } of queues) {
-    const queue = named.length < MAX_NAMED_QUEUES && maySeeName(prefix, rights) ? labelOf(prefix) : null;
+    const queue = named.length < MAX_NAMED_QUEUES && maySeeName(prefix, permissions) ? labelOf(prefix) : null;
     if (queue === null) {
       for (const status of JOB_STATUSES) others.jobs[status] += jobs[status];
       others.oldestAgeMs = Math.max(others.oldestAgeMs, oldestAgeMs);
@@ -32,9 +35,9 @@ export function queueMetrics({ queues, isTruncated }: QueueDepths, rights: Right
 }
 
 /** The prefix itself is a key without data, so a rule can reveal the name of a queue and none of its jobs. */
-function maySeeName(prefix: string, rights: Rights | null): boolean {
+function maySeeName(prefix: string, permissions: Permissions | null): boolean {
   const keys = { start: prefix, end: keyAfter(prefix) };
-  return rights === null || rights.check([{ right: 'read', keys }]) === null;
+  return permissions === null || permissions.check([{ permission: 'read', keys }]) === null;
 }
 
 /** Returns null also for a prefix that the SDK would not write: two of those could have the same label. */

@@ -17,9 +17,9 @@ import { getQuery } from '../workload/requests/keys.ts';
 
 export const KEYS = ['a', 'b'] as const;
 
-const WRITES = 'a write is applied exactly if it has its right at its place in the log';
-const READS = 'a read or watch shows only a state in which its client has the right';
-const GRANTS = 'a granted right is not rejected';
+const WRITES = 'a write is applied exactly if it has its permission at its place in the log';
+const READS = 'a read or watch shows only a state in which its client has the permission';
+const GRANTS = 'a granted permission is not rejected';
 const ADMISSION = 'a node serves no state from before it became a member';
 
 /** A client, as the node `member` has let it in. `tokenId` is null if the node needed no login and ignored the token. */
@@ -32,8 +32,8 @@ export interface Login {
 interface Rules {
   readonly isEnabled: boolean;
   readonly tokenIds: ReadonlySet<string>;
-  /** The right of each `USER KEY`. */
-  readonly rights: ReadonlyMap<string, string>;
+  /** The permission of each `USER KEY`. */
+  readonly permissions: ReadonlyMap<string, string>;
 }
 
 interface State {
@@ -42,7 +42,7 @@ interface State {
 }
 
 const FIRST_STATE: State = {
-  rules: { isEnabled: false, tokenIds: new Set(), rights: new Map() },
+  rules: { isEnabled: false, tokenIds: new Set(), permissions: new Map() },
   revision: 1,
 };
 const PAGE = { maxPageRecords: KEYS.length, maxPageBytes: 1_024 };
@@ -107,7 +107,7 @@ export class AccessInvariants {
     this.#checkShown(login, key, since, revision, (state) => state.revision === revision);
   }
 
-  /** Checks an event. A watch may show the history to a client that has got the right later. */
+  /** Checks an event. A watch may show the history to a client that has got the permission later. */
   checkEvent(login: Login, key: string, revision: Revision): void {
     this.#count('events under changing rules');
     this.#checkShown(login, key, 0, revision, (state) => state.revision >= revision);
@@ -134,10 +134,10 @@ export class AccessInvariants {
   }
 
   /** Checks the rejection of a request that was sent when the index `since` had been applied. */
-  checkRejection(login: Login, right: 'read' | 'write', key: string, since: LogIndex): void {
+  checkRejection(login: Login, permission: 'read' | 'write', key: string, since: LogIndex): void {
     this.#count('rejections under changing rules');
-    if (this.#states.slice(since).every(({ rules }) => allows(rules, login, right, key)))
-      this.#fail(GRANTS, login.member, `${login.user} may ${right} ${key} since index ${since}`);
+    if (this.#states.slice(since).every(({ rules }) => allows(rules, login, permission, key)))
+      this.#fail(GRANTS, login.member, `${login.user} may ${permission} ${key} since index ${since}`);
   }
 
   #count(name: string): void {
@@ -149,21 +149,23 @@ export class AccessInvariants {
   }
 }
 
-function allows(rules: Rules, { user, tokenId }: Login, right: 'read' | 'write', key: string): boolean {
+function allows(rules: Rules, { user, tokenId }: Login, permission: 'read' | 'write', key: string): boolean {
   if (!rules.isEnabled) return true;
-  const granted = rules.rights.get(`${user} ${key}`);
-  return tokenId !== null && rules.tokenIds.has(tokenId) && (granted === right || granted === 'readwrite');
+  const granted = rules.permissions.get(`${user} ${key}`);
+  return (
+    tokenId !== null && rules.tokenIds.has(tokenId) && (granted === permission || granted === 'readwrite')
+  );
 }
 
-/** A change that a node rejects, such as the revocation of a missing right, has no effect here either. */
+/** A change that a node rejects, such as the revocation of a missing permission, has no effect here either. */
 function changed(rules: Rules, change: AccessChange): Rules {
-  const [tokenIds, rights] = [new Set(rules.tokenIds), new Map(rules.rights)];
+  const [tokenIds, permissions] = [new Set(rules.tokenIds), new Map(rules.permissions)];
   if (change.type === 'addToken') tokenIds.add(tokenIdOf(change.hash));
   if (change.type === 'revokeToken') tokenIds.delete(change.id);
   if ('grant' in change && 'keys' in change.grant) {
     const target = `${change.role} ${change.grant.keys.start}`;
-    if (change.type === 'grant') rights.set(target, change.grant.right);
-    else rights.delete(target);
+    if (change.type === 'grant') permissions.set(target, change.grant.permission);
+    else permissions.delete(target);
   }
-  return { isEnabled: change.type === 'setEnabled' ? change.isOn : rules.isEnabled, tokenIds, rights };
+  return { isEnabled: change.type === 'setEnabled' ? change.isOn : rules.isEnabled, tokenIds, permissions };
 }

@@ -1,5 +1,5 @@
 /**
- * One run with changing rules. An operator switches the rules on and off, grants and revokes rights, and replaces
+ * One run with changing rules. An operator switches the rules on and off, grants and revokes permissions, and replaces
  * tokens. Meanwhile nodes crash, sleep and are cut off, and one loses its directory and joins again.
  */
 import { encodeChanges } from '../../kv/access/change-codec.ts';
@@ -95,8 +95,8 @@ export class AccessRun extends OperatedRun implements AccessWorld {
     const draws = this.random.stream('access changes');
     for (let count = 0; !this.isOver; count += 1) {
       const [role, key] = [draws.pick(USERS), draws.pick(KEYS)];
-      const right = draws.pick(['read', 'write', 'readwrite', 'readwrite'] as const);
-      const grant = { right, keys: toLatin1Range(singleKey(key)) };
+      const permission = draws.pick(['read', 'write', 'readwrite', 'readwrite'] as const);
+      const grant = { permission, keys: toLatin1Range(singleKey(key)) };
       if (draws.chance(10)) await this.#change({ type: 'setEnabled', isOn: draws.chance(80) });
       else if (draws.chance(20)) await this.#replaceToken(role);
       else await this.#change({ type: draws.chance(70) ? 'grant' : 'revoke', role, grant });

@@ -101,11 +101,11 @@ export class SystemdSite implements AsyncDisposable {
       .map(([target, source]) => `${source}:${target}:ro`);
     const mounts = ['/usr:/usr:ro', ...nodejs, `${npm}:/opt/npm:ro`];
     const empty = WITHOUT_WANTS.map((target) => `/usr/lib/systemd/system/${target}.target.wants`);
-    const rights = ['seccomp=unconfined', 'apparmor=unconfined', 'systempaths=unconfined'];
+    const permissions = ['seccomp=unconfined', 'apparmor=unconfined', 'systempaths=unconfined'];
     const options = [
       ['--detach', '--tty', '--name', container, '--label', `${LABEL}=${this.#name}`],
       [...network, '--env', 'container=docker', '--cap-add', 'SYS_ADMIN'],
-      ...rights.map((each) => ['--security-opt', each]),
+      ...permissions.map((each) => ['--security-opt', each]),
       ...['/run', '/tmp', '/usr/local', ...empty].map((each) => ['--tmpfs', `${each}:exec`]),
       ...mounts.map((each) => ['--volume', each]),
     ];

@@ -350,7 +350,7 @@ test('the page writes after its own node was killed, and still shows keys withou
   await look(page, 'no-majority');
 });
 
-test('a user logs in with a form, has only the rights of the login, and every write is audited', async () => {
+test('a user logs in with a form, has only the permissions of the login, and every write is audited', async () => {
   await using secured = await planCluster();
   const trail = path.join(secured.backend.dir, 'audit.log');
   await Promise.all(secured.nodes.map((node) => node.start([...node.args, '--audit-file', trail])));

@@ -1,5 +1,5 @@
 /**
- * Users, rights and revocations on real nodes.
+ * Users, permissions and revocations on real nodes.
  * @module-tag long
  */
 import { readFile } from 'node:fs/promises';
@@ -56,7 +56,7 @@ async function readAt({ client }: LocalNode, options: ConnectOptions): Promise<s
   return await codeOf(db.get('app/x', { level: 'local' }));
 }
 
-test('rights apply to all users, also after a change and on open connections', async () => {
+test('permissions apply to all users, also after a change and on open connections', async () => {
   await using cluster = await startCluster({ tls: true });
   const { tlsOf, cli, access } = await secure(cluster);
   await using app = await cluster.connect({ tls: tlsOf('app') });
@@ -71,10 +71,10 @@ test('rights apply to all users, also after a change and on open connections', a
   expect(await codeOf(app.get('other/x'))).toBe('PERMISSION_DENIED');
   await expect(app.lock('hourly')).rejects.toMatchObject({
     code: 'PERMISSION_DENIED',
-    message: expect.stringMatching(/^lock "hourly": .+ to use the lock \(right: lock hourly\)$/u),
+    message: expect.stringMatching(/^lock "hourly": .+ to use the lock \(permission: lock hourly\)$/u),
   });
-  await expect(app.listQueues()).rejects.toThrow('to list these queues (right: queue *)');
-  await expect(app.listLocks({ prefix: 'a#/' })).rejects.toThrow('list these locks (right: lock a#/*)');
+  await expect(app.listQueues()).rejects.toThrow('to list these queues (permission: queue *)');
+  await expect(app.listLocks({ prefix: 'a#/' })).rejects.toThrow('list these locks (permission: lock a#/*)');
   expect((await app.history('app/x')).versions).toHaveLength(1);
   expect(await codeOf(app.history('other/x'))).toBe('PERMISSION_DENIED');
   expect(await codeOf(stranger.get('app/x'))).toBe('PERMISSION_DENIED');

@@ -5,7 +5,7 @@ import { encodeChanges } from '../../../src/kv/access/change-codec.ts';
 import type { AccessChange } from '../../../src/kv/access/changes.ts';
 import { differenceOf } from '../../../src/kv/access/difference.ts';
 import { KeyRangeSet } from '../../../src/kv/access/key-ranges.ts';
-import { GrantedRights } from '../../../src/kv/access/rights.ts';
+import { GrantedPermissions } from '../../../src/kv/access/permissions.ts';
 import { NO_RULES, targetOf } from '../../../src/kv/access/rules.ts';
 import { SortedMap } from '../../../src/kv/access/sorted-map.ts';
 import { Meter } from '../../../src/kv/cost/meter.ts';
@@ -16,7 +16,7 @@ const digit = fc.constantFrom('1', '2', '3', '4', '5', '6');
 const range = fc
   .record({ start: digit, end: fc.option(digit) })
   .filter(({ start, end }) => end === null || start < end);
-const grant = fc.record({ right: fc.constantFrom('read', 'write', 'readwrite'), keys: range });
+const grant = fc.record({ permission: fc.constantFrom('read', 'write', 'readwrite'), keys: range });
 const anyChange: fc.Arbitrary<AccessChange> = fc.oneof(
   fc.record({
     user: name,
@@ -86,13 +86,13 @@ test('several roles allow the same ranges as all their grants together', () => {
       fc.array(range),
       (roles, ranges) => {
         const maps = roles.map((grants) => new Map(grants.map((each) => [targetOf(each), each])));
-        const rights = new GrantedRights(maps);
-        for (const right of ['read', 'write'] as const) {
+        const permissions = new GrantedPermissions(maps);
+        for (const permission of ['read', 'write'] as const) {
           const merged = new KeyRangeSet(
-            rights.granted.flatMap((each) => (each.right === right ? each.keys : [])),
+            permissions.granted.flatMap((each) => (each.permission === permission ? each.keys : [])),
           );
           for (const keys of ranges)
-            expect(rights.check([{ right, keys }]) === null).toBe(merged.contains(keys));
+            expect(permissions.check([{ permission, keys }]) === null).toBe(merged.contains(keys));
         }
       },
     ),
@@ -125,11 +125,11 @@ test('two roles with many alternating ranges allow a range over all of them, and
       new Map(
         Array.from({ length: 20 }, (_, at) => {
           const keys = { start: String(first + 2 * at), end: String(first + 2 * at + 1) };
-          return [keys.start, { right: 'read', keys }] as const;
+          return [keys.start, { permission: 'read', keys }] as const;
         }),
       ),
   );
-  const rights = new GrantedRights(roles);
-  expect(rights.check([{ right: 'read', keys: { start: '10', end: '50' } }])).toBe(null);
-  expect(rights.check([{ right: 'read', keys: { start: '10', end: '51' } }])).not.toBe(null);
+  const permissions = new GrantedPermissions(roles);
+  expect(permissions.check([{ permission: 'read', keys: { start: '10', end: '50' } }])).toBe(null);
+  expect(permissions.check([{ permission: 'read', keys: { start: '10', end: '51' } }])).not.toBe(null);
 });

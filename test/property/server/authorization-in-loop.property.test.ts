@@ -28,17 +28,17 @@ const LEASE_OF_OPS = 1n;
 const NONE = /(?!)/u;
 
 interface Form {
-  readonly rights: string;
+  readonly permissions: string;
   readonly readable: RegExp;
   readonly writable: RegExp;
 }
 
 const FORMS: readonly Form[] = [
-  { rights: 'read a* read b', readable: /^(?:a|b$)/u, writable: NONE },
-  { rights: 'readwrite a* write b*', readable: /^a/u, writable: /^[ab]/u },
-  { rights: 'readwrite "a"* readwrite b* read b64:gA==*', readable: /^[ab\x80]/u, writable: /^[ab]/u },
-  { rights: 'lock a readwrite ab', readable: /^(?:~lock\/a#|ab$)/u, writable: /^(?:~lock\/a#|ab$)/u },
-  { rights: 'queue a* read b*', readable: /^(?:~queue\/a|b)/u, writable: /^~queue\/a/u },
+  { permissions: 'read a* read b', readable: /^(?:a|b$)/u, writable: NONE },
+  { permissions: 'readwrite a* write b*', readable: /^a/u, writable: /^[ab]/u },
+  { permissions: 'readwrite "a"* readwrite b* read b64:gA==*', readable: /^[ab\x80]/u, writable: /^[ab]/u },
+  { permissions: 'lock a readwrite ab', readable: /^(?:~lock\/a#|ab$)/u, writable: /^(?:~lock\/a#|ab$)/u },
+  { permissions: 'queue a* read b*', readable: /^(?:~queue\/a|b)/u, writable: /^~queue\/a/u },
 ];
 
 const anyWaitQueue = fc
@@ -133,10 +133,10 @@ class Node {
   readonly #bench: Bench;
   #id = 0;
 
-  constructor({ rights }: Form) {
+  constructor({ permissions }: Form) {
     this.#bench = new Bench(['n1'], { stepsPerTurn: 10_000 });
     this.#bench.settle(NOW);
-    this.#bench.setRules(`user ${APP} ${rights}\nuser ${OPS} all`, NOW);
+    this.#bench.setRules(`user ${APP} ${permissions}\nuser ${OPS} all`, NOW);
     this.#bench.connect(OPS);
     this.send(OPS, (id) => write(id, { type: 'leaseGrant', id: LEASE_OF_OPS, ttlMs: 10_000 }));
   }

@@ -12,10 +12,10 @@ import { toLatin1Range } from '../../../src/kv/tables/key-text.ts';
 import type { Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import {
-  type AccessRight,
-  requiredRights,
-  requiredRightsForQuery,
-} from '../../../src/kv/access/required-rights.ts';
+  type AccessPermission,
+  requiredPermissions,
+  requiredPermissionsForQuery,
+} from '../../../src/kv/access/required-permissions.ts';
 import { anyKey, anyOperation, anyReadTxn, anyScan } from '../kv/arbitraries.ts';
 import { accessStateOf, applyRules } from '../../support/access-rules.ts';
 import { runs } from '../../support/runs.ts';
@@ -34,7 +34,7 @@ const RULES = [
   MOST.map((keys) => `write ${keys}`).join(' '),
   MOST.map((keys) => `readwrite ${keys}`).join(' '),
   MOST.map((keys) => `readwrite ${keys}`).join(' '),
-].map((rights) => `user app ${rights}\nuser other all`);
+].map((permissions) => `user app ${permissions}\nuser other all`);
 const ANY_RULES = fc.constantFrom(
   ...RULES.map((text) => ({ change: applyRules(text), rules: accessStateOf(text) })),
 );
@@ -69,28 +69,28 @@ class Store {
 }
 
 interface Asked {
-  readonly needs: readonly AccessRight[];
+  readonly needs: readonly AccessPermission[];
   readonly ask: (store: Store) => unknown;
 }
 
 const anyRequest: fc.Arbitrary<Asked> = fc.oneof(
   anyOperation.map((operation) => ({
-    needs: requiredRights(operation),
+    needs: requiredPermissions(operation),
     ask: (store: Store) => store.do(APP, operation),
   })),
   fc.oneof(anyScan, anyReadTxn).map((query) => ({
-    needs: requiredRightsForQuery(query),
+    needs: requiredPermissionsForQuery(query),
     ask: (store: Store) => store.machine.query(query, LIMITS),
   })),
 );
 
-function isAllowed(rules: AccessState, needs: readonly AccessRight[]): boolean {
-  const rights = rules.rightsOf({ principal: APP });
-  return rights === null || rights.check(needs) === null;
+function isAllowed(rules: AccessState, needs: readonly AccessPermission[]): boolean {
+  const permissions = rules.permissionsOf({ principal: APP });
+  return permissions === null || permissions.check(needs) === null;
 }
 
-function may(rules: AccessState, right: 'read' | 'write', key: Bytes): boolean {
-  return isAllowed(rules, [{ right, keys: toLatin1Range({ start: key, end: null }) }]);
+function may(rules: AccessState, permission: 'read' | 'write', key: Bytes): boolean {
+  return isAllowed(rules, [{ permission, keys: toLatin1Range({ start: key, end: null }) }]);
 }
 
 /** If the principal may write a key but not read it, it learns whether the key exists. So only the values differ. */

@@ -42,7 +42,7 @@ const keys = fc.oneof(
   fc.record({ start: key, end: fc.option(key) }).filter(({ start, end }) => end === null || start < end),
 );
 const grants: fc.Arbitrary<readonly Grant[]> = fc.oneof(
-  fc.record({ right: fc.constantFrom('read', 'write', 'readwrite'), keys }).map((grant) => [grant]),
+  fc.record({ permission: fc.constantFrom('read', 'write', 'readwrite'), keys }).map((grant) => [grant]),
   fc
     .constantFrom('use a/*', 'use *', 'use a', 'lock a#%', 'queue *', 'observe', 'all')
     .map((text) => parseGrants(text, '')),

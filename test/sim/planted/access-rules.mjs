@@ -6,16 +6,16 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-anyone-administers',
     effect:
-      'Members, transfers, snapshots and the status need no right. Every named principal saves all keys.',
+      'Members, transfers, snapshots and the status need no permission. Every named principal saves all keys.',
     file: 'src/server/admin/node-admin.ts',
-    find: 'const denial = this.node.access.check(sender, right, operation);',
-    replace: "const denial = this.node.access.check({ principal: 'node' }, right, operation);",
+    find: 'const denial = this.node.access.check(sender, permission, operation);',
+    replace: "const denial = this.node.access.check({ principal: 'node' }, permission, operation);",
     finder: { test: 'test/unit/server/admin/node-admin.test.ts' },
   },
   {
     name: 'server-rules-compare-is-no-read',
     effect:
-      'Comparisons of a transaction need no right to read. A principal finds out hidden values by comparing.',
+      'Comparisons of a transaction need no permission to read. A principal finds out hidden values by comparing.',
     file: 'src/ops/touched-keys.ts',
     find: '...step.when.map(({ target }) => toReadAccess(target)),',
     replace: '',
@@ -24,7 +24,7 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-conflict-shows-record',
     effect:
-      'A write with a condition needs no right to read. A principal that may only write learns the present record from the CONFLICT.',
+      'A write with a condition needs no permission to read. A principal that may only write learns the present record from the CONFLICT.',
     file: 'src/ops/touched-keys.ts',
     find: "return 'conditions' in write && write.conditions.length > 0;",
     replace: 'return false;',
@@ -40,7 +40,7 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-fence-of-any-lock',
     effect:
-      'A write with a fence needs no right on the lock. A principal writes as the holder of a lock that it cannot take.',
+      'A write with a fence needs no permission on the lock. A principal writes as the holder of a lock that it cannot take.',
     file: 'src/ops/touched-keys.ts',
     find: "if (write.fence !== undefined) touches.push({ does: 'read', key: write.fence.waitQueue, isPrefix: true });",
     replace: '',
@@ -57,7 +57,7 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-previous-is-no-read',
     effect:
-      'Previous values need no right to read. A principal that may only write reads the value that it replaces.',
+      'Previous values need no permission to read. A principal that may only write reads the value that it replaces.',
     file: 'src/ops/touched-keys.ts',
     find: "if ('returnPrevious' in write && write.returnPrevious) return true;",
     replace: '',
@@ -65,16 +65,16 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-reads-unchecked',
-    effect: 'Reads need no rights. A principal reads every key.',
+    effect: 'Reads need no permissions. A principal reads every key.',
     file: 'src/server/loop/clients/connections.ts',
-    find: 'rights?.check(requiredRightsForQuery(request.query))',
-    replace: 'rights?.check([])',
+    find: 'permissions?.check(requiredPermissionsForQuery(request.query))',
+    replace: 'permissions?.check([])',
     finder: SIMULATED,
   },
   {
     name: 'server-rules-second-branch-free',
     effect:
-      'The second branch of a transaction needs no rights. A principal reads and writes everything with a comparison that fails.',
+      'The second branch of a transaction needs no permissions. A principal reads and writes everything with a comparison that fails.',
     file: 'src/ops/touched-keys.ts',
     find: '...step.otherwise.flatMap(touchedKeysOf),',
     replace: '',
@@ -82,7 +82,7 @@ export const ACCESS_RULES = [
   },
   {
     name: 'server-rules-sequential-put-checks-one-key',
-    effect: 'A sequential put needs the right to write one key, but creates another one behind it.',
+    effect: 'A sequential put needs the permission to write one key, but creates another one behind it.',
     file: 'src/ops/put.ts',
     find: "({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }]",
     replace: "({ key }) => [{ does: 'write', key }]",
@@ -91,9 +91,9 @@ export const ACCESS_RULES = [
   {
     name: 'server-rules-token-of-any-lock',
     effect:
-      'Verifying a fencing token needs no right on the lock. A principal learns whether any lock is held.',
-    file: 'src/kv/access/required-rights.ts',
-    find: 'return [readRight(rangeOfPrefix(query.waitQueue))];',
+      'Verifying a fencing token needs no permission on the lock. A principal learns whether any lock is held.',
+    file: 'src/kv/access/required-permissions.ts',
+    find: 'return [readPermission(rangeOfPrefix(query.waitQueue))];',
     replace: 'return NOTHING;',
     finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
@@ -109,25 +109,25 @@ export const ACCESS_RULES = [
     name: 'server-rules-watch-goes-on',
     effect: 'A watch continues after the access rules have taken its right away.',
     file: 'src/server/loop/clients/connections.ts',
-    find: 'this.watches.recheckRights();',
+    find: 'this.watches.recheckPermissions();',
     replace: '{}',
     finder: SIMULATED,
   },
   {
     name: 'server-rules-watch-of-any-range',
-    effect: 'A watch needs no rights. A principal gets the changes of every key.',
-    file: 'src/kv/access/required-rights.ts',
-    find: 'return [readRight(keys)];',
+    effect: 'A watch needs no permissions. A principal gets the changes of every key.',
+    file: 'src/kv/access/required-permissions.ts',
+    find: 'return [readPermission(keys)];',
     replace: 'return NOTHING;',
     finder: { test: 'test/property/server/authorization-in-loop.property.test.ts' },
   },
   {
     name: 'server-rules-writes-unchecked',
     effect:
-      'Only the leader judges a write, before the log. A write takes effect after the loss of its right.',
+      'Only the leader judges a write, before the log. A write takes effect after the loss of its permission.',
     file: 'src/kv/operations/execute-operations.ts',
-    find: 'rights?.check(requiredRights(operation))',
-    replace: 'rights?.check([])',
+    find: 'permissions?.check(requiredPermissions(operation))',
+    replace: 'permissions?.check([])',
     finder: SIMULATED,
   },
 ];

@@ -84,7 +84,7 @@ const TABLE = {
     ],
   },
   'newest-etcd': {
-    offers: 'etcd 3.5, unpacked into a cache directory, to compare users, roles and rights with',
+    offers: 'etcd 3.5, unpacked into a cache directory, to compare users, roles and permissions with',
     requires: 'linux',
     download: etcdToCompareAccess,
     onlyFull: true,

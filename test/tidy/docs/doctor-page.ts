@@ -63,7 +63,7 @@ variables instead if:
 - any of those lines has \`%\`, \`$\`, a wildcard or an escape, or is in a file that the node cannot read, or the unit has \`UnsetEnvironment\`
 - the unit now has another program, user, sandbox or \`ExecStartPre\`
 
-A node tries paths with its present rights. If a setting needs more, such as a new \`ReadWritePaths\`, change the unit and restart first.
+A node tries paths with its present permissions. If a setting needs more, such as a new \`ReadWritePaths\`, change the unit and restart first.
 
 To check its data, a node reads the newest part of the log and both ends of
 each snapshot; the hourly check of the disk reads the rest.

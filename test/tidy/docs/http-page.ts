@@ -9,7 +9,7 @@ export function httpPage(): string {
   const sections = Object.entries(GROUPS).flatMap(([name, text]) => [
     `## ${name}\n\n${text}`,
     table(
-      ['request', 'right', 'for', 'does', 'parameters'],
+      ['request', 'permission', 'for', 'does', 'parameters'],
       Object.values(ROUTES)
         .filter((route) => groupOf(route) === name)
         .map(routeRow),
@@ -29,10 +29,10 @@ export function httpPage(): string {
   ].join('\n');
 }
 
-function routeRow({ method, path, right, to, about, params }: Route): readonly string[] {
+function routeRow({ method, path, permission, to, about, params }: Route): readonly string[] {
   return [
     `\`${method} ${path}\``,
-    right,
+    permission,
     to,
     about.replaceAll(/\?[\w=]+/gu, '`$&`'),
     asCode(Object.keys(params)),
@@ -96,7 +96,7 @@ curl http://127.0.0.1:7400/     # lists all routes; a browser gets the console
 \`\`\`
 
 With TLS, a client [logs in](../operate/access.md#log-in) with a certificate (\`--cert\`, \`--key\`), an access token (\`--oauth2-bearer\`) or a password (\`-u\`).
-The column "right" names what it needs under [access rules](../operate/access.md#write-the-rules).
+The column "permission" names what it needs under [access rules](../operate/access.md#write-the-rules).
 
 The column "for" says which node to ask. A request for one \`node\` concerns the node that gets it, and is never passed on. The others work on \`any\` node.
 A follower passes a request for the \`leader\` on, in the name of the caller, and writes its audit record. If it loses the leader before the answer,
@@ -118,7 +118,7 @@ const GROUPS: Readonly<Record<RouteGroup, string>> = {
 - A page has \`revision\`, \`count\`, \`more\` and \`records\`. A key or value that is not UTF-8 is \`{"b64": "…"}\`. While the page has a
   \`resume\`, pass that as \`after\` to get the next one, and the first page's \`revision\` as \`atRevision\` to read all pages at one revision.
 - A write returns JSON with its \`revision\`; a delete also \`deleted\`, and a counter its \`value\` as a string. Conditions and counters also need the
-  right \`read\`.
+  permission \`read\`.
 - Unlike the SDK, HTTP has no sessions: a write that is sent twice is applied twice. After an error with the outcome \`unknown\`, repeat it
   only with a condition.
 `,

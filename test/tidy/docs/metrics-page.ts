@@ -28,7 +28,7 @@ const ABOUT_QUEUES = `## Queues
 Every node reports the queues in its own state, so use \`max by (queue, status)\` over the nodes, and not their sum. A queue without
 jobs and workers may have no series. Ages are in cluster time, and the oldest job is sought among the next ${OLDEST_JOB_CANDIDATES}.
 
-The right \`observe\` does not reveal the names of queues. A queue has its name in the label \`queue\` only if the caller may read its
+The permission \`observe\` does not reveal the names of queues. A queue has its name in the label \`queue\` only if the caller may read its
 prefix: \`read "~queue/mails#"\` reveals the name \`mails\` and none of its jobs, and \`read ~queue/*\` all names and jobs.
 
 The first ${MAX_NAMED_QUEUES} such queues whose names have at most ${MAX_QUEUE_LABEL_LENGTH} printable characters get series of their own. All others share the series with \`queue=""\`,

@@ -51,8 +51,8 @@ function operationOf(operationId: string, route: Route): object {
     operationId,
     tags: [group],
     summary: route.about,
-    description: `Right: ${route.right}.`,
-    ...(route.right === 'none' ? { security: [] } : {}),
+    description: `Permission: ${route.permission}.`,
+    ...(route.permission === 'none' ? { security: [] } : {}),
     parameters: [...inPath, ...queryParametersOf(route), ...(group === 'Administer' ? [ADMIN_HEADER] : [])],
     ...(route.body === undefined ? {} : { requestBody: { content: contentOf(route.body) } }),
     responses: {

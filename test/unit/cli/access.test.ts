@@ -18,7 +18,7 @@ test('access check prints the rules as export would', async () => {
 });
 
 test.each([
-  ['user ci raed a', '-:1:9: "raed" is not a right; did you mean read?'],
+  ['user ci raed a', '-:1:9: "raed" is not a permission; did you mean read?'],
   ['\n', 'is empty'],
 ])('access check rejects %j', async (text, problem) => {
   expect(await runAccess(text, 'check', '-')).toEqual([2, expect.stringContaining(problem)]);

@@ -58,7 +58,7 @@ describe.each([
 
   test.each(['access check', 'init --access'])('is read by %s', async (command) => {
     const { err } = await quorate(`${command} -`, encode('user a all\nuser b raed a\n'));
-    expect(err).toContain('-:2:8: "raed" is not a right');
+    expect(err).toContain('-:2:8: "raed" is not a permission');
   });
 
   test('is read as a secret, and as the file of contexts', async () => {

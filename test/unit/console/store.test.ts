@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { linkTo, parseAddress } from '../../../src/console/store/address.ts';
-import { LoginRights } from '../../../src/console/store/rights.ts';
+import { LoginPermissions } from '../../../src/console/store/permissions.ts';
 import { bytesOf, draftOf, showValue } from '../../../src/console/store/values.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -32,21 +32,21 @@ test.each([
   ['lock', '~lock/', '~lock0', '*', '#/locks'],
   ['lock', '~lock/one#', '~lock/one$', 'one', '#/keys?prefix=~lock/one%23'],
 ] as const)(
-  'the right to read each %s from %j to %j is offered as %j',
+  'the permission to read each %s from %j to %j is offered as %j',
   (subject, start, end, label, link) => {
-    const rights = new LoginRights({
+    const permissions = new LoginPermissions({
       principal: 'user:app',
-      rights: [{ right: 'read', start: btoa(start), end: btoa(end) }],
+      permissions: [{ permission: 'read', start: btoa(start), end: btoa(end) }],
     });
-    expect(rights.readableParts(subject)).toEqual([{ label, link }]);
-    expect([rights.readableParts('election'), rights.mayWrite(start)]).toEqual([[], false]);
+    expect(permissions.readableParts(subject)).toEqual([{ label, link }]);
+    expect([permissions.readableParts('election'), permissions.mayWrite(start)]).toEqual([[], false]);
   },
 );
 
 test('a login may write from the start of its range to before its end', () => {
-  const rights = new LoginRights({
+  const permissions = new LoginPermissions({
     principal: 'user:app',
-    rights: [{ right: 'write', start: btoa('b'), end: btoa('d') }],
+    permissions: [{ permission: 'write', start: btoa('b'), end: btoa('d') }],
   });
-  expect(['a', 'b', 'c', 'd'].filter((key) => rights.mayWrite(key))).toEqual(['b', 'c']);
+  expect(['a', 'b', 'c', 'd'].filter((key) => permissions.mayWrite(key))).toEqual(['b', 'c']);
 });

@@ -9,7 +9,7 @@ import { bytes, put, request, Store } from './store.ts';
 
 const HASH = `scrypt1$${'A'.repeat(22)}$${'B'.repeat(43)}`;
 const TOKEN = 'a'.repeat(64);
-const APP_KEYS = { right: 'readwrite', keys: { start: 'app/', end: 'app0' } } as const;
+const APP_KEYS = { permission: 'readwrite', keys: { start: 'app/', end: 'app0' } } as const;
 
 const SETUP: readonly AccessChange[] = [
   { type: 'addUser', user: 'root', passwordHash: HASH },
@@ -46,7 +46,12 @@ function byApp(credential: string, operation = put('app/x', '1')): CommittedRequ
 }
 
 test.each<[string, string, AccessChange, string]>([
-  ['its right', 'certificate:1F', { type: 'revoke', role: 'writer', grant: APP_KEYS }, 'PERMISSION_DENIED'],
+  [
+    'its permission',
+    'certificate:1F',
+    { type: 'revoke', role: 'writer', grant: APP_KEYS },
+    'PERMISSION_DENIED',
+  ],
   ['its role', 'certificate:1F', { type: 'deleteRole', role: 'writer' }, 'PERMISSION_DENIED'],
   ['its user', 'certificate:1F', { type: 'deleteUser', user: 'app' }, 'PERMISSION_DENIED'],
   ['its certificate', 'certificate:1F', { type: 'revokeCertificate', serial: '1F' }, 'UNAUTHENTICATED'],
@@ -66,7 +71,7 @@ test.each<[string, string, AccessChange, string]>([
   ]);
 });
 
-test('a repeated write that was applied gets its response, although its right has gone since', () => {
+test('a repeated write that was applied gets its response, although its permission has gone since', () => {
   const store = secured();
   const [opened] = store.machine.apply(2, 0, [byApp('', { type: 'sessionOpen', ttlMs: 1_000 })]);
   const write = { ...byApp(''), session: opened?.type === 'sessionOpen' ? opened.session : 0n, sequence: 1 };
@@ -79,7 +84,7 @@ test('a repeated write that was applied gets its response, although its right ha
   ]);
 });
 
-test('the certificate root has all rights until it is revoked; other certificates of the user have only theirs', () => {
+test('the certificate root has all permissions until it is revoked; other certificates of the user have only theirs', () => {
   const other = put('other', '1');
   const revocation = request(change({ type: 'revokeCertificate', serial: '7' }));
   expect(
@@ -110,7 +115,7 @@ test.each<[Operation, string]>([
   [change({ type: 'deleteUser', user: 'root' }), 'root is needed while the rules are enforced'],
   [
     change({ type: 'setPassword', user: 'root', passwordHash: null }),
-    'without TLS, a user with all rights needs a password',
+    'without TLS, a user with all permissions needs a password',
   ],
   [change({ type: 'addUser', user: 'bob', passwordHash: 'hunter2' }), 'the changes are malformed'],
   [{ type: 'accessChange', ifRevision: 0, changes: bytes('[null]') }, 'the changes are malformed'],
@@ -119,7 +124,7 @@ test.each<[Operation, string]>([
     change({
       type: 'grant',
       role: 'writer',
-      grant: { right: 'read', keys: { start: 'a'.repeat(3 << 20), end: null } },
+      grant: { permission: 'read', keys: { start: 'a'.repeat(3 << 20), end: null } },
     }),
     'the rules would be too large',
   ],

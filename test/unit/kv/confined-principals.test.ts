@@ -24,7 +24,7 @@ function put(key: string, lease: bigint | 'keep'): Operation {
   return { type: 'put', key: bytes(key), value: bytes('v'), conditions: [], returnPrevious: false, lease };
 }
 
-test('a principal with restricted rights cannot revoke, renew or use the lease of another principal', () => {
+test('a principal with restricted permissions cannot revoke, renew or use the lease of another principal', () => {
   const store = storeWithRules();
   as(store, OWNER, { type: 'leaseGrant', id: LEASE, ttlMs: 1_000 });
   as(store, OWNER, put('a', LEASE));
@@ -36,7 +36,7 @@ test('a principal with restricted rights cannot revoke, renew or use the lease o
   expect(as(store, OWNER, { type: 'leaseRevoke', id: LEASE })).toMatchObject({ deleted: 1 });
 });
 
-test('a principal with restricted rights can overwrite a key and keep the lease that another principal attached', () => {
+test('a principal with restricted permissions can overwrite a key and keep the lease that another principal attached', () => {
   const store = storeWithRules();
   as(store, OWNER, { type: 'leaseGrant', id: LEASE, ttlMs: 1_000 });
   as(store, OWNER, put('a', LEASE));
@@ -44,7 +44,7 @@ test('a principal with restricted rights can overwrite a key and keep the lease 
   expect(store.get('a')).toMatchObject({ lease: LEASE });
 });
 
-test('a principal with restricted rights is answered as if the session of another principal did not exist', () => {
+test('a principal with restricted permissions is answered as if the session of another principal did not exist', () => {
   const store = storeWithRules();
   const opened = as(store, 'user:app', { type: 'sessionOpen', ttlMs: 1_000 });
   const id = opened?.type === 'sessionOpen' ? opened.session : 0n;
@@ -59,7 +59,7 @@ test.for<[string, Principal, { shared?: true }]>([
   ['from before logins were required', 'address:10.0.0.1', {}],
   ['without a known owner', 'node', {}],
   ['that another user shares', OTHER, { shared: true }],
-])('the rights to its 1,000 keys decide who uses a lease %s', ([, grantee, options]) => {
+])('the permissions to its 1,000 keys decide who uses a lease %s', ([, grantee, options]) => {
   const store = new Store();
   as(store, grantee, { type: 'leaseGrant', id: LEASE, ttlMs: 1_000, ...options });
   store.run(...Array.from({ length: 1_000 }, (_, at) => put(`${at % 2 === 0 ? 'a' : 'c'}/${at}`, LEASE)));

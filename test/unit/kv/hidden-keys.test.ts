@@ -4,7 +4,10 @@
  * their responses from these.
  */
 import { expect, test } from 'vitest';
-import { requiredRights, requiredRightsForQuery } from '../../../src/kv/access/required-rights.ts';
+import {
+  requiredPermissions,
+  requiredPermissionsForQuery,
+} from '../../../src/kv/access/required-permissions.ts';
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { runToCompletion } from '../../../src/kv/entry/unfinished-entry.ts';
 import { type FieldTypes, isWrite, SPECS } from '../../../src/ops/index.ts';
@@ -18,7 +21,7 @@ const MARKER = '987654321';
 const APP = { principal: 'user:app' } as const;
 const QUEUE = bytes('~queue/q#');
 const RULES = 'user app readwrite own/* write w/* write "~queue/q#"*';
-const [RULES_CHANGE, RIGHTS] = [applyRules(RULES), accessStateOf(RULES).rightsOf(APP)];
+const [RULES_CHANGE, PERMISSIONS] = [applyRules(RULES), accessStateOf(RULES).permissionsOf(APP)];
 /** The first two are the user's own, and the second has no keys. The others are like imported ones. */
 const LEASES = [1n, 2n, 3n, 4n];
 const KEYS = ['own/a', 'w/', 'x/'].map(bytes);
@@ -133,13 +136,15 @@ test.for(FOR_USERS)('the operation %s reveals no hidden name or value', ([type, 
     .filter(isWrite)
     .map((step): Operation => ({ type: 'txn', when: [], do: [step], otherwise: [] }));
   for (const operation of [...valid, ...inTxn])
-    if (RIGHTS?.check(requiredRights(operation)) === null)
+    if (PERMISSIONS?.check(requiredPermissions(operation)) === null)
       expect(toText(send(filledStore(), operation)), toText(operation)).not.toContain(MARKER);
 });
 
 test.for(Object.entries(QUERIES))('the query %s reveals no hidden name or value', ([, queries]) => {
   const { machine } = filledStore();
-  for (const query of queries.filter((each) => RIGHTS?.check(requiredRightsForQuery(each)) === null))
+  for (const query of queries.filter(
+    (each) => PERMISSIONS?.check(requiredPermissionsForQuery(each)) === null,
+  ))
     for (const limits of [PAGE, { ...PAGE, maxPageRecords: 1 }]) {
       const result = runToCompletion(machine.queryInSteps(query, limits, 0, APP));
       expect(toText(result), toText(query)).not.toContain(MARKER);

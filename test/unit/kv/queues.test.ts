@@ -115,9 +115,9 @@ test.each([
   ['queue q', [true, true, true]],
   ['write ~queue/*', [true, false, false]],
   ['queue other read ~queue/*', [false, false, false]],
-])('the rights "%s" decide who may push, take and retry', (rights, allowed) => {
+])('the permissions "%s" decide who may push, take and retry', (permissions, allowed) => {
   const store = new Store();
-  store.run(applyRules(`user app ${rights}`));
+  store.run(applyRules(`user app ${permissions}`));
   const operations: Operation[] = [
     push(),
     take(1n, 1),

@@ -111,7 +111,7 @@ export async function compact(
   { revision }: MessageOf<typeof CompactionRequest>,
   call: CallContext,
 ): Promise<PartialMessage<MessageOf<typeof CompactionResponse>>> {
-  call.actions().requireAdminRight('compact');
+  call.actions().requireAdminPermission('compact');
   if (revision <= 0) throw etcdError('compacted');
   // Check that the revision exists. etcd rejects every future revision, but Quorate's `compact` would accept the
   // current revision plus one.

@@ -4,7 +4,7 @@
  */
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import { isRootCertificate } from '../../../kv/access/credentials.ts';
-import type { AccessRight } from '../../../kv/access/required-rights.ts';
+import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
 import { needsLogin } from '../../../kv/access/rules.ts';
 import type { Sender } from '../../../kv/contract/principal.ts';
 import type { Cancel } from '../../../transport/index.ts';
@@ -74,13 +74,14 @@ export class NodeAccess {
   }
 
   /** Judges a request that does not pass through the event loop. Returns null if it is allowed. */
-  check(sender: Sender, right: AccessRight, operation: string): RequestRejection | null {
+  check(sender: Sender, permission: AccessPermission, operation: string): RequestRejection | null {
     const { source, state } = this.#known;
     // Without TLS there is no certificate root, and anyone who reaches the node can also act as its peer.
     const isTrusted = !this.hasTls || isRootCertificate(sender.credential ?? '');
     // A node that has run a core belongs to a cluster, so `init` bootstraps nothing there.
     if (operation === 'init' && source !== 'core' && !isTrusted) return INIT_NEEDS_ROOT;
-    if (state !== null) return describeDenial(sender, state.rightsOf(sender)?.check([right]) ?? null);
-    return isTrusted || right.right === 'observe' || operation === 'survey' ? null : NO_STATE;
+    if (state !== null)
+      return describeDenial(sender, state.permissionsOf(sender)?.check([permission]) ?? null);
+    return isTrusted || permission.permission === 'observe' || operation === 'survey' ? null : NO_STATE;
   }
 }

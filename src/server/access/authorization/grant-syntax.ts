@@ -1,6 +1,6 @@
 /**
- * How rights are written. The rules hold only rights to ranges of keys, as etcd's do, so the words for locks and queues
- * stand for rights to the keys that store them.
+ * How permissions are written. The rules hold only permissions to ranges of keys, as etcd's do, so the words for locks and queues
+ * stand for permissions to the keys that store them.
  *
  *   read KEYS        get, scan, watch, and compare
  *   write KEYS       put and delete. Conditions, previous values and counters need `read`, too
@@ -15,28 +15,34 @@ import { keyToLatin1, prefixTextRange, type TextRange } from '../../../kv/tables
 import { WAIT_QUEUE_KINDS, type WaitQueueKind, waitQueuePrefix } from '../../../wire/keys/wait-queue-keys.ts';
 import { formatKeyRange, parseKeyRange, parsePattern } from '../../config/key-patterns.ts';
 
-/** The syntax of a right. `argument` describes its argument for error messages, and is null if it takes no argument. */
-type RightSyntax =
+/** The syntax of a permission. `argument` describes its argument for error messages, and is null if it takes no argument. */
+type PermissionSyntax =
   | { readonly argument: null; readonly grants: readonly Grant[] }
   | { readonly argument: string; readonly grants: (text: string) => readonly Grant[] | null };
 
 const KEYS = 'a key such as config/db, or a prefix such as config/*';
 
-export const RIGHTS: ReadonlyMap<string, RightSyntax> = new Map<string, RightSyntax>([
+export const PERMISSIONS: ReadonlyMap<string, PermissionSyntax> = new Map<string, PermissionSyntax>([
   ...(['read', 'write', 'readwrite'] as const).map(
-    (right) =>
-      [right, { argument: KEYS, grants: (text: string) => keyGrants(right, [parseKeyRange(text)]) }] as const,
+    (permission) =>
+      [
+        permission,
+        { argument: KEYS, grants: (text: string) => keyGrants(permission, [parseKeyRange(text)]) },
+      ] as const,
   ),
   ['use', { argument: KEYS, grants: useGrants }],
   ...WAIT_QUEUE_KINDS.map((kind) => [kind, waitQueueSyntax(kind)] as const),
   ...(['observe', 'snapshot', 'all'] as const).map(
-    (right) => [right, { argument: null, grants: [{ right }] }] as const,
+    (permission) => [permission, { argument: null, grants: [{ permission }] }] as const,
   ),
 ]);
 
 /** Returns null if one of the ranges is null. */
-function keyGrants(right: KeyGrant['right'], ranges: readonly (TextRange | null)[]): readonly Grant[] | null {
-  return ranges.every((keys) => keys !== null) ? ranges.map((keys) => ({ right, keys })) : null;
+function keyGrants(
+  permission: KeyGrant['permission'],
+  ranges: readonly (TextRange | null)[],
+): readonly Grant[] | null {
+  return ranges.every((keys) => keys !== null) ? ranges.map((keys) => ({ permission, keys })) : null;
 }
 
 function useGrants(text: string): readonly Grant[] | null {
@@ -46,7 +52,7 @@ function useGrants(text: string): readonly Grant[] | null {
   ]);
 }
 
-function waitQueueSyntax(kind: WaitQueueKind): RightSyntax {
+function waitQueueSyntax(kind: WaitQueueKind): PermissionSyntax {
   return {
     argument: `the name of a ${kind}, or the beginning of names such as jobs/*`,
     grants: (text) => keyGrants('readwrite', [waitQueueRange(kind, text)]),
@@ -67,11 +73,13 @@ function waitQueueRange(kind: WaitQueueKind, text: string): TextRange | null {
 
 /** Returns the shortest words for the grants of one role, such as `use app/*` and `observe`. */
 export function formatGrants(grants: readonly Grant[]): readonly string[] {
-  const writable = new Set(grants.flatMap((grant) => (grant.right === 'readwrite' ? targetOf(grant) : [])));
+  const writable = new Set(
+    grants.flatMap((grant) => (grant.permission === 'readwrite' ? targetOf(grant) : [])),
+  );
   const uses = new Map<Grant, string>();
   const implied = new Set<string>();
   for (const grant of grants) {
-    if (grant.right !== 'readwrite') continue;
+    if (grant.permission !== 'readwrite') continue;
     const keys = formatKeyRange(grant.keys, Infinity);
     const queues = useGrants(keys)?.slice(1).map(targetOf);
     if (queues?.every((target) => writable.has(target)) !== true) continue;
@@ -84,9 +92,9 @@ export function formatGrants(grants: readonly Grant[]): readonly string[] {
 }
 
 function formatGrant(grant: Grant): string {
-  if (!('keys' in grant)) return grant.right;
-  const asWaitQueue = grant.right === 'readwrite' ? formatWaitQueue(grant.keys) : null;
-  return asWaitQueue ?? `${grant.right} ${formatKeyRange(grant.keys, Infinity)}`;
+  if (!('keys' in grant)) return grant.permission;
+  const asWaitQueue = grant.permission === 'readwrite' ? formatWaitQueue(grant.keys) : null;
+  return asWaitQueue ?? `${grant.permission} ${formatKeyRange(grant.keys, Infinity)}`;
 }
 
 /** Returns words such as `lock nightly` if they stand for exactly these keys. */

@@ -1,6 +1,6 @@
 /** Why a request is rejected, and the words for a rejection by the access rules. */
-import type { AccessRight } from '../../../kv/access/required-rights.ts';
-import { codeOfDenial, type Denial } from '../../../kv/access/rights.ts';
+import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
+import { codeOfDenial, type Denial } from '../../../kv/access/permissions.ts';
 import { type Sender, userNameOf } from '../../../kv/contract/principal.ts';
 import { keyAfter, prefixTextRange, type TextRange } from '../../../kv/tables/key-text.ts';
 import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
@@ -11,8 +11,8 @@ export interface RequestRejection {
   readonly code: ErrorCode;
   readonly message: string;
   readonly details?: ErrorDetails;
-  /** With PERMISSION_DENIED, the right that the user lacks. Absent if the rules have no such user. */
-  readonly missing?: AccessRight;
+  /** With PERMISSION_DENIED, the permission that the user lacks. Absent if the rules have no such user. */
+  readonly missing?: AccessPermission;
 }
 
 export const DENIAL_DETAILS: ErrorDetails = {
@@ -32,45 +32,45 @@ export function describeDenial({ principal }: Sender, denial: Denial | null): Re
       return { code, message: `the access rules have no user ${user}`, details: DENIAL_DETAILS };
     case 'missing': {
       const { missing } = denial;
-      const message = `the access rules do not allow ${user} to ${describeRight(missing)}`;
+      const message = `the access rules do not allow ${user} to ${describePermission(missing)}`;
       return { code, message, details: DENIAL_DETAILS, missing };
     }
   }
 }
 
-/** Names the missing right as it is written in the rules. */
-function describeRight(needed: AccessRight): string {
-  if (!('keys' in needed)) return RIGHT_DESCRIPTIONS[needed.right];
+/** Names the missing permission as it is written in the rules. */
+function describePermission(needed: AccessPermission): string {
+  if (!('keys' in needed)) return PERMISSION_DESCRIPTIONS[needed.permission];
   return (
-    describeWaitQueueRight(needed.keys) ??
-    describeListRight(needed) ??
-    `${needed.right} ${formatKeyRange(needed.keys)}`
+    describeWaitQueuePermission(needed.keys) ??
+    describeListPermission(needed) ??
+    `${needed.permission} ${formatKeyRange(needed.keys)}`
   );
 }
 
-/** Names the right to a lock, election, semaphore or queue. Returns null unless all `keys` belong to one. */
-function describeWaitQueueRight({ start, end }: TextRange): string | null {
+/** Names the permission to a lock, election, semaphore or queue. Returns null unless all `keys` belong to one. */
+function describeWaitQueuePermission({ start, end }: TextRange): string | null {
   const found = parseWaitQueue(start);
   if (found === null || end === null || !end.startsWith(start.slice(0, start.indexOf('#')))) return null;
   const name = formatKeyRange({ start: found.name, end: keyAfter(found.name) });
-  return `use the ${found.kind} (right: ${found.kind} ${name})`;
+  return `use the ${found.kind} (permission: ${found.kind} ${name})`;
 }
 
-/** Names the right for `listLocks` or `listQueues`, which read up to a prefix of names that the byte FF follows. */
-function describeListRight({
-  right,
+/** Names the permission for `listLocks` or `listQueues`, which read up to a prefix of names that the byte FF follows. */
+function describeListPermission({
+  permission,
   keys: { start, end },
-}: Extract<AccessRight, { keys: TextRange }>): string | null {
-  if (right !== 'read' || end === null || !start.startsWith(end.slice(0, -1))) return null;
+}: Extract<AccessPermission, { keys: TextRange }>): string | null {
+  if (permission !== 'read' || end === null || !start.startsWith(end.slice(0, -1))) return null;
   const found = parseWaitQueue(`${end}#`);
   if (found === null || !found.name.endsWith('\u00FF')) return null;
   const names = formatKeyRange(prefixTextRange(found.name.slice(0, -1)));
-  return `list these ${found.kind}s (right: ${found.kind} ${names})`;
+  return `list these ${found.kind}s (permission: ${found.kind} ${names})`;
 }
 
-const RIGHT_DESCRIPTIONS = {
-  someWrite: 'have leases or sessions (right: write, for any key)',
-  observe: 'observe the cluster (right: observe)',
-  snapshot: 'save snapshots (right: snapshot)',
-  all: 'administer the cluster (right: all)',
-} as const satisfies Record<Exclude<AccessRight['right'], 'read' | 'write'>, string>;
+const PERMISSION_DESCRIPTIONS = {
+  someWrite: 'have leases or sessions (permission: write, for any key)',
+  observe: 'observe the cluster (permission: observe)',
+  snapshot: 'save snapshots (permission: snapshot)',
+  all: 'administer the cluster (permission: all)',
+} as const satisfies Record<Exclude<AccessPermission['permission'], 'read' | 'write'>, string>;

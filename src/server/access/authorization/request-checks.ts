@@ -16,7 +16,7 @@ import { checkTxn, checkTxnSize } from '../../../wire/operations/txn-check.ts';
 import { releaseOfLevel } from '../../../wire/versions.ts';
 import type { AccessState } from '../../../kv/access/access-state.ts';
 import { decodeChanges } from '../../../kv/access/change-codec.ts';
-import { requiredRights } from '../../../kv/access/required-rights.ts';
+import { requiredPermissions } from '../../../kv/access/required-permissions.ts';
 import type { Sender } from '../../../kv/contract/principal.ts';
 import { describeDenial, type RequestRejection } from './rejections.ts';
 import type { NodeLimits } from '../../config/settings.ts';
@@ -46,7 +46,7 @@ const MIN_FENCED_BYTES = 2;
 
 /**
  * Returns why the request is rejected, or null if it is valid. Every request is checked here before it enters the log.
- * `level` is the feature level of the cluster. With `judge`, a write is also rejected if its sender lacks a right. That
+ * `level` is the feature level of the cluster. With `judge`, a write is also rejected if its sender lacks a permission. That
  * only keeps it out of the log: the state machine judges every write.
  */
 export function checkWriteRequest(
@@ -60,8 +60,8 @@ export function checkWriteRequest(
   if (request.session !== 0n && request.sequence < 1)
     return invalidArgument('sequences of a session start at 1');
   const { operation } = decoded.value;
-  const rights = judge?.access.rightsOf(judge.sender) ?? null;
-  const denial = rights === null ? null : rights.check(requiredRights(operation));
+  const permissions = judge?.access.permissionsOf(judge.sender) ?? null;
+  const denial = permissions === null ? null : permissions.check(requiredPermissions(operation));
   return judge === null || denial === null
     ? checkOperation(operation, limits, level)
     : describeDenial(judge.sender, denial);
@@ -131,7 +131,7 @@ function invalidArgument(message: string): RequestRejection {
   return { code: 'INVALID_ARGUMENT', message };
 }
 
-/** Returns why a query is rejected, or null if it is valid. Its rights are checked when it is executed. */
+/** Returns why a query is rejected, or null if it is valid. Its permissions are checked when it is executed. */
 export function checkQuery(query: AnyQuery, limits: NodeLimits): RequestRejection | null {
   if (isLeaseQuery(query) || isSessionQuery(query) || query.type === 'fenceList') return null;
   if (query.type === 'keyHistory') return checkKey(query.key, limits);

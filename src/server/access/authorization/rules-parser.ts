@@ -1,7 +1,7 @@
 /**
  * Reads a file of access rules, for `quorate access apply`. `#` begins a comment, and lines about one name add up.
  *
- *   user app     use app/*  read config/*      these rights form a role that is named after the user
+ *   user app     use app/*  read config/*      these permissions form a role that is named after the user
  *   role reader  read *
  *   user bob     role reader  observe
  *   user carol   password HASH                 or `password none`. Without the word, the user's password stays
@@ -25,7 +25,7 @@ import {
 import { QuorateError } from '../../../wire/errors.ts';
 import { percentEncode } from '../../../wire/names/principals.ts';
 import { closestSpelling } from '../../config/spelling.ts';
-import { RIGHTS } from './grant-syntax.ts';
+import { PERMISSIONS } from './grant-syntax.ts';
 
 interface FileUser {
   /** undefined keeps the user's present password. */
@@ -46,7 +46,7 @@ export function parseRulesFile(text: string, file: string): RulesFile {
   return parser;
 }
 
-/** Parses rights such as `read config/* observe`. Throws CONFIG_INVALID, with `source` before the column. */
+/** Parses permissions such as `read config/* observe`. Throws CONFIG_INVALID, with `source` before the column. */
 export function parseGrants(text: string, source: string): readonly Grant[] {
   const words = new Words(text, source);
   const grants: Grant[] = [];
@@ -96,7 +96,7 @@ class Parser implements RulesFile {
   readonly roles = new Map<string, Map<string, Grant>>();
   readonly tokens = new Map<string, AccessToken>();
   readonly revokedSerials = new Set<string>();
-  /** The roles that `role` lines define. The others hold the rights on `user` lines. */
+  /** The roles that `role` lines define. The others hold the permissions on `user` lines. */
   readonly #sharedRoles = new Set<string>([ROOT]);
   /** Each returns the error in a line, if the whole file shows that there is one. */
   readonly #checks: (() => QuorateError | null)[] = [];
@@ -137,8 +137,8 @@ class Parser implements RulesFile {
         user.roles.add(name);
         const clash =
           name === ROOT
-            ? 'root has all rights already'
-            : `a role is named ${name} too; give the rights to a role`;
+            ? 'root has all permissions already'
+            : `a role is named ${name} too; give the permissions to a role`;
         this.#require(words, () => !this.#sharedRoles.has(name), clash);
       }
     }
@@ -179,15 +179,17 @@ class Parser implements RulesFile {
 
 /** `read` and `write` for the same keys are one grant. */
 function combine(role: Role, grant: Grant): Grant {
-  const { right } = role.get(targetOf(grant)) ?? grant;
-  return 'keys' in grant && right !== grant.right ? { ...grant, right: 'readwrite' } : grant;
+  const { permission } = role.get(targetOf(grant)) ?? grant;
+  return 'keys' in grant && permission !== grant.permission ? { ...grant, permission: 'readwrite' } : grant;
 }
 
 function takeGrants(words: Words, otherWords: readonly string[]): readonly Grant[] {
-  const word = words.take('a right', (text) => text);
-  const syntax = RIGHTS.get(word);
+  const word = words.take('a permission', (text) => text);
+  const syntax = PERMISSIONS.get(word);
   if (syntax === undefined)
-    throw words.error(`"${word}" is not a right; ${suggest(word, [...RIGHTS.keys(), ...otherWords])}`);
+    throw words.error(
+      `"${word}" is not a permission; ${suggest(word, [...PERMISSIONS.keys(), ...otherWords])}`,
+    );
   return syntax.argument === null ? syntax.grants : words.take(syntax.argument, syntax.grants);
 }
 

@@ -8,18 +8,18 @@ export function formatRules(
   { withCredentials }: { readonly withCredentials: boolean },
 ): readonly string[] {
   const personal = personalRoles(rules);
-  const rightsOf = (role: string): readonly string[] =>
+  const permissionsOf = (role: string): readonly string[] =>
     formatGrants([...(rules.roles.get(role)?.values() ?? [])]);
   const wordsOf = (name: string, { roles, passwordHash }: User): readonly string[] => [
     ...roles.toSorted().flatMap((role) => (personal.has(role) ? [] : `role ${role}`)),
-    ...(personal.has(name) ? rightsOf(name) : []),
+    ...(personal.has(name) ? permissionsOf(name) : []),
     ...(withCredentials && passwordHash !== null ? [`password ${passwordHash}`] : []),
   ];
   return [
     rules.isEnabled ? 'auth on' : 'auth off',
     ...(rules.allowsAnonymous ? ['anonymous on'] : []),
     ...sorted(rules.roles).flatMap(([role]) =>
-      personal.has(role) ? [] : line('role', role, rightsOf(role)),
+      personal.has(role) ? [] : line('role', role, permissionsOf(role)),
     ),
     ...sorted(rules.users).map(([name, user]) => line('user', name, wordsOf(name, user))),
     ...sorted(withCredentials ? rules.tokens : new Map<string, AccessToken>()).map(([, token]) =>
@@ -29,7 +29,7 @@ export function formatRules(
   ];
 }
 
-/** Returns the roles that can be written as the rights of a user: only the user of that name has them. */
+/** Returns the roles that can be written as the permissions of a user: only the user of that name has them. */
 function personalRoles({ users, roles }: AccessRules): ReadonlySet<string> {
   const personal = new Set([...users].flatMap(([name, user]) => (user.roles.includes(name) ? name : [])));
   for (const [name, user] of users) for (const role of user.roles) if (role !== name) personal.delete(role);

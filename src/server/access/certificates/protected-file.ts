@@ -31,12 +31,15 @@ export async function readProtectedFile(file: string, what: string, hint?: strin
       throw new QuorateError('CONFIG_INVALID', `${file} is not a regular file`, { details });
     }
     // Skip the check on Windows, which has no Unix permission bits: Node.js reports every file as world-writable.
-    const rights = process.platform === 'win32' ? 0 : found.mode & 0o777;
-    if ((rights & OTHERS_WRITE) !== 0) {
-      const message = `${file} can be written by every user of this machine (mode ${rights.toString(8)})`;
+    const permissions = process.platform === 'win32' ? 0 : found.mode & 0o777;
+    if ((permissions & OTHERS_WRITE) !== 0) {
+      const message = `${file} can be written by every user of this machine (mode ${permissions.toString(8)})`;
       throw new QuorateError('CONFIG_INVALID', message, { details: { hint: `chmod o-w ${file}` } });
     }
-    return { text: decodePemFile(await opened.readFile()), isWorldReadable: (rights & OTHERS_READ) !== 0 };
+    return {
+      text: decodePemFile(await opened.readFile()),
+      isWorldReadable: (permissions & OTHERS_READ) !== 0,
+    };
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
     const why = messageOf(cause);

@@ -8,7 +8,7 @@
  *   no longer leads, and has not begun  asks the next leader
  *   disconnects, or does not answer     reports the outcome `unknown`, and never sends the request again
  *
- * Both nodes check the client's rights. The node that the client has asked writes the audit record.
+ * Both nodes check the client's permissions. The node that the client has asked writes the audit record.
  */
 import type { Sender } from '../../../kv/contract/principal.ts';
 import type { MemberId, Millis } from '../../../raft/contract/types.ts';

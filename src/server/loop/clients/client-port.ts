@@ -292,7 +292,7 @@ function isNotification({ type }: ApiResponse): boolean {
 
 /**
  * Checks what the type system cannot check in a request that an adapter has built in this process. For a WebSocket
- * client, the frame decoder makes these checks. The node then checks sizes and rights for all clients alike.
+ * client, the frame decoder makes these checks. The node then checks sizes and permissions for all clients alike.
  * Returns the request, or an `InvalidRequest` in its place, which fails only that request.
  */
 function validateLocalRequest(request: ReceivedMessage, maxOperationBytes: number): ReceivedMessage {

@@ -17,7 +17,10 @@ import type { ErrorCode, ErrorDetails } from '../../../wire/errors.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { nameOfOperation, peekOperationSpec } from '../../../wire/operations/header.ts';
 import { RequestAuditor } from './request-auditor.ts';
-import { requiredRightsForQuery, requiredRightsForWatch } from '../../../kv/access/required-rights.ts';
+import {
+  requiredPermissionsForQuery,
+  requiredPermissionsForWatch,
+} from '../../../kv/access/required-permissions.ts';
 import { AdmissionControl } from './admission.ts';
 import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
 import type { ClientUsage } from '../../../admin/activity.ts';
@@ -231,7 +234,7 @@ export class ClientConnections {
   /** Called after entries were applied, while none is partly applied. Ends the watches that new rules forbid. */
   onApplied(): void {
     const { access } = this.#machine;
-    if (access !== this.#watchAccess) this.watches.recheckRights();
+    if (access !== this.#watchAccess) this.watches.recheckPermissions();
     this.#watchAccess = access;
     this.watches.onApplied();
   }
@@ -243,7 +246,7 @@ export class ClientConnections {
     const denial = this.#runCheckCatchingBugs(() =>
       describeDenial(
         client,
-        this.#machine.access.rightsOf(client)?.check(requiredRightsForWatch(keys)) ?? null,
+        this.#machine.access.permissionsOf(client)?.check(requiredPermissionsForWatch(keys)) ?? null,
       ),
     );
     if (denial !== null) this.#audit?.recordRejection(client, 'watch', denial);
@@ -358,7 +361,7 @@ export class ClientConnections {
     if (!this.#closeUnlessIdUnused(connection, message.id)) return;
     const full = this.#admission.checkWrite(sender, message.operation);
     if (full !== null) return this.#sendFailure(connection, message.id, 'OVERLOADED', full, 'not-applied');
-    // Rules that may be outdated could reject a right that was just granted, so the leader judges most writes. This node
+    // Rules that may be outdated could reject a permission that was just granted, so the leader judges most writes. This node
     // must judge an administrative write, because its record takes room in the audit trail.
     const isJudgedHere = leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
     const access = isJudgedHere ? this.#machine.access : this.#newestAccess();
@@ -448,11 +451,12 @@ export class ClientConnections {
   /** Judges a read by the rules of the state that it is about to read. Fails it and returns false if they forbid it. */
   authorizeRead(request: ReadRequest): boolean {
     const importing = checkImportForQuery(request.query, this.#machine.lastImport);
-    const rights = this.#machine.access.rightsOf(request);
-    if (importing === null && rights === null && this.#audit?.recordsReads !== true) return true;
+    const permissions = this.#machine.access.permissionsOf(request);
+    if (importing === null && permissions === null && this.#audit?.recordsReads !== true) return true;
     const rejection = this.#runCheckCatchingBugs(
       () =>
-        describeDenial(request, rights?.check(requiredRightsForQuery(request.query)) ?? null) ?? importing,
+        describeDenial(request, permissions?.check(requiredPermissionsForQuery(request.query)) ?? null) ??
+        importing,
     );
     const sender = this.#clients.get(request.connection) ?? request;
     if (rejection === null) this.#audit?.recordRead(sender, request.query);

@@ -24,10 +24,10 @@ import { prefixRange } from '../../../wire/keys/ranges.ts';
 import { CONSOLE_CLIENT_NAME } from '../../../wire/versions.ts';
 import type { KeyRangeSet } from '../../../kv/access/key-ranges.ts';
 import {
-  type AccessRight,
-  requiredRights,
-  requiredRightsForQuery,
-} from '../../../kv/access/required-rights.ts';
+  type AccessPermission,
+  requiredPermissions,
+  requiredPermissionsForQuery,
+} from '../../../kv/access/required-permissions.ts';
 import { describeChanges } from '../../access/authorization/change-descriptions.ts';
 import { formatKeyRange } from '../../config/key-patterns.ts';
 import type { AuditRecord, LoopAudit } from '../../runtime/host/audit.ts';
@@ -55,7 +55,7 @@ interface PendingAuditRecord extends Omit<AuditRecord, 'outcome'> {
 
 interface AuditedRejection {
   readonly code: string;
-  readonly missing?: AccessRight | null;
+  readonly missing?: AccessPermission | null;
 }
 
 type AuditSubject = Pick<
@@ -100,7 +100,11 @@ export class RequestAuditor {
   /** Records a read that is about to be executed, if it concerns keys that `auditReads` selects. */
   recordRead(sender: AuditedSender, query: AnyQuery): void {
     if (this.#reads !== null)
-      this.#recordReadKeys(sender, query.type, keysFor('read', requiredRightsForQuery(query), this.#reads));
+      this.#recordReadKeys(
+        sender,
+        query.type,
+        keysFor('read', requiredPermissionsForQuery(query), this.#reads),
+      );
   }
 
   recordWatch(sender: AuditedSender, range: KeyRange): void {
@@ -108,7 +112,7 @@ export class RequestAuditor {
     this.#recordReadKeys(
       sender,
       'watch',
-      keysFor('read', [{ right: 'read', keys: toLatin1Range(range) }], this.#reads),
+      keysFor('read', [{ permission: 'read', keys: toLatin1Range(range) }], this.#reads),
     );
   }
 
@@ -129,7 +133,7 @@ export class RequestAuditor {
   }
 
   /**
-   * Records a rejected request if the reason is a missing right, or a session that belongs to another principal.
+   * Records a rejected request if the reason is a missing permission, or a session that belongs to another principal.
    * Rejections for other reasons are not audited.
    */
   recordRejection(
@@ -185,13 +189,13 @@ export class RequestAuditor {
     else this.#writeAuditRecord(request, { outcome, code });
   }
 
-  /** Records a write that the leader or the state machine has rejected. This node's rules tell which right it lacks. */
+  /** Records a write that the leader or the state machine has rejected. This node's rules tell which permission it lacks. */
   #recordDenial(request: WriteRequest, sender: AuditedSender, code: ErrorCode): void {
     if (this.#open.get(request)?.audit === 'rejected')
       return this.#writeAuditRecord(request, { outcome: 'not-applied', code });
     this.#close(request);
-    const rights = code === 'PERMISSION_DENIED' ? this.#machine.access.rightsOf(request) : null;
-    const denial = rights?.check(requiredRights(decodeWrite(request)));
+    const permissions = code === 'PERMISSION_DENIED' ? this.#machine.access.permissionsOf(request) : null;
+    const denial = permissions?.check(requiredPermissions(decodeWrite(request)));
     const missing = denial?.type === 'missing' ? denial.missing : null;
     this.recordRejection(sender, nameOfOperation(request.operation), { code, missing });
   }
@@ -248,8 +252,11 @@ export class RequestAuditor {
    * revealed keys that `auditReads` selects. Returns null if there are none. Both branches of a transaction count.
    */
   #writeSubjectOf(operation: Operation, writes: SelectedKeys | null): AuditSubject | null {
-    const rights = requiredRights(operation);
-    const [written, read] = [keysFor('write', rights, writes), keysFor('read', rights, this.#reads)];
+    const permissions = requiredPermissions(operation);
+    const [written, read] = [
+      keysFor('write', permissions, writes),
+      keysFor('read', permissions, this.#reads),
+    ];
     const audited = new Map([...written, ...read].map((keys) => [JSON.stringify(keys), keys]));
     if (audited.size === 0) return null;
     return { audit: written.length > 0 ? 'write' : 'read', ...formatRecordKeys([...audited.values()]) };
@@ -264,7 +271,7 @@ export class RequestAuditor {
    */
   #revocationSubjectOf(id: bigint, request: WriteRequest, writes: SelectedKeys | null): AuditSubject | null {
     const { principal } = request;
-    const isConfined = this.#machine.access.rightsOf(request) !== null;
+    const isConfined = this.#machine.access.permissionsOf(request) !== null;
     const owner = this.#machine.leaseOwner(id);
     if (owner === null) {
       // If the access rules restrict the principal (`isConfined`), the revocation counts as an
@@ -288,14 +295,14 @@ function decodeWrite({ operation }: WriteRequest): Operation {
   return decoded.value.operation;
 }
 
-/** Returns the keys for which a request needs this right, as far as they overlap the `selected` ones. */
+/** Returns the keys for which a request needs this permission, as far as they overlap the `selected` ones. */
 function keysFor(
-  right: 'read' | 'write',
-  needed: readonly AccessRight[],
+  permission: 'read' | 'write',
+  needed: readonly AccessPermission[],
   selected: SelectedKeys | null,
 ): readonly TextRange[] {
   return needed.flatMap((need) =>
-    need.right === right && selected?.overlaps(need.keys) === true ? [need.keys] : [],
+    need.permission === permission && selected?.overlaps(need.keys) === true ? [need.keys] : [],
   );
 }
 

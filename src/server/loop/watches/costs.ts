@@ -31,7 +31,7 @@ export const MAX_WATCHES_PER_STEP = 1_024;
 export const NOTIFY_US: Micros = 0.4;
 /** The fixed cost of sending one message of watch events. Its bytes cost extra. */
 export const MESSAGE_US: Micros = 1.6;
-/** The cost of removing a watch, and of rechecking its access rights. */
+/** The cost of removing a watch, and of rechecking its access permissions. */
 export const MAINTENANCE_US: Micros = 4;
 /**
  * If sending live changes to watches lags by more than this many revisions, the affected watches switch to reading from

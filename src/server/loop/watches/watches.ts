@@ -94,13 +94,13 @@ export class Watches {
   /** The bytes that this turn has sent, in total and to each connection. See `BYTES_PER_TURN`. */
   #sentBytes = 0;
   #sentBytesTo = new Map<ConnectionId, number>();
-  /** The watches whose access rights are still to be rechecked after a change of the rules; null if there are none. */
+  /** The watches whose access permissions are still to be rechecked after a change of the rules; null if there are none. */
   #unchecked: Iterator<ServerWatch> | null = null;
   #checkedImport: StateMachine['lastImport'] = null;
   readonly #notifier: LaneTask = { principal: 'node', run: (sliceUs) => this.#notifySynced(sliceUs) };
   readonly #maintenance: LaneTask = {
     principal: 'node',
-    run: () => (this.#recheckRights() && this.#removeClosedWatches() ? 'done' : 'more'),
+    run: () => (this.#recheckPermissions() && this.#removeClosedWatches() ? 'done' : 'more'),
   };
 
   constructor(parts: WatchesParts) {
@@ -270,13 +270,13 @@ export class Watches {
   }
 
   /** Schedules a new check of every watch against the access rules and the last import. No event is sent until all are checked. */
-  recheckRights(): void {
+  recheckPermissions(): void {
     this.#unchecked = this.#table.all();
     this.#ports.scheduler.background.add(this.#maintenance);
   }
 
-  /** Rechecks the access rights of watches. Returns false if some remain for a later turn. */
-  #recheckRights(): boolean {
+  /** Rechecks the access permissions of watches. Returns false if some remain for a later turn. */
+  #recheckPermissions(): boolean {
     while (this.#unchecked !== null) {
       if (!this.#tryChargeMaintenance()) return false;
       const { done, value: watch } = this.#unchecked.next();
@@ -304,7 +304,7 @@ export class Watches {
 
   /** Queues the sending of new changes. Called after entries were applied, while none is partly applied. */
   onApplied(): void {
-    if (this.#machine.lastImport !== this.#checkedImport) this.recheckRights();
+    if (this.#machine.lastImport !== this.#checkedImport) this.recheckPermissions();
     this.#checkedImport = this.#machine.lastImport;
     if (this.count === 0) {
       this.#notifyJob = null;
@@ -327,7 +327,7 @@ export class Watches {
    * sent, it sends the progress messages that are due.
    */
   #notifySynced(sliceUs: Micros): 'done' | 'more' | 'nextTurn' {
-    if (!this.#recheckRights()) return 'nextTurn';
+    if (!this.#recheckPermissions()) return 'nextTurn';
     this.#notifyJob ??= this.#sendNewChanges();
     let spentUs = 0;
     while (this.#notifyJob !== null && spentUs < sliceUs) {

@@ -1,13 +1,13 @@
 /**
  * The administrative operations of the etcd API: access, members, leadership transfer and snapshots. They need the same
- * rights, and write the same audit records, as the HTTP routes.
+ * permissions, and write the same audit records, as the HTTP routes.
  */
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { ClusterActions } from '../../../etcd/index.ts';
 import { isPasswordHash } from '../../../kv/access/change-codec.ts';
-import type { AccessRight } from '../../../kv/access/required-rights.ts';
+import type { AccessPermission } from '../../../kv/access/required-permissions.ts';
 import { userNameOf } from '../../../kv/contract/principal.ts';
 import { callRoute, requestWithoutHttp } from '../../admin/call-route.ts';
 import { changeMember } from '../../admin/members.ts';
@@ -16,7 +16,7 @@ import { newMemberNumber } from '../../cluster/members/member-numbers.ts';
 import { changeAccess } from '../../admin/access.ts';
 import { enforceMinDownloadRate, saveBackup } from '../../admin/backups.ts';
 
-const NEEDS_ALL_RIGHTS: AccessRight = { right: 'all' };
+const NEEDS_ALL_PERMISSIONS: AccessPermission = { permission: 'all' };
 
 export function createClusterActions(
   admin: NodeAdmin,
@@ -33,16 +33,16 @@ export function createClusterActions(
       // As in etcd, the change goes on if its client leaves.
       await changeAccess(request.client, [wanted], { ifRevision: 0, timeoutMs });
     },
-    requireObserveRight: (method) => admin.require(caller, { right: 'observe' }, method),
-    requireAdminRight: (operation) => admin.require(caller, NEEDS_ALL_RIGHTS, operation),
+    requireObservePermission: (method) => admin.require(caller, { permission: 'observe' }, method),
+    requireAdminPermission: (operation) => admin.require(caller, NEEDS_ALL_PERMISSIONS, operation),
     transfer: async (to) => void (await callRoute('transfer', new URLSearchParams({ to }), request)),
     newMemberNumber: () => newMemberNumber(randomBytes(8)),
     changeMembers: async (change, timeoutMs) => {
-      admin.require(caller, NEEDS_ALL_RIGHTS, 'members');
+      admin.require(caller, NEEDS_ALL_PERMISSIONS, 'members');
       return await changeMember(request, change, timeoutMs);
     },
     saveSnapshot: async (timeoutMs, send) => {
-      admin.require(caller, { right: 'snapshot' }, 'snapshot');
+      admin.require(caller, { permission: 'snapshot' }, 'snapshot');
       await saveBackup(request, { timeoutMs, everyMs: null }, async ({ bytes, pieces }) => {
         let left = bytes;
         await pipeline(

@@ -9,7 +9,7 @@ import { ETCD_VERSION } from '../../../etcd/contract/version.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { ADMIN_REQUEST_HEADER } from '../../../wire/versions.ts';
 import { isError } from '../../../wire/thrown.ts';
-import { callRoute, hasHandler, requireRight } from '../../admin/call-route.ts';
+import { callRoute, hasHandler, requirePermission } from '../../admin/call-route.ts';
 import type { AdminRequest } from '../../admin/handler.ts';
 import { readBody } from './bodies.ts';
 import type { HttpExchange } from './exchange.ts';
@@ -76,7 +76,7 @@ async function dispatch(exchange: HttpExchange): Promise<void> {
     return sendHeaderMissing(response);
   if (hasHandler(name))
     return sendJson(response, 200, await callRoute(name, url.searchParams, adminRequestOf(exchange)));
-  requireRight(ROUTES[name], url.searchParams, exchange);
+  requirePermission(ROUTES[name], url.searchParams, exchange);
   await RAW_HANDLERS[name](exchange);
 }
 

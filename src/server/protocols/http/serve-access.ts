@@ -9,8 +9,8 @@ import { sendBody } from './responses.ts';
 export async function sendAccess({ response, url, admin, caller, bodies }: HttpExchange): Promise<void> {
   const { timeoutMs } = parseQuery(ROUTES.access.params, url.searchParams);
   const state = await admin.readAccess(caller, timeoutMs);
-  // The node may have been behind when it first checked the right.
-  admin.require(caller, { right: 'all' }, 'access');
+  // The node may have been behind when it first checked the permission.
+  admin.require(caller, { permission: 'all' }, 'access');
   const body = { bytes: state.bytes, pieces: piecesOfAccess(state) };
   sendBody(response, 'application/json', body, { bodies, principal: caller.principal });
 }

@@ -6,7 +6,7 @@ import type { ErrorCode, Outcome } from '../../../wire/errors.ts';
 export interface AuditRecord {
   /**
    * The category of the record. `admin` is an action that affects other principals or the cluster. `rejected` is a
-   * request for which the principal lacks a right. `login` is an accepted password. `write` and `read` are requests for
+   * request for which the principal lacks a permission. `login` is an accepted password. `write` and `read` are requests for
    * keys that the settings `auditWrites` and `auditReads` select.
    */
   readonly audit: 'admin' | 'rejected' | 'login' | 'write' | 'read';

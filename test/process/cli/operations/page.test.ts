@@ -104,7 +104,7 @@ test(
   TIMEOUT_MS,
 );
 
-test('the ten lines give each of three clients only its rights', async () => {
+test('the ten lines give each of three clients only its permissions', async () => {
   const [lines = ''] = codeBelow(PAGES, TEN_LINES, 'sh');
   expect(lines.trim().split('\n').length).toBeLessThanOrEqual(10);
   const site = await Site.create();

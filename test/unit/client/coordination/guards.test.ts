@@ -55,7 +55,7 @@ test('a client that got a lock after the history was compacted is still notified
 });
 
 /**
- * Rejects the first watch permanently, as nodes do while a right is missing. `rejected` resolves when that
+ * Rejects the first watch permanently, as nodes do while a permission is missing. `rejected` resolves when that
  * has happened.
  */
 function rejectingOnce(store: StoreNode): { readonly rejected: Promise<unknown> } {

@@ -25,7 +25,7 @@ const WATCH: ClientMessage = {
   creditBytes: 1_000,
 };
 
-test('a waiting read is rejected when its principal loses the right', () => {
+test('a waiting read is rejected when its principal loses the permission', () => {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.lead(610);
   bench.say(WAITING, 620);
@@ -41,7 +41,7 @@ test('a waiting read is rejected when its principal loses the right', () => {
   ]);
 });
 
-test('a watch ends when its principal loses the right, and others continue', () => {
+test('a watch ends when its principal loses the permission, and others continue', () => {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.lead(610);
   bench.connect(2);
@@ -64,7 +64,7 @@ test('a forwarded write tells the leader its principal and its credential', () =
   expect(forwarded).toMatchObject([{ principal: 'user:1', credential: '' }, sender]);
 });
 
-test('a write that follows the loss of its right in the log is rejected, although the leader accepted it', () => {
+test('a write that follows the loss of its permission in the log is rejected, although the leader accepted it', () => {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.lead(610);
   bench.setRules('user 1 readwrite *\nuser 2 all', 620);

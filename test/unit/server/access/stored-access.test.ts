@@ -47,7 +47,7 @@ test('a restarted node has its rules before it has a state', async () => {
   const { access } = start(await fileOf(applied(5)));
   expect(differenceOf(access.state?.rules ?? NO_RULES, RULES)).toEqual([]);
   const recover = (credential: string) =>
-    access.check({ principal: 'user:root', credential }, { right: 'all' }, 'recover');
+    access.check({ principal: 'user:root', credential }, { permission: 'all' }, 'recover');
   expect(recover('root:1F')).toMatchObject({ code: 'UNAUTHENTICATED' });
   expect(recover('root:20')).toBeNull();
 });

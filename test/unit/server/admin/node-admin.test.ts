@@ -104,10 +104,10 @@ test('the loop cancels requests of clients that have disconnected', async () => 
   expect(await open).toMatchObject({ code: 'ABORTED', outcome: 'unknown' });
 });
 
-test('a route that needs a right rejects a principal without it', () => {
+test('a route that needs a permission rejects a principal without it', () => {
   const { admin } = requests('serving', undefined, 'user app readwrite *\nuser ops all');
   const transferBy = (principal: `user:${string}`) => () =>
-    admin.require({ principal }, { right: 'all' }, 'transfer');
+    admin.require({ principal }, { permission: 'all' }, 'transfer');
   expect(transferBy('user:app')).toThrow(expect.objectContaining({ code: 'PERMISSION_DENIED' }));
   expect(transferBy('user:ops')).not.toThrow();
 });
@@ -119,7 +119,7 @@ test('a transfer that is open when the core stops has the outcome unknown', asyn
   await expect(open).rejects.toMatchObject({ code: 'SHUTTING_DOWN', outcome: 'unknown' });
 });
 
-test('the leader checks the right of a route that a follower has passed on', async () => {
+test('the leader checks the permission of a route that a follower has passed on', async () => {
   const admin = Object.assign(nodeAdmin({}, 'user app observe\nuser ops all'), {
     catchUp: () => Promise.resolve(1),
   });

@@ -91,7 +91,7 @@ test('a follower does not pass on what another node has passed to it', async () 
 const deny: LeaderRequestNode['authorize'] = ({ principal, credential }) =>
   Promise.reject(new QuorateError('PERMISSION_DENIED', `${principal} ${credential}`));
 
-test('the leader checks the rights of the client whose change a follower has forwarded', async () => {
+test('the leader checks the permissions of the client whose change a follower has forwarded', async () => {
   const { sent, requests, turn } = createNode(n3, deny);
   requests.receive(n1, { type: 'leaderRequest', request: 'a', task: change, ...sender, timeoutMs: 1_000 });
   await turn();

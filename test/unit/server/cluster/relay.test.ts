@@ -54,11 +54,14 @@ test('a node relays the report of a connected peer, and of no other name or addr
     expect(await ask(`node=${node}`)).toMatchObject({ code: 'UNAVAILABLE' });
 });
 
-test.for(['nearRules', 'farRules'])('a relayed request needs the right observe in the %s', async (rules) => {
-  const { ask, deliver } = twoNodes({ [rules]: 'user ada read a' });
-  expect(await deliver(ask())).toMatchObject({ code: 'PERMISSION_DENIED' });
-  expect(await deliver(ask('node=n2&revisions=1', 'ages'))).toMatchObject({ code: 'PERMISSION_DENIED' });
-});
+test.for(['nearRules', 'farRules'])(
+  'a relayed request needs the permission observe in the %s',
+  async (rules) => {
+    const { ask, deliver } = twoNodes({ [rules]: 'user ada read a' });
+    expect(await deliver(ask())).toMatchObject({ code: 'PERMISSION_DENIED' });
+    expect(await deliver(ask('node=n2&revisions=1', 'ages'))).toMatchObject({ code: 'PERMISSION_DENIED' });
+  },
+);
 
 test.for(['init', 'recover', 'transfer', 'snapshot', 'constructor'])('%s cannot be relayed', async (name) => {
   const report = reportToPeer(nodeAdmin(), { type: 'route', name, query: '' }, { principal: 'user:root' });

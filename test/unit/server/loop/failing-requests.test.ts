@@ -55,7 +55,7 @@ test.for([
 
 test('a check that throws rejects its read, write or watch, and nothing enters the log', () => {
   const bench = leader('user 1 readwrite *');
-  Object.assign(bench.machine.access.rightsOf(from(1)) ?? expect.unreachable(), { check: breaks });
+  Object.assign(bench.machine.access.permissionsOf(from(1)) ?? expect.unreachable(), { check: breaks });
   const range = { start: Uint8Array.of(1), end: null };
   const watch = { range, from: 1, filter: 'all', previous: false, progressMs: 0, creditBytes: 1 } as const;
   const { appliedIndex } = bench.machine;
@@ -85,9 +85,9 @@ test.for([
   ['write one-key', 'granted'],
   ['lock nightly', 'granted'],
   ['all', 'granted'],
-] as const)('with the rule "%s", a new lease or session is %s', ([rights, outcome]) => {
+] as const)('with the rule "%s", a new lease or session is %s', ([permissions, outcome]) => {
   const responses = responsesTo(
-    leader(`user 1 ${rights}`),
+    leader(`user 1 ${permissions}`),
     write(1, { type: 'leaseGrant', id: 0n, ttlMs: 1_000 }),
     write(2, { type: 'leaseGrant', id: 7n, ttlMs: 1_000 }),
     write(3, { type: 'sessionOpen', ttlMs: 1_000 }),

@@ -57,7 +57,7 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/events': READ,
   '/v1/clients': READ,
   '/v1/ages': READ,
-  '/v1/rights': READ,
+  '/v1/permissions': READ,
   '/v1/snapshot': ['GET'],
   '/v1/log': ['GET'],
   '/v1/backup': ['POST'],

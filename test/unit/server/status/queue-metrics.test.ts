@@ -50,14 +50,14 @@ test('the age is that of the job that has waited longest, without its delay', ()
 });
 
 test.each([
-  { rights: 'observe', waiting: ['=4'] },
-  { rights: 'observe read "~queue/mails#"', waiting: ['mails=1', '=3'] },
-  { rights: 'observe queue secret/*', waiting: ['secret/a=2', 'secret/b=1', '=1'] },
-  { rights: 'observe read ~queue/*', waiting: ['mails=1', 'secret/a=2', 'secret/b=1', '=0'] },
-])('a user with $rights sees only the names of its queues', ({ rights, waiting }) => {
+  { permissions: 'observe', waiting: ['=4'] },
+  { permissions: 'observe read "~queue/mails#"', waiting: ['mails=1', '=3'] },
+  { permissions: 'observe queue secret/*', waiting: ['secret/a=2', 'secret/b=1', '=1'] },
+  { permissions: 'observe read ~queue/*', waiting: ['mails=1', 'secret/a=2', 'secret/b=1', '=0'] },
+])('a user with $permissions sees only the names of its queues', ({ permissions, waiting }) => {
   const store = new Store();
   store.run(push('mails'), push('secret/a'), push('secret/a'), push('secret/b'));
-  expect(samples(scrape(store, `user board ${rights}`), WAITING)).toEqual(waiting);
+  expect(samples(scrape(store, `user board ${permissions}`), WAITING)).toEqual(waiting);
 });
 
 test('names that are long, unprintable or ambiguous share one series, and other keys are skipped', () => {

@@ -79,7 +79,7 @@ describe('in the audit trail, administrative actions', () => {
     expect(node.do(APP, { type: 'leaseRevoke', id: 3n })).toEqual([]);
   });
 
-  it('do not include a cancelled lease revocation by a principal without the right `all`', () => {
+  it('do not include a cancelled lease revocation by a principal without the permission `all`', () => {
     const node = new Node();
     node.say(APP, write(1, { type: 'leaseRevoke', id: 3n }));
     node.bench.loop.turn(600);

@@ -69,6 +69,6 @@ test('behind a trusted proxy, the token identifies the principal and the certifi
   expect(principalBehindProxy({ ...headers, authorization: 'Bearer secret' })).toBe('user:ci');
 });
 
-test('a header without an address does not give a client the rights of the proxy', () => {
+test('a header without an address does not give a client the permissions of the proxy', () => {
   expect(principalBehindProxy({ 'x-forwarded-for': 'unknown' })).toBe(401);
 });

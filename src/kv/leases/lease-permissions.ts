@@ -6,7 +6,7 @@
  *   renew, revoke, attach a key    may write all its keys       its owner
  *   list its keys                  may read all its keys        its owner, if that may read all its keys
  */
-import type { KeyRight, Rights } from '../access/rights.ts';
+import type { KeyPermission, Permissions } from '../access/permissions.ts';
 import { type Principal, userNameOf } from '../contract/principal.ts';
 import { COST_US, type Meter } from '../cost/meter.ts';
 import type { StoredLease } from './lease-table.ts';
@@ -14,7 +14,7 @@ import type { StoredLease } from './lease-table.ts';
 export interface LeaseClient {
   readonly principal: Principal;
   /** Null if the client may do everything. */
-  readonly rights: Rights | null;
+  readonly permissions: Permissions | null;
   readonly meter: Meter;
 }
 
@@ -23,27 +23,27 @@ function countsAsShared({ isShared, owner }: StoredLease): boolean {
   return isShared || userNameOf(owner.principal) === null;
 }
 
-export function maySeeLease({ principal, rights }: LeaseClient, lease: StoredLease): boolean {
-  return rights === null || principal === lease.owner.principal || countsAsShared(lease);
+export function maySeeLease({ principal, permissions }: LeaseClient, lease: StoredLease): boolean {
+  return permissions === null || principal === lease.owner.principal || countsAsShared(lease);
 }
 
 /** The client must be one that may see the lease. */
 export function mayUseLease(client: LeaseClient, lease: StoredLease): boolean {
-  return !countsAsShared(lease) || hasRightToAllKeys(client, 'write', lease);
+  return !countsAsShared(lease) || hasPermissionToAllKeys(client, 'write', lease);
 }
 
 /** Examines one key for each granted range that has keys of the lease, so a renewal does not cost more with more keys. */
-export function hasRightToAllKeys(
-  { rights, meter }: LeaseClient,
-  right: KeyRight,
+export function hasPermissionToAllKeys(
+  { permissions, meter }: LeaseClient,
+  permission: KeyPermission,
   { keys }: StoredLease,
 ): boolean {
-  if (rights === null) return true;
+  if (permissions === null) return true;
   for (let start: string | null = ''; start !== null; ) {
     const [key] = keys.keys({ start, end: null }, 1);
     if (key === undefined) break;
     meter.charge(COST_US.row);
-    start = rights.endOfGrantAt(right, key);
+    start = permissions.endOfGrantAt(permission, key);
     if (start === key) return false;
   }
   return true;

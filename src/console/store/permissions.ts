@@ -14,22 +14,27 @@ export interface ReadablePart {
   readonly link: string | null;
 }
 
-interface Right {
-  readonly right: string;
+interface Permission {
+  readonly permission: string;
   readonly start: Uint8Array;
   /** Empty if the range has no end. */
   readonly end: Uint8Array;
 }
 
-export class LoginRights {
+export class LoginPermissions {
   readonly #principal: string;
-  readonly #rights: readonly Right[];
+  readonly #permissions: readonly Permission[];
 
   /** Without a node's answer, the page offers everything. */
-  constructor({ principal, rights }: ResponseOf<'rights'> = { principal: '', rights: [{ right: 'all' }] }) {
+  constructor(
+    { principal, permissions }: ResponseOf<'permissions'> = {
+      principal: '',
+      permissions: [{ permission: 'all' }],
+    },
+  ) {
     this.#principal = principal;
-    this.#rights = rights.map(({ right, start, end }) => ({
-      right,
+    this.#permissions = permissions.map(({ permission, start, end }) => ({
+      permission,
       start: decode(start ?? ''),
       end: decode(end ?? ''),
     }));
@@ -41,7 +46,7 @@ export class LoginRights {
   }
 
   has(wanted: 'snapshot' | 'all'): boolean {
-    return this.#rights.some(({ right }) => right === wanted || right === 'all');
+    return this.#permissions.some(({ permission }) => permission === wanted || permission === 'all');
   }
 
   mayRevokeLeaseOf(owner: string): boolean {
@@ -51,29 +56,30 @@ export class LoginRights {
   /** The keys of locks and queues do not count. */
   mayWriteSomeKey(): boolean {
     return (
-      this.has('all') || this.#rights.some(({ right, start }) => right === 'write' && ownerOf(start) === null)
+      this.has('all') ||
+      this.#permissions.some(({ permission, start }) => permission === 'write' && ownerOf(start) === null)
     );
   }
 
   mayWrite(key: string): boolean {
     const bytes = rangeBoundBytes(key);
-    const covers = ({ right, start, end }: Right): boolean =>
-      right === 'write' &&
+    const covers = ({ permission, start, end }: Permission): boolean =>
+      permission === 'write' &&
       compareKeys(start, bytes) <= 0 &&
       (end.length === 0 || compareKeys(bytes, end) < 0);
-    return this.has('all') || this.#rights.some(covers);
+    return this.has('all') || this.#permissions.some(covers);
   }
 
   /** Returns where a login that may not list everything can go instead. */
   readableParts(subject: ListSubject): readonly ReadablePart[] {
-    const parts = this.#rights
-      .filter(({ right, start }) => right === 'read' && (ownerOf(start)?.kind ?? 'key') === subject)
+    const parts = this.#permissions
+      .filter(({ permission, start }) => permission === 'read' && (ownerOf(start)?.kind ?? 'key') === subject)
       .map(toPart);
     return [...new Map(parts.map((part) => [part.label, part])).values()];
   }
 }
 
-function toPart({ start, end }: Right): ReadablePart {
+function toPart({ start, end }: Permission): ReadablePart {
   const first = keyText(start);
   if (keyText(end) === `${first}\0`) return { label: first, link: linkTo('keys', { key: first }) };
   if (compareKeys(end, prefixRange(start).end ?? end) !== 0)
@@ -81,7 +87,7 @@ function toPart({ start, end }: Right): ReadablePart {
   const owner = ownerOf(start);
   if (owner?.kind === 'queue' && first.includes('#'))
     return { label: owner.name, link: linkTo('queues', { queue: owner.name }) };
-  // The right to one lock does not cover the names that begin with its name, so only its keys can be listed.
+  // The permission to one lock does not cover the names that begin with its name, so only its keys can be listed.
   if (owner === null || first.includes('#'))
     return { label: owner?.name ?? `${first}*`, link: linkTo('keys', { prefix: first }) };
   const prefix = owner.name.slice(0, -1);

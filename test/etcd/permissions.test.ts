@@ -23,7 +23,7 @@ const PATTERNS = LETTERS.flatMap((letter) => [
   { text: `"${letter}".."${next(letter)}x"`, covers: [letter, `${letter}x`, next(letter)] },
 ]);
 const grant = fc.record({
-  right: fc.constantFrom('read', 'write', 'readwrite'),
+  permission: fc.constantFrom('read', 'write', 'readwrite'),
   keys: fc.constantFrom(...PATTERNS),
 });
 
@@ -137,12 +137,12 @@ test('every protocol allows exactly the requests that the rules allow', async ()
   const outcomes = new Set<string>();
   const property = fc.asyncProperty(fc.array(grant, { minLength: 1, maxLength: 4 }), async (grants) => {
     await access(
-      `user app ${grants.map(({ right, keys: { text } }) => `${right} ${text}`).join(' ')}`,
+      `user app ${grants.map(({ permission, keys: { text } }) => `${permission} ${text}`).join(' ')}`,
       'apply',
       '-',
     );
-    const has = (right: string) => (key: string) =>
-      grants.some((each) => each.right.includes(right) && each.keys.covers.includes(key));
+    const has = (permission: string) => (key: string) =>
+      grants.some((each) => each.permission.includes(permission) && each.keys.covers.includes(key));
     for (const key of LETTERS)
       for (const [kind, { reads, writes, sends }] of Object.entries(
         requestsFor(key, { sdk, http, grpc, login: { token } }),

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Cluster } from '../../support/harness/cluster.mjs';
 import { quorate } from './cli-process.ts';
 
-test('a login with rights to only some keys can put a value from standard input, and see its age', async () => {
+test('a login with permissions to only some keys can put a value from standard input, and see its age', async () => {
   await using cluster = await Cluster.start();
   const env = { QUORATE_ENDPOINTS: cluster.endpoints, QUORATE_TIMEOUT: '30s' };
   for (const [line, input] of [

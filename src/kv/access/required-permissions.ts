@@ -1,0 +1,82 @@
+/**
+ * Lists the permissions that each request needs. A request that reveals anything about a key needs the permission to read that
+ * key. There is one exception: a principal that may only write a key can learn whether the key exists (SECURITY.md).
+ *
+ * The permissions follow from the operation's description: who may send it, and which keys it touches (ops/touched-keys.ts).
+ *
+ *   request                           permissions needed
+ *   write with a condition            write and read: a CONFLICT returns the current record
+ *   put of a lock waiter's key        write on all keys with the given prefix, because the server appends a suffix
+ *   write with a fencing token        also read on the keys of the lock
+ */
+import { unreachable } from '../contract/assert.ts';
+import { keyToLatin1, prefixTextRange, type TextRange, toLatin1Range } from '../tables/key-text.ts';
+import type { AnyQuery, Bytes, Operation } from '../contract/operation-and-query-types.ts';
+import { rangeOf, type TouchedKeys, touchedKeysOf } from '../../ops/touched-keys.ts';
+import { OPS } from '../../ops/index.ts';
+import type { Permission } from '../../ops/spec.ts';
+
+export type AccessPermission =
+  | { readonly permission: 'read' | 'write'; readonly keys: TextRange }
+  | { readonly permission: 'someWrite' | 'observe' | 'snapshot' | 'all' };
+
+const ALL: readonly AccessPermission[] = [{ permission: 'all' }];
+const OBSERVE: readonly AccessPermission[] = [{ permission: 'observe' }];
+const SOME_WRITE: readonly AccessPermission[] = [{ permission: 'someWrite' }];
+const NOTHING: readonly AccessPermission[] = [];
+
+const REQUIRED_PERMISSIONS: Readonly<Record<Exclude<Permission, 'keys'>, readonly AccessPermission[]>> = {
+  writer: SOME_WRITE,
+  owner: NOTHING,
+  admin: ALL,
+  leader: ALL,
+};
+
+export function requiredPermissions(operation: Operation): readonly AccessPermission[] {
+  const { permission } = OPS[operation.type];
+  return permission === 'keys'
+    ? touchedKeysOf(operation).map(permissionForTouchedKeys)
+    : REQUIRED_PERMISSIONS[permission];
+}
+
+export function requiredPermissionsForQuery(query: AnyQuery): readonly AccessPermission[] {
+  switch (query.type) {
+    case 'get':
+    case 'scan':
+    case 'historical':
+    case 'txn':
+      return touchedKeysOf(query).map(permissionForTouchedKeys);
+    case 'keyHistory':
+      return [readPermission(toLatin1Range({ start: query.key, end: null }))];
+    case 'fenceVerify':
+      return [readPermission(rangeOfPrefix(query.waitQueue))];
+    case 'fenceList':
+    case 'leaseList':
+    case 'leaseLimit':
+    case 'sessionList':
+      return OBSERVE;
+    // No permission is needed here: the result depends on the sender's permissions (leases/lease-permissions.ts).
+    case 'leaseInspect':
+      return NOTHING;
+    default:
+      return unreachable(query);
+  }
+}
+
+/** Returns the permissions that a watch needs. The permission to read the keys also covers their previous values in events. */
+export function requiredPermissionsForWatch(keys: TextRange): readonly AccessPermission[] {
+  return [readPermission(keys)];
+}
+
+function permissionForTouchedKeys(touch: TouchedKeys): AccessPermission {
+  const keys = touch.isPrefix ? rangeOfPrefix(touch.key) : toLatin1Range(rangeOf(touch));
+  return { permission: touch.does === 'read' ? 'read' : 'write', keys };
+}
+
+function readPermission(keys: TextRange): AccessPermission {
+  return { permission: 'read', keys };
+}
+
+function rangeOfPrefix(prefix: Bytes): TextRange {
+  return prefixTextRange(keyToLatin1(prefix));
+}
