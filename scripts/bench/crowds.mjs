@@ -26,7 +26,7 @@ const CROWDS = [
 /** Time for the garbage of the handshakes to be collected. */
 const REST_MS = 5_000;
 const PUTS_MS = 4_000;
-const STANDING_MS = 60_000;
+const PEER_STATUS_MS = 60_000;
 const FAILOVERS = 5;
 
 const rows = [
@@ -74,7 +74,7 @@ async function gather(address, connections, watchesEach) {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   await once(createInterface({ input: program.stdout }), 'line', {
-    signal: AbortSignal.timeout(STANDING_MS),
+    signal: AbortSignal.timeout(PEER_STATUS_MS),
   });
   return program;
 }

@@ -46,4 +46,4 @@ export type { JoinRequesterHandlers } from './peers/join-requester.ts';
 export { TlsDialer } from './sockets/tls-dialer.ts';
 export type { PeerTrust } from './sockets/tls-dialer.ts';
 export { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from './sockets/websocket-options.ts';
-export { exchangeStanding, type StandingOutcome } from './peers/standing-exchange.ts';
+export { exchangePeerStatus, type PeerStatusOutcome } from './peers/peer-status-exchange.ts';

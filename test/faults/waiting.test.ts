@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
-import { standing } from '../support/wait-queues.ts';
+import { waitForContenders } from '../support/wait-queues.ts';
 
 test('waits, a leader loop and transactions go on after all nodes were down for longer than their leases', async () => {
   await using cluster = await startCluster();
@@ -12,7 +12,7 @@ test('waits, a leader loop and transactions go on after all nodes were down for 
   db.onServiceChange(({ available }) => changes.push(available));
   const held = await other.lock('a', { ttlMs: 60_000 });
   const waits = db.lock('a', { ttlMs: 1_000 });
-  await standing(other, '~lock/a#', 2);
+  await waitForContenders(other, '~lock/a#', 2);
 
   let terms = 0;
   await db.election('e').lead(

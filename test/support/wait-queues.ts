@@ -1,7 +1,7 @@
 import type { Db } from '../../src/client/index.ts';
 
 /** Waits until there are exactly `count` keys with this prefix, and returns them in order. */
-export async function standing(db: Db, prefix: string, count: number): Promise<readonly string[]> {
+export async function waitForContenders(db: Db, prefix: string, count: number): Promise<readonly string[]> {
   const keys = new Set<string>();
   for await (const { events, ...batch } of db.watch({ prefix }, { from: 'snapshot' })) {
     for (const { type, key } of events) {

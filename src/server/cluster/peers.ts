@@ -4,7 +4,7 @@ import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.
 import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ForkPoint, IdentityRecord } from '../../storage/index.ts';
-import { exchangeStanding, type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
+import { exchangePeerStatus, type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
 import type { FrameSocket, PeerEndpoint } from '../../transport/index.ts';
 import { formatEndpoint, parseEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
@@ -14,7 +14,7 @@ import type {
   PeerHello,
   PeerMessage,
   JoinRequest,
-  Standing,
+  PeerStatus,
 } from '../../wire/messages/peer-protocol.ts';
 import { FEATURE_LEVELS, type VersionRange } from '../../wire/versions.ts';
 import { type Fork, ForkDetector } from './divergence/fork-detector.ts';
@@ -24,7 +24,7 @@ import type { HostClock, NodeDirectory, NodeHost } from '../runtime/host/node-ho
 import { createDecisionLogger } from '../runtime/host/logger.ts';
 import type { LoopEvent } from '../runtime/core/loop-types.ts';
 import { PeerMetrics, type PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
-import { Canvasser, type CanvasserOptions } from './members/canvasser.ts';
+import { PeerPoller, type PeerPollerOptions } from './members/peer-poller.ts';
 import { ClusterMembers } from './members/cluster-members.ts';
 import type { NodeCopy } from './divergence/copy-detector.ts';
 import { JoinScheduler } from './members/join-scheduler.ts';
@@ -59,7 +59,7 @@ export interface PeersOwner {
   /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
   replaced(reason: string): void;
   /** Called when this retired node must join its old cluster as a new member. */
-  readonly returned: CanvasserOptions['returns'];
+  readonly returned: PeerPollerOptions['returns'];
   /** Called when this node must stop, because it has another history than its cluster. */
   forked(forked: ForkPoint): void;
   /** Called when a recovered cluster has replaced this node's cluster. `roster` has the members that this node knows. */
@@ -86,7 +86,7 @@ export class Peers {
   readonly relay: Relay;
   readonly bootstrapping: BootstrapRunner;
   readonly forks: ForkDetector;
-  readonly canvasser: Canvasser;
+  readonly peerPoller: PeerPoller;
   /** The connected nodes with their client addresses, except for those that have another history. */
   readonly linked = new Map<MemberId, string>();
   /** Each connected node by its name: its member id, which identifies its data directory, and its client address. */
@@ -158,7 +158,7 @@ export class Peers {
         onDown: (peer, reason) => this.#onLinkDown(peer, reason),
         onMessages: (peer, messages) => this.#onMessages(peer, messages),
         onJoinRequest: (request, sender) => this.#joinResponder.respond(request, sender),
-        onStanding: (standing) => this.canvasser.respond(standing),
+        onPeerStatus: (peerStatus) => this.peerPoller.respond(peerStatus),
         onWarning: (warning) => this.#onLinkWarning(warning),
       },
     );
@@ -186,11 +186,11 @@ export class Peers {
         this.#joinScheduler.requestNow();
       },
     });
-    this.canvasser = new Canvasser({
+    this.peerPoller = new PeerPoller({
       clock: host.clock,
       identity: directory.identity,
-      own: () => this.#standing(options.self.client),
-      exchange: (...exchange) => exchangeStanding(options, ...exchange),
+      own: () => this.#peerStatus(options.self.client),
+      exchange: (...exchange) => exchangePeerStatus(options, ...exchange),
       others: () => this.members.others,
       formerPeers: () => this.#formerPeers(settings),
       alarm: (fork) => this.#logAlarm(fork),
@@ -281,7 +281,7 @@ export class Peers {
     if (this.bootstrapping.awaitsInit)
       this.#recentEvents.log.info({ event: 'empty' }, this.bootstrapping.waitingFor);
     this.forks.start();
-    this.canvasser.start();
+    this.peerPoller.start();
     this.#joinScheduler.start();
   }
 
@@ -328,7 +328,7 @@ export class Peers {
   async close(): Promise<void> {
     this.leaderRequests.close();
     this.relay.close();
-    this.canvasser.stop();
+    this.peerPoller.stop();
     this.#joinScheduler.stop();
     await this.#links.close();
   }
@@ -357,18 +357,18 @@ export class Peers {
     this.#recentEvents.log.error({ code: 'HISTORY_FORKED', peer, index }, message);
   }
 
-  #standing(client: string): Standing {
+  #peerStatus(client: string): PeerStatus {
     const { identity } = this.#directory;
     const { newest } = this.members;
     const { outline } = this.forks;
     const { voters = [], outgoing = [], learners = [] } = newest?.membership ?? {};
     const view = this.#effects.core()?.loop.view;
     return {
-      type: 'standing',
+      type: 'peerStatus',
       member: memberId(identity.nodeId, identity.incarnation),
       client,
       lineage: lineageOf(identity.genesis),
-      state: standingStateOf(identity),
+      state: peerStatusStateOf(identity),
       leader: view?.hasReachableLeader === true ? view.leader : null,
       voterLists: [voters, outgoing].filter((list) => list.length > 0),
       learners,
@@ -508,13 +508,13 @@ export class Peers {
   }
 }
 
-function standingStateOf({
+function peerStatusStateOf({
   nodeId,
   incarnation,
   genesis,
   forked,
   retired,
-}: IdentityRecord): Standing['state'] {
+}: IdentityRecord): PeerStatus['state'] {
   if (retired === null) return genesis !== null && forked === null ? 'running' : 'idle';
   return retired.kind === 'survivor' && retired.initialMember?.id === memberId(nodeId, incarnation)
     ? 'chosen'

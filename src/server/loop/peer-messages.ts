@@ -74,7 +74,7 @@ export function receivePeerMessages(
       case 'durableWrites':
       case 'admitted':
       case 'recoveredCluster':
-      case 'standing':
+      case 'peerStatus':
       case 'rememberedWrites':
       case 'stateDigest':
       case 'logRegression':

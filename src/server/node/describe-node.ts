@@ -43,7 +43,7 @@ export interface StatusSources {
     Peers,
     | 'linked'
     | 'lastClients'
-    | 'canvasser'
+    | 'peerPoller'
     | 'clientAddressOf'
     | 'forks'
     | 'members'
@@ -115,7 +115,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
       ...(core?.scrubber.status ?? NEVER_SCRUBBED),
     },
     keptDirectories: sources.keptDirectories,
-    oldNodesWithLostWrites: sources.peers?.canvasser.oldNodesWithLostWrites ?? [],
+    oldNodesWithLostWrites: sources.peers?.peerPoller.oldNodesWithLostWrites ?? [],
     freeBytes: sources.freeBytes,
     freeBytesInADay: sources.freeBytesInADay,
     reserveBytes: settings.diskReserveBytes,
@@ -144,7 +144,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
       ...new Set([...sources.recentEvents.links.duplicateIds(now), ...copies.map(({ id }) => id)]),
     ],
     copies,
-    forks: sources.peers === null ? [] : [...sources.peers.forks.list, ...sources.peers.canvasser.alarms],
+    forks: sources.peers === null ? [] : [...sources.peers.forks.list, ...sources.peers.peerPoller.alarms],
     insecure: settings.insecure,
     access: accessStatus(sources.access),
     certificateValidMs: sources.certificateValidMs,

@@ -114,7 +114,7 @@ export class RunningNode {
       directory: () => (isConnected(this.#state) ? this.#state.directory : null),
       running: () => this.#lifecycle?.running ?? null,
       status: () => this.status(),
-      canvass: async () => (await this.#peers?.canvasser.canvass()) ?? null,
+      poll: async () => (await this.#peers?.peerPoller.poll()) ?? null,
       restart: (work) => this.#restartForRecovery(work),
     });
     this.#access = new NodeAccess({ hasTls: (settings.tls ?? null) !== null });

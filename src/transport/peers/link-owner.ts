@@ -1,5 +1,5 @@
 /** The interface between one peer connection and `PeerLinks`, which manages all peer connections. */
-import type { PeerHello, PeerMessage, JoinRequest, Standing } from '../../wire/messages/peer-protocol.ts';
+import type { PeerHello, PeerMessage, JoinRequest, PeerStatus } from '../../wire/messages/peer-protocol.ts';
 import type { VersionRange } from '../../wire/versions.ts';
 import type { HandshakeRejected, HandshakeResult } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
@@ -65,8 +65,8 @@ export interface LinkOwner<Link> {
   /** Reports the settings that differ between the two nodes but do not prevent the connection, one sentence each. */
   onSettingsMismatch(hello: PeerHello, sentences: readonly string[]): void;
   handleJoinRequest(link: Link, request: JoinRequest): PeerMessage;
-  /** Returns the response to a standing. */
-  handleStanding(link: Link, standing: Standing): PeerMessage;
+  /** Returns the response to a peer status. */
+  handlePeerStatus(link: Link, peerStatus: PeerStatus): PeerMessage;
   /** Called when this node has rejected the peer. */
   onPeerRejected(link: Link, hello: PeerHello | null, rejection: HandshakeRejected): void;
   /** Called when the peer has rejected this node. */

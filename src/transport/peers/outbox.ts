@@ -142,7 +142,7 @@ export function estimatedBytes(message: PeerMessage): number {
     case 'snapshotRequest':
     case 'partRequest':
     case 'joinRequest':
-    case 'standing':
+    case 'peerStatus':
     case 'durableWrites':
     case 'rememberedWrites':
     case 'stateDigest':

@@ -245,8 +245,8 @@ export class PeerLink {
     if (message.type === 'reject' && !isUnidentified) this.#onRejectedByPeer(message);
     else if (isUnidentified && message.type === 'joinRequest')
       this.#answerAndClose(this.#owner.handleJoinRequest(this, message));
-    else if (isUnidentified && message.type === 'standing')
-      this.#answerAndClose(this.#owner.handleStanding(this, message));
+    else if (isUnidentified && message.type === 'peerStatus')
+      this.#answerAndClose(this.#owner.handlePeerStatus(this, message));
     else if (this.#phase.name === 'greeting' && message.type === 'hello') this.#onHello(message);
     else if (this.#phase.name === 'confirming' && message.type !== 'hello') this.#becomeUp(this.#phase.hello);
     else this.#closeAsInvalid(`${message.type} while ${this.#phase.name}`);
@@ -254,7 +254,7 @@ export class PeerLink {
   }
 
   /**
-   * Answers a join request or a standing, and closes the connection. These arrive instead of a hello, because their
+   * Answers a join request or a peer status, and closes the connection. These arrive instead of a hello, because their
    * sender may not be a member.
    */
   #answerAndClose(response: PeerMessage): void {

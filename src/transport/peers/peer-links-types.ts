@@ -6,7 +6,7 @@ import type {
   PeerHello,
   PeerMessage,
   JoinRequest,
-  Standing,
+  PeerStatus,
 } from '../../wire/messages/peer-protocol.ts';
 import type { Clock } from '../sockets/clock.ts';
 import type { DialPeer } from '../sockets/frame-socket.ts';
@@ -72,8 +72,8 @@ export interface PeerLinksHandlers {
   onMessages(peer: string, messages: readonly PeerMessage[]): void;
   /** Answers a node that asks to join, with `admitted` or `reject`. */
   onJoinRequest(request: JoinRequest, sender: ExpectedPeerIds): PeerMessage;
-  /** Returns this node's standing, in response to that of another node. */
-  onStanding(standing: Standing): Standing;
+  /** Returns this node's peer status, in response to that of another node. */
+  onPeerStatus(peerStatus: PeerStatus): PeerStatus;
   /** Reports a problem with a connection. The same warning is reported at most every 30 s. */
   onWarning(warning: LinkWarning): void;
 }

@@ -351,9 +351,9 @@ export class PeerLinks {
         if (impostor !== null) return { type: 'reject', code: impostor.code, message: impostor.message };
         return this.#handlers.onJoinRequest(question, remote);
       },
-      handleStanding: ({ remote }, standing) => {
-        const impostor = checkCertifiedNodeId(remote.certified, nodeNameOf(standing.member));
-        if (impostor === null && remote.isStranger !== true) return this.#handlers.onStanding(standing);
+      handlePeerStatus: ({ remote }, peerStatus) => {
+        const impostor = checkCertifiedNodeId(remote.certified, nodeNameOf(peerStatus.member));
+        if (impostor === null && remote.isStranger !== true) return this.#handlers.onPeerStatus(peerStatus);
         return {
           type: 'reject',
           code: 'WRONG_NODE',

@@ -33,7 +33,7 @@ import type {
   LogTail,
   NamedAddress,
   PeerMessage,
-  Standing,
+  PeerStatus,
   SnapshotManifest,
   RecoveryOrigin,
   TakenOver,
@@ -419,13 +419,13 @@ const peerMessage: Shape<PeerMessage> = unionByTypeShape<PeerMessage>({
   },
   relayResponse: { tag: 53, fields: { request: hexId, result: routeResult } },
   recoveredCluster: { tag: 37, fields: { genesis } },
-  standing: {
+  peerStatus: {
     tag: 38,
     fields: {
       member: memberId,
       client: name,
       lineage: list(hexId),
-      state: enumShape<Standing['state']>('running', 'chosen', 'idle'),
+      state: enumShape<PeerStatus['state']>('running', 'chosen', 'idle'),
       leader: nullable(memberId),
       voterLists: list(list(memberId)),
       learners: list(memberId),

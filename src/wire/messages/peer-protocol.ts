@@ -45,7 +45,7 @@ export type PeerMessage =
     }
   /** Answers a `joinRequest` from an original cluster of the cluster that `genesis` has bootstrapped. The receiver must retire. */
   | { readonly type: 'recoveredCluster'; readonly genesis: Genesis }
-  | Standing
+  | PeerStatus
   | ClusterInitMessage
   /**
    * Carries the cluster's bootstrapping record: its id and first voters. When a cluster is created, the node with the
@@ -198,11 +198,11 @@ export interface JoinRequest {
 }
 
 /**
- * What a node says about itself to a node of any cluster (server/cluster/members/canvasser.ts). It is sent instead of `hello`.
- * The receiver answers with its own standing, and closes the connection.
+ * What a node says about itself to a node of any cluster (server/cluster/members/peer-poller.ts). It is sent instead of `hello`.
+ * The receiver answers with its own peer status, and closes the connection.
  */
-export interface Standing {
-  readonly type: 'standing';
+export interface PeerStatus {
+  readonly type: 'peerStatus';
   readonly member: MemberId;
   /** The address at which the sender accepts clients, as `host:port`. */
   readonly client: string;

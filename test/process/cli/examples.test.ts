@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { startCluster, type Cluster, type Database } from '../../support/cluster.ts';
-import { standing } from '../../support/wait-queues.ts';
+import { waitForContenders } from '../../support/wait-queues.ts';
 import { Running } from './cli-process.ts';
 
 /** Starts one copy of an example as its README does. */
@@ -52,7 +52,7 @@ async function greetsEverybodyOnce(cluster: Cluster, db: Database): Promise<void
   await using program = example('job-queue', cluster);
   await program.prints(/Goodbye, Ada!/u);
   expect(await db.count({ prefix: 'greetings/' })).toBe(4);
-  await standing(db, '~queue/greetings#dead/', 1);
+  await waitForContenders(db, '~queue/greetings#dead/', 1);
 }
 
 async function limitsTheRate(cluster: Cluster): Promise<void> {

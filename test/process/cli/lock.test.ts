@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { expect, test } from 'vitest';
 
 import { planCluster, startCluster, type Database } from '../../support/cluster.ts';
-import { standing } from '../../support/wait-queues.ts';
+import { waitForContenders } from '../../support/wait-queues.ts';
 import { quorate, Running } from './cli-process.ts';
 
 const SAYS_WHAT_IT_IS = `
@@ -46,7 +46,7 @@ test('a signal reaches the command, and the next waiting client gets the lock at
     await first.prints(/"name":"jobs"/u);
     await using second = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);
     await using third = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);
-    await standing(db, '~lock/jobs#', 3);
+    await waitForContenders(db, '~lock/jobs#', 3);
     third.signal('SIGINT');
     expect(await third.ended).toMatchObject({
       code: 130,
@@ -95,7 +95,7 @@ test('QUORATE_TIMEOUT does not end the wait for a lock', { tags: ['long'] }, asy
     const lock = await db.lock('jobs');
     const line = ['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)];
     const ended = quorate(line, { env: { QUORATE_TIMEOUT: '1ms' } });
-    await Promise.race([ended, standing(db, '~lock/jobs#', 2)]);
+    await Promise.race([ended, waitForContenders(db, '~lock/jobs#', 2)]);
     await lock.release();
     expect(await ended).toMatchObject({ code: 0, err: '' });
   });
@@ -110,7 +110,7 @@ test('the output shows which process has the lock and which ones wait for it', {
     await using holder = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
     await holder.prints(/"name":"jobs"/u);
     await using second = new Running(['lock', 'jobs', '--who', 'CI job 7', ...at, ...node(SAYS_WHAT_IT_IS)]);
-    await standing(db, '~lock/jobs#', 2);
+    await waitForContenders(db, '~lock/jobs#', 2);
     // Older clients created sequential keys without such a text.
     await db.put('~lock/jobs#', '', { sequential: true, lease: await db.leases.grant({ ttlMs: 60_000 }) });
 

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { connect, QuorateError, type Db, type LockHandle } from '../../../src/client/index.ts';
-import { standing, traces } from '../../support/wait-queues.ts';
+import { waitForContenders, traces } from '../../support/wait-queues.ts';
 import { StoreNode } from '../../unit/client/store-node.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -48,7 +48,7 @@ class WaitQueue {
       if (QuorateError.is(error)) return error;
       throw error;
     });
-    const sequentialKeys = await standing(this.#db, WAIT_QUEUE, this.#contenders.length + 1);
+    const sequentialKeys = await waitForContenders(this.#db, WAIT_QUEUE, this.#contenders.length + 1);
     this.#contenders.push({ sequentialKey: sequentialKeys.at(-1) ?? '', stop, lock });
   }
 

@@ -12,7 +12,7 @@ export const PLACEMENT = [
     effect: 'An absent voter loses its vote although its zone has no spare, so the number of voters shrinks.',
     file: 'src/server/cluster/placement/choose-voters.ts',
     find: 'chosen.push(...ofZone);',
-    replace: "chosen.push(...ofZone.filter(({ standing }) => standing !== 'absent voter'));",
+    replace: "chosen.push(...ofZone.filter(({ rank }) => rank !== 'absent voter'));",
     finder: RULES,
   },
   {
@@ -65,7 +65,7 @@ export const PLACEMENT = [
     file: 'src/server/cluster/placement/choose-voters.ts',
     find: 'ranked.filter((candidate) => candidate.zone === zone)',
     replace:
-      "ranked.filter((each) => !chosen.includes(each) && (each.zone === zone || each.standing === 'ready replica'))",
+      "ranked.filter((each) => !chosen.includes(each) && (each.zone === zone || each.rank === 'ready replica'))",
     finder: RULES,
   },
   {

@@ -103,7 +103,7 @@ export const RECOVERY = [
     replace: 'report.clients',
     also: [
       {
-        file: 'src/server/cluster/members/canvasser.ts',
+        file: 'src/server/cluster/members/peer-poller.ts',
         find: 'this.#ask(this.#options.others(), resolve)',
         replace: 'this.#ask([], resolve)',
       },
@@ -130,7 +130,7 @@ export const RECOVERY = [
   {
     name: 'recovery-two-recovered-clusters-never-meet',
     effect: 'After a recovery in both sites, two clusters grant the same lock, and neither raises an alarm.',
-    file: 'src/server/cluster/members/canvasser.ts',
+    file: 'src/server/cluster/members/peer-poller.ts',
     find: 'identity.retired === null ? formerPeers() : others()',
     replace: 'identity.retired === null ? [] : others()',
     finder: { firstSeed: 9, ...SIMULATED },

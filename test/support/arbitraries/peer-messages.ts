@@ -172,7 +172,7 @@ export const peerMessage: Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({ type: fc.constant('reject' as const), code: errorCode, message: name }),
   fc.record({
-    type: fc.constant('standing' as const),
+    type: fc.constant('peerStatus' as const),
     member: nodeId,
     client: name,
     lineage: fc.array(hexId, { maxLength: 3 }),

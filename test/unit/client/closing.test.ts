@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { connect, type Db } from '../../../src/client/index.ts';
 import { StoreNode } from './store-node.ts';
-import { standing } from '../../support/wait-queues.ts';
+import { waitForContenders } from '../../support/wait-queues.ts';
 
 /** Loops that first yield an existing item, and then continue until their client is closed. */
 const LOOPS: Readonly<Record<string, (db: Db) => AsyncIterable<unknown>>> = {
@@ -67,5 +67,5 @@ test('a job that is unfinished when the loop continues is available to the next 
     if (seen.length > 1) await job.done();
   }
   expect(seen).toEqual(['first', 'first', 'second']);
-  await standing(db, '~', 0);
+  await waitForContenders(db, '~', 0);
 });

@@ -101,7 +101,7 @@ export class TestNode {
         onUp: (peer, hello) => this.events.push({ type: 'up', peer, hello }),
         onDown: (peer, reason) => this.events.push({ type: 'down', peer, reason }),
         onMessages: (peer, messages) => this.events.push({ type: 'messages', peer, messages }),
-        onStanding: (standing) => standing,
+        onPeerStatus: (peerStatus) => peerStatus,
         onJoinRequest: () => ({ type: 'reject', code: 'WRONG_NODE', message: 'nobody joins here' }),
         onWarning: (warning) => this.warnings.push(warning),
       },

@@ -436,8 +436,8 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     minLevel: 2,
     maxLevel: 3,
   },
-  standing: {
-    type: 'standing',
+  peerStatus: {
+    type: 'peerStatus',
     member: nodeId('n1'),
     client: 'a:7400',
     lineage: ['0123456789abcdef0123456789abcdef'],

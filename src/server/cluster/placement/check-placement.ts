@@ -98,9 +98,9 @@ export function checkPlacement(
 }
 
 function candidateOf(member: PlacedMember, leader: string | null): Candidate<string> | null {
-  if (member.id === leader) return { ...member, standing: 'leader' };
-  if (member.isVoter) return { ...member, standing: member.isConnected ? 'voter' : 'disconnected voter' };
-  return member.isConnected ? { ...member, standing: 'ready replica' } : null;
+  if (member.id === leader) return { ...member, rank: 'leader' };
+  if (member.isVoter) return { ...member, rank: member.isConnected ? 'voter' : 'disconnected voter' };
+  return member.isConnected ? { ...member, rank: 'ready replica' } : null;
 }
 
 /** Throws INVALID_ARGUMENT if the node's zone would have fewer members than voters without it. */

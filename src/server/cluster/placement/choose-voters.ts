@@ -5,7 +5,7 @@
  * 2. A learner that has caught up replaces the voter with its name. Without a placement, any learner that has caught up
  *    becomes a voter, unless it was added as a replica. If it were promoted earlier, commits might have to wait for it
  *    (thesis §4.2.1).
- * 3. With a placement, each zone is filled in the order of `STANDINGS`. A voter that loses its place becomes a replica.
+ * 3. With a placement, each zone is filled in the order of `VOTER_RANKS`. A voter that loses its place becomes a replica.
  * 4. While that is impossible, ready replicas take the votes of absent voters of their own zones.
  */
 import type { Membership } from '../../../raft/contract/membership.ts';
@@ -26,13 +26,13 @@ export interface MemberCondition {
 }
 
 /** The claims to a vote, the strongest first. A replica that is not ready has none. */
-const STANDINGS = ['leader', 'voter', 'disconnected voter', 'ready replica', 'absent voter'] as const;
-export type Standing = (typeof STANDINGS)[number];
+const VOTER_RANKS = ['leader', 'voter', 'disconnected voter', 'ready replica', 'absent voter'] as const;
+export type VoterRank = (typeof VOTER_RANKS)[number];
 
 export interface Candidate<Id> {
   readonly id: Id;
   readonly zone: string | null;
-  readonly standing: Standing;
+  readonly rank: VoterRank;
   readonly isConnected: boolean;
 }
 
@@ -79,9 +79,9 @@ export function nextMembership(
   const candidates = [...voters, ...learners.filter((id) => originalClusterOf(id) === undefined)].flatMap(
     (id) => {
       const condition = conditionOf(id);
-      const standing = id === leader ? 'leader' : standingOf(condition, { isVoter: voters.includes(id) });
+      const rank = id === leader ? 'leader' : rankOf(condition, { isVoter: voters.includes(id) });
       const isConnected = id === leader || (condition.isConnected && !condition.isAbsent);
-      return standing === null ? [] : [{ id, zone: zoneOf(membership, id), standing, isConnected } as const];
+      return rank === null ? [] : [{ id, zone: zoneOf(membership, id), rank, isConnected } as const];
     },
   );
   const choice = chooseVoters(placement, candidates);
@@ -95,21 +95,21 @@ export function nextMembership(
 
 /** Chooses voters so that each zone keeps its present number. Returns null if they would have no connected majority. */
 function replaceAbsentVoters(candidates: readonly Candidate<MemberId>[]): readonly MemberId[] | null {
-  const zones = candidates.filter(({ standing }) => standing !== 'ready replica').map(({ zone }) => zone);
+  const zones = candidates.filter(({ rank }) => rank !== 'ready replica').map(({ zone }) => zone);
   const voters = [...new Set(zones)].map((zone) => ({
     zone,
     count: zones.filter((each) => each === zone).length,
   }));
   // Members without a zone need not be in the same place, so none is a spare for another.
-  const eligible = candidates.filter(({ zone, standing }) => zone !== null || standing !== 'ready replica');
+  const eligible = candidates.filter(({ zone, rank }) => zone !== null || rank !== 'ready replica');
   const choice = chooseVoters({ voters }, eligible);
   return choice.type === 'chosen' ? choice.voters : null;
 }
 
-function standingOf(
+function rankOf(
   { isConnected, isCaughtUp, isAbsent, isFit }: MemberCondition,
   { isVoter }: { readonly isVoter: boolean },
-): Standing | null {
+): VoterRank | null {
   if (!isVoter) return isCaughtUp && isFit ? 'ready replica' : null;
   if (isAbsent) return 'absent voter';
   return isConnected ? 'voter' : 'disconnected voter';
@@ -120,7 +120,7 @@ export function chooseVoters<Id extends string>(
   placement: { readonly voters: readonly { readonly zone: string | null; readonly count: number }[] },
   candidates: readonly Candidate<Id>[],
 ): VoterChoice<Id> {
-  const ranked = candidates.toSorted((a, b) => STANDINGS.indexOf(a.standing) - STANDINGS.indexOf(b.standing));
+  const ranked = candidates.toSorted((a, b) => VOTER_RANKS.indexOf(a.rank) - VOTER_RANKS.indexOf(b.rank));
   const chosen: Candidate<Id>[] = [];
   for (const { zone, count } of placement.voters) {
     const ofZone = ranked.filter((candidate) => candidate.zone === zone).slice(0, count);

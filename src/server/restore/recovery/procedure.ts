@@ -24,7 +24,7 @@ import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 /** How long a node may take to report. One that is silent for so long at the beginning counts as lost. */
 const ANSWER_MS: Millis = 2_000;
 /** The same for a request for which the node first asks its peers. */
-const CANVASS_MS: Millis = 3 * ANSWER_MS;
+const PEER_POLL_MS: Millis = 3 * ANSWER_MS;
 const POLL_MS: Millis = 100;
 /** How long the survivors may still name a leader that has lost its majority, or a link to a node that is gone. */
 const STALE_LEADER_MS: Millis = 3_000;
@@ -259,7 +259,7 @@ class Recovery {
   /** Resolves with null if the node does not answer, or if its state has changed since its last report. */
   async #ask(client: string, step: RecoveryStep): Promise<SurvivorReport | null> {
     const isQuick = step.step === 'choose' || (step.step === 'survey' && step.asksPeers !== true);
-    const answerMs = isQuick ? ANSWER_MS : CANVASS_MS;
+    const answerMs = isQuick ? ANSWER_MS : PEER_POLL_MS;
     // Bootstrapping takes as long as the state is large, and only its response says why it has failed.
     const timeoutMs =
       step.step === 'found' ? Math.max(answerMs, this.#deadline - this.#ports.now()) : answerMs;

@@ -28,7 +28,7 @@ export async function search(
     const clients = [...report.clients, ...report.lastClients.map(({ address }) => address)];
     await Promise.all(clients.map((client) => visit(client, report)));
   };
-  const canvass = async (client: string, first: SurvivorReport): Promise<void> => {
+  const poll = async (client: string, first: SurvivorReport): Promise<void> => {
     const report = await ask(client, { step: 'survey', asksPeers: true });
     const state = { kind: 'busy', reason: 'it has not asked its peers yet' } as const;
     const isComplete = report !== null && report.peers !== null;
@@ -42,7 +42,7 @@ export async function search(
       source === null ? await ask(client, { step: 'survey' }) : await askFormerAddress(ask, client, source);
     if (report === null || found.has(report.member)) return;
     found.set(report.member, { ...report, client });
-    await Promise.all([follow(report), canvass(client, report)]);
+    await Promise.all([follow(report), poll(client, report)]);
   };
   await Promise.all(
     [...known.map(({ client }) => client), ...endpoints].map((client) => visit(client, null)),

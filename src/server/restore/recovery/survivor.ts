@@ -24,7 +24,7 @@ import { asMemberId, memberId, nodeNameOf } from '../../../wire/names/member-id.
 import { clusterIdOf, genesisMembership, newestGenesisOf } from '../../cluster/members/genesis-members.ts';
 import { ownPeerAddress } from '../../cluster/members/link-options.ts';
 import { nodeNamesOf } from '../../cluster/members/membership-plans.ts';
-import { type Canvass, obstacleToRecovery } from '../../cluster/members/standings.ts';
+import { type PeerPoll, obstacleToRecovery } from '../../cluster/members/peer-statuses.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
@@ -54,7 +54,7 @@ export interface SurvivorNode {
   running(): SurvivorCore | null;
   status(): NodeStatus;
   /** Asks the node's peers now. Resolves with null if the node restarts or stops meanwhile. */
-  canvass(): Promise<Canvass | null>;
+  poll(): Promise<PeerPoll | null>;
   /** Halts the node at once, runs `work`, and starts the node again from its directory. It fails if `work` rejects. */
   restart(work: () => Promise<void>): Promise<void>;
 }
@@ -95,14 +95,14 @@ export class Survivor {
     const offsetMs = request.timeOfDayMs - clock.now();
     const timeOfDayMs = (): number => offsetMs + clock.now();
     const asksPeers = request.step === 'survey' ? request.asksPeers === true : request.step !== 'choose';
-    const canvass = asksPeers && this.#node.directory() !== null ? await this.#node.canvass() : null;
-    if (request.step !== 'survey') await this.#take(request, canvass, timeOfDayMs);
-    return this.#report(canvass, timeOfDayMs());
+    const poll = asksPeers && this.#node.directory() !== null ? await this.#node.poll() : null;
+    if (request.step !== 'survey') await this.#take(request, poll, timeOfDayMs);
+    return this.#report(poll, timeOfDayMs());
   }
 
   async #take(
     request: Exclude<RecoveryRequest, { step: 'survey' }>,
-    canvass: Canvass | null,
+    poll: PeerPoll | null,
     timeOfDayMs: () => number,
   ): Promise<void> {
     const { id } = this.#node.settings();
@@ -111,7 +111,7 @@ export class Survivor {
     const { genesis, retired, incarnation } = directory.identity;
     if (genesis?.clusterId !== request.clusterId)
       throw new QuorateError('CONFLICT', `${id} does not belong to cluster ${request.clusterId}`);
-    if (request.step !== 'choose') requireNoObstacle(id, canvass);
+    if (request.step !== 'choose') requireNoObstacle(id, poll);
     if (request.step === 'retire') {
       if (retired === null) await this.#retire(directory, genesis, request.clients, timeOfDayMs());
       return;
@@ -200,14 +200,14 @@ export class Survivor {
     if (rejection !== null) throw rejection;
   }
 
-  #report(canvass: Canvass | null, timeOfDayMs: number): SurvivorReport {
+  #report(poll: PeerPoll | null, timeOfDayMs: number): SurvivorReport {
     const settings = this.#node.settings();
     const { members, incarnation, waitingFor } = this.#node.status();
     const identity = this.#node.directory()?.identity ?? null;
     const survivors = identity?.retired?.kind === 'survivor' ? identity.retired.clients : [];
     const lastClients = [
       ...members.map(({ id, client, lastClient }) => ({ id, address: lastClient ?? client })),
-      ...(canvass?.heard ?? []).map(({ member, client }) => ({ id: nodeNameOf(member), address: client })),
+      ...(poll?.heard ?? []).map(({ member, client }) => ({ id: nodeNameOf(member), address: client })),
     ];
     return {
       id: settings.id,
@@ -216,7 +216,7 @@ export class Survivor {
       peer: ownPeerAddress(settings),
       clients: survivors,
       lastClients: lastClients.filter(({ id, address }) => id !== settings.id && isAddress(address)),
-      peers: canvass === null ? null : findingsOf(canvass),
+      peers: poll === null ? null : findingsOf(poll),
       clusterId: identity === null ? null : clusterIdOf(identity),
       recoveryOrigin: (identity === null ? null : newestGenesisOf(identity))?.recoveryOrigin ?? null,
       state: identity === null ? { kind: 'busy', reason: waitingFor } : this.#stateOf(identity, timeOfDayMs),
@@ -262,15 +262,15 @@ export class Survivor {
   }
 }
 
-function requireNoObstacle(id: string, canvass: Canvass | null): void {
-  if (canvass === null) throw new QuorateError('UNAVAILABLE', `${id} has restarted while it asked its peers`);
-  const obstacle = obstacleToRecovery(canvass);
+function requireNoObstacle(id: string, poll: PeerPoll | null): void {
+  if (poll === null) throw new QuorateError('UNAVAILABLE', `${id} has restarted while it asked its peers`);
+  const obstacle = obstacleToRecovery(poll);
   if (obstacle !== null) throw notNeededError(obstacle);
 }
 
-function findingsOf(canvass: Canvass): PeerFindings {
-  const running = [...canvass.heard.map(({ member }) => nodeNameOf(member)), ...canvass.busy];
-  return { running, obstacle: obstacleToRecovery(canvass) };
+function findingsOf(poll: PeerPoll): PeerFindings {
+  const running = [...poll.heard.map(({ member }) => nodeNameOf(member)), ...poll.busy];
+  return { running, obstacle: obstacleToRecovery(poll) };
 }
 
 function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['retired']>): string {

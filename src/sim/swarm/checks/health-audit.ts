@@ -20,7 +20,7 @@ const CALM_MS = 8_000;
 const DIAGNOSE_EVERY_MS = 1_000;
 
 /** Warnings that are true because of the plan's members, limits and clients, or that last until a person acts. */
-const STANDING: ReadonlySet<FindingCause> = new Set([
+const PERSISTENT: ReadonlySet<FindingCause> = new Set([
   'two-nodes',
   'quota-reached',
   'writes-fenced',
@@ -145,7 +145,7 @@ export class HealthAudit {
 /** Findings about the past neither excuse a missed outage, nor are they false once the faults have ended. */
 function alarmsOf({ health }: Verdict): readonly FindingCause[] {
   return health.findings.flatMap((each) =>
-    needsAction(each) && CAUSES[each.cause].about !== 'past' && !STANDING.has(each.cause) ? each.cause : [],
+    needsAction(each) && CAUSES[each.cause].about !== 'past' && !PERSISTENT.has(each.cause) ? each.cause : [],
   );
 }
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { connect, type Entry } from '../../../../src/client/index.ts';
 import { StoreNode } from '../store-node.ts';
-import { standing, traces } from '../../../support/wait-queues.ts';
+import { waitForContenders, traces } from '../../../support/wait-queues.ts';
 
 async function nextOf(leaders: AsyncIterator<Entry, void>): Promise<string | undefined> {
   const { value } = await leaders.next();
@@ -20,7 +20,7 @@ test('one candidate is the leader, the next one follows when it resigns, and all
   const first = await election.campaign('a');
   expect(await nextOf(leaders)).toBe('a');
   const second = election.campaign('b');
-  await standing(db, '~election/primary#', 2);
+  await waitForContenders(db, '~election/primary#', 2);
   expect((await election.leader())?.createRevision).toBe(first.token);
 
   await first.proclaim('a, port 2');

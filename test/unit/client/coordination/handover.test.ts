@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type LockHandle } from '../../../../src/client/index.ts';
-import { standing } from '../../../support/wait-queues.ts';
+import { waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 /** No renewal comes between the requests that the tests count. */
@@ -21,7 +21,7 @@ async function queueUp(db: Db, acquire: Acquire) {
   const waiters: Promise<LockHandle>[] = [];
   while (waiters.length < WAITERS) {
     waiters.push(acquire(db));
-    await standing(db, '~', waiters.length + 1);
+    await waitForContenders(db, '~', waiters.length + 1);
   }
   return { holder, waiters };
 }
@@ -69,7 +69,7 @@ test('a release reaches three waiting programs, however many there are', async (
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const { holder, waiters } = await queueUp(db, lock);
-  const [first = ''] = await standing(db, '~', WAITERS + 1);
+  const [first = ''] = await waitForContenders(db, '~', WAITERS + 1);
   const watches = watchesOfWaiters(store);
   expect(watches).toHaveLength(WAITERS);
   expect(watches.filter(({ range }) => Buffer.from(range.start).toString() <= first)).toHaveLength(3);
@@ -96,7 +96,7 @@ test.each([1, 3, 6])(
     const lease = await db.lease(HOLD);
     for (let each = 0; each < count; each += 1) await db.put('~lock/a#', '', { sequential: true, lease });
     const verified = lock(db).then((held) => db.verify(held));
-    await standing(db, '~', count + 2);
+    await waitForContenders(db, '~', count + 2);
     await lease.revoke();
     // After two round trips, the program has acted on the deletions.
     for (const _ of [1, 2]) expect((await db.verify(holder)).holds).toBe(true);

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 import { connectWithPlatform } from '../../../../src/client/connect.ts';
 import { connect, type Db } from '../../../../src/client/index.ts';
-import { standing } from '../../../support/wait-queues.ts';
+import { waitForContenders } from '../../../support/wait-queues.ts';
 import { nodePlatform } from '../../../support/scenarios/node-platform.ts';
 import { StoreNode } from '../store-node.ts';
 
@@ -28,10 +28,10 @@ test('a lock shows its holder, the remaining time, and the waiting clients in th
     expect(await db.lockStatus('jobs')).toEqual({ holder: undefined, remainingMs: undefined, waiting: [] });
     await using lock = await db.lock('jobs', { ttlMs: 7_000 });
     const others = ['b', 'a', ''].map(async (who, place) => {
-      await standing(db, '~lock/jobs#', place + 1);
+      await waitForContenders(db, '~lock/jobs#', place + 1);
       return await db.lock('jobs', { who });
     });
-    await standing(db, '~lock/jobs#', 4);
+    await waitForContenders(db, '~lock/jobs#', 4);
     const { holder, remainingMs, waiting } = await db.lockStatus('jobs');
     expect(holder).toMatchObject({ who: SELF, token: lock.token });
     expect(await db.leases.get(holder?.lease ?? 0n)).toMatchObject({ ttlMs: 7_000, remainingMs });
@@ -57,7 +57,7 @@ test('semaphores and queue jobs record who holds them, and a client without a de
     const gaveUp = expect(semaphore.acquire({ signal: stop.signal })).rejects.toMatchObject({
       code: 'ABORTED',
     });
-    await standing(db, '~semaphore/exports#next/', 1);
+    await waitForContenders(db, '~semaphore/exports#next/', 1);
     expect(await texts(db, '~semaphore/exports#')).toEqual(['first', SELF]);
     stop.abort();
     await gaveUp;

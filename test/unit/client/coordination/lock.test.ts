@@ -9,7 +9,7 @@ import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { peekOperationType } from '../../../../src/wire/operations/header.ts';
 import { failed } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
-import { standing, traces } from '../../../support/wait-queues.ts';
+import { waitForContenders, traces } from '../../../support/wait-queues.ts';
 import { ignoreStalls } from '../../../support/ignore-stalls.ts';
 
 const WAIT_QUEUE = '~lock/jobs#';
@@ -39,7 +39,7 @@ test('one client holds the lock, and the others get it in their order with incre
           return lock.token;
         }),
       );
-      await standing(db, WAIT_QUEUE, others.length + 1);
+      await waitForContenders(db, WAIT_QUEUE, others.length + 1);
     }
     expect(order).toEqual([]);
     await first.release();
@@ -72,13 +72,13 @@ test('a client that gives up leaves nothing behind, and the clients after it mov
     const stopped = expect(db.lock('jobs', { signal: stop.signal })).rejects.toMatchObject({
       code: 'ABORTED',
     });
-    const [, sequentialKey] = await standing(db, WAIT_QUEUE, 2);
+    const [, sequentialKey] = await waitForContenders(db, WAIT_QUEUE, 2);
     const last = db.lock('jobs');
-    await standing(db, WAIT_QUEUE, 3);
+    await waitForContenders(db, WAIT_QUEUE, 3);
     stop.abort();
     await stopped;
     expect(await traces(db)).not.toContain(sequentialKey);
-    expect(await standing(db, WAIT_QUEUE, 2)).not.toContain(sequentialKey);
+    expect(await waitForContenders(db, WAIT_QUEUE, 2)).not.toContain(sequentialKey);
     await held.release();
     await (await last).release();
     expect(await traces(db)).toEqual([]);
@@ -123,7 +123,7 @@ test('a client whose time is up gets an error and leaves nothing behind', async 
   await withStore(async (db) => {
     const held = await db.lock('jobs');
     await expect(db.lock('jobs', { timeoutMs: 150 })).rejects.toMatchObject({ code: 'TIMEOUT' });
-    expect(await standing(db, WAIT_QUEUE, 1)).toHaveLength(1);
+    expect(await waitForContenders(db, WAIT_QUEUE, 1)).toHaveLength(1);
     await held.release();
     expect(await traces(db)).toEqual([]);
   });
@@ -141,7 +141,7 @@ test('a lock request that is repeated after a lost response joins the queue only
     };
     await using lock = await db.lock('jobs');
     expect(sequentialKeys).toBe(2);
-    expect(await standing(db, WAIT_QUEUE, 1)).toEqual([
+    expect(await waitForContenders(db, WAIT_QUEUE, 1)).toEqual([
       `${WAIT_QUEUE}${String(lock.token).padStart(16, '0')}`,
     ]);
   });
@@ -151,7 +151,7 @@ test('a waiting client whose lease was revoked returns the lock only with a toke
   await withStore(async (db, store) => {
     const held = await db.lock('jobs');
     const waits = db.lock('jobs');
-    const [, sequentialKey = ''] = await standing(db, WAIT_QUEUE, 2);
+    const [, sequentialKey = ''] = await waitForContenders(db, WAIT_QUEUE, 2);
     // The client does not renew its lease for a long time, but it is notified at once that its key is gone.
     store.apply({ type: 'leaseRevoke', id: (await db.get(sequentialKey))?.lease ?? 0n });
     await held.release();
@@ -165,12 +165,12 @@ test('a client that loses its lease while it waits joins the queue again at the 
   await withStore(async (db, store) => {
     const held = await db.lock('jobs');
     const unlucky = db.lock('jobs', { ttlMs: 300 });
-    const [, sequentialKey = ''] = await standing(db, WAIT_QUEUE, 2);
+    const [, sequentialKey = ''] = await waitForContenders(db, WAIT_QUEUE, 2);
     const patient = db.lock('jobs');
-    await standing(db, WAIT_QUEUE, 3);
+    await waitForContenders(db, WAIT_QUEUE, 3);
     const lease = (await db.get(sequentialKey))?.lease ?? 0n;
     store.apply({ type: 'leaseRevoke', id: lease });
-    expect(await standing(db, WAIT_QUEUE, 3)).not.toContain(sequentialKey);
+    expect(await waitForContenders(db, WAIT_QUEUE, 3)).not.toContain(sequentialKey);
     await held.release();
     const next = await patient;
     await next.release();
@@ -224,9 +224,9 @@ test('release deletes the key of a lock that the client considers lost but that 
     store.responds = ({ type }) => type !== 'leaseRenew';
     const lock = await db.lock('jobs', { ttlMs: 200 });
     await once(lock.lost, 'abort');
-    expect(await standing(db, WAIT_QUEUE, 1)).toHaveLength(1);
+    expect(await waitForContenders(db, WAIT_QUEUE, 1)).toHaveLength(1);
     await lock.release();
-    expect(await standing(db, WAIT_QUEUE, 0)).toEqual([]);
+    expect(await waitForContenders(db, WAIT_QUEUE, 0)).toEqual([]);
   });
 });
 
@@ -236,7 +236,7 @@ test('a client that is closed releases its locks and its places in queues', asyn
   const db = await connect(store.node.url);
   const held = await db.lock('jobs');
   const waits = expect(db.lock('jobs')).rejects.toMatchObject({ code: 'CLOSED' });
-  await standing(other, WAIT_QUEUE, 2);
+  await waitForContenders(other, WAIT_QUEUE, 2);
   await db.close();
   await waits;
   expect(held.lost.reason).toMatchObject({ code: 'CLOSED' });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type Job } from '../../../../src/client/index.ts';
-import { standing } from '../../../support/wait-queues.ts';
+import { waitForContenders } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 async function withJobs(count: number, use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
@@ -38,10 +38,10 @@ test('a job costs three writes, however many workers are idle', async () => {
     const stop = new AbortController();
     const options = { signal: stop.signal, ttlMs: 60_000 };
     const workers = Array.from({ length: 50 }, () => db.queue('q').work(() => {}, options));
-    await standing(db, '~queue/q#idle/', 50);
+    await waitForContenders(db, '~queue/q#idle/', 50);
     const writes = writesTo(store);
     await db.queue('q').push('job');
-    await standing(db, '~queue/q#item/', 0);
+    await waitForContenders(db, '~queue/q#item/', 0);
     expect(writes).toEqual(['queuePush', 'queueTake', 'queueTake']);
     stop.abort();
     await Promise.all(workers);

@@ -4,7 +4,7 @@ import { expect, expectTypeOf, test } from 'vitest';
 import { connect, type Db, type Job, json, type Queue } from '../../../../src/client/index.ts';
 import { MAX_FIRST_REVISION } from '../../../../src/kv/state/new-cluster.ts';
 import { mayGrowStore } from '../../../../src/server/maintenance/space/shortage-tracker.ts';
-import { standing, traces } from '../../../support/wait-queues.ts';
+import { waitForContenders, traces } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 const AT_ONCE = { backoffMs: 0 };
@@ -29,7 +29,7 @@ function advanceTo(store: StoreNode, timeMs: number): void {
 
 /** Returns what is left once the workers have revoked their leases, for which the end of a job does not wait. */
 async function leftovers(db: Db): Promise<readonly string[]> {
-  await standing(db, '~queue/mails#worker/', 0);
+  await waitForContenders(db, '~queue/mails#worker/', 0);
   return await traces(db);
 }
 
@@ -84,14 +84,14 @@ test('a job that throws holds up no other job, waits longer each time, and ends 
       },
       { signal: stop.signal },
     );
-    await standing(db, '~queue/mails#item/', 1);
+    await waitForContenders(db, '~queue/mails#item/', 1);
     expect(await queue.counts()).toEqual({ ...EMPTY, delayed: 1 });
     for (const startMs of [3, 8]) {
-      await standing(db, '~queue/mails#delayed/', 1);
+      await waitForContenders(db, '~queue/mails#delayed/', 1);
       expect((await queue.get(id))?.startsInMs).toBe(startMs - store.clusterTimeMs);
       advanceTo(store, startMs);
     }
-    await standing(db, '~queue/mails#dead/', 1);
+    await waitForContenders(db, '~queue/mails#dead/', 1);
     stop.abort();
     await working;
     expect(seen).toEqual(['bad', 'a', 'b', 'bad', 'bad']);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type LockHandle } from '../../../../src/client/index.ts';
-import { standing, traces } from '../../../support/wait-queues.ts';
+import { waitForContenders, traces } from '../../../support/wait-queues.ts';
 import { StoreNode } from '../store-node.ts';
 
 async function withStore(use: (db: Db) => Promise<void>): Promise<void> {
@@ -19,13 +19,13 @@ test('a semaphore admits a fixed number of clients, and the others in their orde
     const semaphore = db.semaphore('exports', 2);
     const [first, second] = [await semaphore.acquire(), await semaphore.acquire()];
     const third = semaphore.acquire();
-    await standing(db, '~semaphore/exports#next/', 1);
+    await waitForContenders(db, '~semaphore/exports#next/', 1);
     const fourth = semaphore.acquire();
-    await standing(db, '~semaphore/exports#next/', 2);
+    await waitForContenders(db, '~semaphore/exports#next/', 2);
     // Releases another permit than the first one, because all permits are equal.
     await second.release();
     const next = await third;
-    expect(await standing(db, '~semaphore/exports#next/', 1)).toHaveLength(1);
+    expect(await waitForContenders(db, '~semaphore/exports#next/', 1)).toHaveLength(1);
     await db.put('state', 'x', { fence: next });
     await expect(db.put('state', 'y', { fence: second })).rejects.toMatchObject({ code: 'FENCED' });
     await first.release();

@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
 
 import { connect, type Db, json, type Leadership, QuorateError } from '../../../../src/client/index.ts';
-import { standing, traces } from '../../../support/wait-queues.ts';
+import { waitForContenders, traces } from '../../../support/wait-queues.ts';
 import { failed } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 
@@ -66,7 +66,7 @@ test.each([{}, { retry: false, sessions: false }])(
     await using db = await connect(store.node.url, options);
     const held = await other.lock('a', { ttlMs: 60_000 });
     const waits = db.lock('a', { ttlMs: 500 });
-    const before = await standing(other, '~lock/a#', 2);
+    const before = await waitForContenders(other, '~lock/a#', 2);
     const endOutage = beginOutage(store);
     // This call ends after the leases are lost, and after the first attempt to revoke them has timed out.
     await expect(db.lock('c', { timeoutMs: 6_000 })).rejects.toMatchObject({
@@ -143,7 +143,7 @@ test('lead ends with its signal, with its client, and with an error of the work'
     let standsBy = Promise.resolve();
     const work = async (leadership: Leadership, signal: AbortSignal): Promise<void> => {
       standsBy = election.lead('other', () => expect.unreachable(), { signal: stop.signal });
-      await standing(db, '~election/e#', 2);
+      await waitForContenders(db, '~election/e#', 2);
       stop.abort();
       expect([signal.aborted, (await db.verify(leadership)).holds]).toEqual([true, true]);
     };

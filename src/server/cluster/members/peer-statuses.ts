@@ -1,25 +1,25 @@
-/** Judges the standings of nodes: whether a cluster works, whether a retired node may return, and which are rivals. */
+/** Judges the peer statuses of nodes: whether a cluster works, whether a retired node may return, and which are rivals. */
 import type { MemberId } from '../../../raft/contract/types.ts';
-import type { Standing } from '../../../wire/messages/peer-protocol.ts';
+import type { PeerStatus } from '../../../wire/messages/peer-protocol.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 
 /** What a node has learned by asking its peers once. */
-export interface Canvass {
-  readonly own: Standing;
-  readonly heard: readonly Standing[];
+export interface PeerPoll {
+  readonly own: PeerStatus;
+  readonly heard: readonly PeerStatus[];
   /** The names of the nodes that run, but have given no answer. */
   readonly busy: readonly string[];
 }
 
 /** Returns why the cluster of the asking node must not be replaced; null if no node has given a reason. */
-export function obstacleToRecovery(canvass: Canvass): string | null {
-  const { own, heard } = canvass;
+export function obstacleToRecovery(poll: PeerPoll): string | null {
+  const { own, heard } = poll;
   const recoveredCluster = heard.find((each) => each.state === 'running' && succeeds(each, own));
   if (recoveredCluster !== undefined)
     return `${nodeNameOf(recoveredCluster.member)} runs in its recovered cluster ${recoveredCluster.lineage[0]}`;
-  const leader = runningIn(canvass).find((each) => each.leader !== null)?.leader ?? null;
+  const leader = runningIn(poll).find((each) => each.leader !== null)?.leader ?? null;
   if (leader !== null) return `${nodeNameOf(leader)} leads it`;
-  const majority = runningMajority(canvass);
+  const majority = runningMajority(poll);
   return majority === null ? null : `a majority of its voters runs (${majority.join(', ')})`;
 }
 
@@ -28,10 +28,10 @@ export function obstacleToRecovery(canvass: Canvass): string | null {
  * and a majority without it. If another node is on record as `initialMember`, a recovered cluster may exist that waits for this node.
  * Then the initial member must say that it is no longer chosen, or the cluster must have removed it.
  */
-export function mayReturn(canvass: Canvass, initialMember: MemberId | null): boolean {
-  const { own, heard } = canvass;
-  const leader = leaderIn(canvass);
-  if (leader === undefined || runningMajority({ ...canvass, busy: [] }) === null) return false;
+export function mayReturn(poll: PeerPoll, initialMember: MemberId | null): boolean {
+  const { own, heard } = poll;
+  const leader = leaderIn(poll);
+  if (leader === undefined || runningMajority({ ...poll, busy: [] }) === null) return false;
   if (heard.some((each) => succeeds(each, own))) return false;
   if (initialMember === null || initialMember === own.member) return true;
   const withdrawn = heard.some(({ member, state }) => member === initialMember && state === 'idle');
@@ -44,7 +44,7 @@ export function mayReturn(canvass: Canvass, initialMember: MemberId | null): boo
  *   siblings    neither cluster has replaced the other
  *   outlived    one has replaced the other, which still has a leader
  */
-export function rivalryOf(one: Standing, other: Standing): 'siblings' | 'outlived' | null {
+export function rivalryOf(one: PeerStatus, other: PeerStatus): 'siblings' | 'outlived' | null {
   if (one.state !== 'running' || other.state !== 'running' || one.lineage[0] === other.lineage[0])
     return null;
   if (succeeds(one, other)) return other.leader === null ? null : 'outlived';
@@ -52,23 +52,23 @@ export function rivalryOf(one: Standing, other: Standing): 'siblings' | 'outlive
   return one.lineage.some((id) => other.lineage.includes(id)) ? 'siblings' : null;
 }
 
-/** Returns the standing of the node that leads the asking node's cluster, if it has answered. */
-export function leaderIn(canvass: Canvass): Standing | undefined {
-  return runningIn(canvass).find((each) => each.leader === each.member);
+/** Returns the peer status of the node that leads the asking node's cluster, if it has answered. */
+export function leaderIn(poll: PeerPoll): PeerStatus | undefined {
+  return runningIn(poll).find((each) => each.leader === each.member);
 }
 
-function succeeds(later: Standing, { lineage: [clusterId] }: Standing): boolean {
+function succeeds(later: PeerStatus, { lineage: [clusterId] }: PeerStatus): boolean {
   return clusterId !== undefined && later.lineage.includes(clusterId, 1);
 }
 
-function runningIn({ own, heard }: Canvass): readonly Standing[] {
+function runningIn({ own, heard }: PeerPoll): readonly PeerStatus[] {
   return [own, ...heard].filter(({ state, lineage }) => state === 'running' && lineage[0] === own.lineage[0]);
 }
 
 /** Returns the names of the running voters if they are a majority. A node's own answer overrides a link to it. */
-function runningMajority(canvass: Canvass): readonly string[] | null {
-  const { own, heard, busy } = canvass;
-  const running = runningIn(canvass);
+function runningMajority(poll: PeerPoll): readonly string[] | null {
+  const { own, heard, busy } = poll;
+  const running = runningIn(poll);
   const answered = new Set([own, ...heard].map(({ member }) => nodeNameOf(member)));
   const runs = (voter: MemberId): boolean =>
     answered.has(nodeNameOf(voter))

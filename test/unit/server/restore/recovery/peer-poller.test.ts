@@ -1,23 +1,23 @@
-/** What a node concludes from the standings of its peers. Names are single letters, and so are the ids of clusters. */
+/** What a node concludes from the peer statuses of its peers. Names are single letters, and so are the ids of clusters. */
 import { expect, test } from 'vitest';
 
-import { Canvasser } from '../../../../../src/server/cluster/members/canvasser.ts';
+import { PeerPoller } from '../../../../../src/server/cluster/members/peer-poller.ts';
 import {
   mayReturn,
   obstacleToRecovery,
   rivalryOf,
-} from '../../../../../src/server/cluster/members/standings.ts';
+} from '../../../../../src/server/cluster/members/peer-statuses.ts';
 import { newIdentity } from '../../../../../src/storage/directory/identity.ts';
-import type { Standing } from '../../../../../src/wire/messages/peer-protocol.ts';
+import type { PeerStatus } from '../../../../../src/wire/messages/peer-protocol.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 
 const ids = (names: string) => names.split('').map(asMemberId);
 
-function node(name: string, changes: Partial<Standing> = {}): Standing {
+function node(name: string, changes: Partial<PeerStatus> = {}): PeerStatus {
   const membership = { voterLists: [ids('abcde')], learners: [], membershipIndex: 0 };
   const view = { state: 'running', leader: null, linked: [], keepsLostWrites: false, log: null } as const;
   return {
-    type: 'standing',
+    type: 'peerStatus',
     member: asMemberId(name),
     client: name,
     lineage: ['O'],
@@ -67,7 +67,7 @@ test.for([
   ).toBe(expected);
 });
 
-const leading = (lineage: string): Standing => node('a', { ...LED, lineage: lineage.split('') });
+const leading = (lineage: string): PeerStatus => node('a', { ...LED, lineage: lineage.split('') });
 
 test.for([
   ['AO', 'BO', 'siblings'],
@@ -85,7 +85,7 @@ test.for([
 test('a node that is only asked raises the alarm too, logs it once, and ends it when the rival is gone', () => {
   let nowMs = 0;
   const logged: string[] = [];
-  const canvasser = new Canvasser({
+  const peerPoller = new PeerPoller({
     clock: { now: () => nowMs, schedule: () => expect.unreachable() },
     identity: newIdentity('b', (count) => new Uint8Array(count)),
     own: () => node('b', { lineage: ['B', 'O'] }),
@@ -95,12 +95,12 @@ test('a node that is only asked raises the alarm too, logs it once, and ends it 
     alarm: ({ peer }) => logged.push(peer),
     returns: () => expect.unreachable(),
   });
-  canvasser.respond(leading('O'));
-  expect(canvasser.alarms).toEqual([]);
-  canvasser.respond(leading('AO'));
-  canvasser.respond(leading('AO'));
-  expect(canvasser.alarms).toMatchObject([{ peer: 'a', stopped: null }]);
+  peerPoller.respond(leading('O'));
+  expect(peerPoller.alarms).toEqual([]);
+  peerPoller.respond(leading('AO'));
+  peerPoller.respond(leading('AO'));
+  expect(peerPoller.alarms).toMatchObject([{ peer: 'a', stopped: null }]);
   expect(logged).toEqual(['a']);
   nowMs = 10_001;
-  expect(canvasser.alarms).toEqual([]);
+  expect(peerPoller.alarms).toEqual([]);
 });

@@ -1,5 +1,5 @@
 /**
- * Asks other nodes for their standing, without a link:
+ * Asks other nodes for their peer status, without a link:
  *
  *   a survivor                 asks its peers before each step of a recovery that cannot be undone
  *   a retired node             keeps asking them, and returns as a new member if its cluster serves without it
@@ -8,13 +8,13 @@
  */
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { IdentityRecord } from '../../../storage/index.ts';
-import type { Cancel, Clock, PeerEndpoint, StandingOutcome } from '../../../transport/index.ts';
-import type { LogTail, NamedAddress, Standing } from '../../../wire/messages/peer-protocol.ts';
+import type { Cancel, Clock, PeerEndpoint, PeerStatusOutcome } from '../../../transport/index.ts';
+import type { LogTail, NamedAddress, PeerStatus } from '../../../wire/messages/peer-protocol.ts';
 import { formatEndpoint } from '../../../wire/names/endpoints.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { Fork } from '../divergence/fork-detector.ts';
-import { type Canvass, leaderIn, mayReturn, rivalryOf } from './standings.ts';
+import { type PeerPoll, leaderIn, mayReturn, rivalryOf } from './peer-statuses.ts';
 
 /** The pause between two periodic rounds. */
 const PAUSE_MS: Millis = 2_000;
@@ -23,11 +23,15 @@ const ALARM_MS: Millis = 10_000;
 /** How long a replaced cluster may serve without an alarm. It usually meets its recovered cluster and stops within 2 s. */
 const OUTLIVED_MS: Millis = 5_000;
 
-export interface CanvasserOptions {
+export interface PeerPollerOptions {
   readonly clock: Clock;
   readonly identity: IdentityRecord;
-  readonly own: () => Standing;
-  readonly exchange: (peer: PeerEndpoint, own: Standing, done: (outcome: StandingOutcome) => void) => Cancel;
+  readonly own: () => PeerStatus;
+  readonly exchange: (
+    peer: PeerEndpoint,
+    own: PeerStatus,
+    done: (outcome: PeerStatusOutcome) => void,
+  ) => Cancel;
   /** Returns the addresses of all other known nodes. */
   readonly others: () => readonly PeerEndpoint[];
   /** Returns the addresses at which a node of another cluster of the same origin may run. */
@@ -46,16 +50,16 @@ interface Rival {
   readonly fork: Fork | null;
 }
 
-export class Canvasser {
-  readonly #options: CanvasserOptions;
+export class PeerPoller {
+  readonly #options: PeerPollerOptions;
   readonly #rivals = new Map<string, Rival>();
   /** The function that aborts each open round. */
   readonly #rounds = new Set<Cancel>();
   #cancelPause: Cancel | null = null;
   #couldReturn = false;
-  #lastHeard: readonly Standing[] = [];
+  #lastHeard: readonly PeerStatus[] = [];
 
-  constructor(options: CanvasserOptions) {
+  constructor(options: PeerPollerOptions) {
     this.#options = options;
   }
 
@@ -83,11 +87,11 @@ export class Canvasser {
   }
 
   /** Asks all other nodes now. Resolves with null if `stop` is called meanwhile. */
-  canvass(): Promise<Canvass | null> {
+  poll(): Promise<PeerPoll | null> {
     return new Promise((resolve) => this.#ask(this.#options.others(), resolve));
   }
 
-  respond(other: Standing): Standing {
+  respond(other: PeerStatus): PeerStatus {
     this.#compareWith(other);
     return this.#options.own();
   }
@@ -95,31 +99,31 @@ export class Canvasser {
   #scheduleRound(): void {
     const { clock, identity, others, formerPeers } = this.#options;
     this.#cancelPause = clock.schedule(PAUSE_MS, () =>
-      this.#ask(identity.retired === null ? formerPeers() : others(), (canvass) => {
-        if (canvass === null) return;
-        this.#lastHeard = canvass.heard;
+      this.#ask(identity.retired === null ? formerPeers() : others(), (poll) => {
+        if (poll === null) return;
+        this.#lastHeard = poll.heard;
         this.#scheduleRound();
-        this.#considerReturn(canvass);
+        this.#considerReturn(poll);
       }),
     );
   }
 
   /** Two rounds in a row must agree, because a leader takes a moment to notice that it has lost its majority. */
-  #considerReturn(canvass: Canvass): void {
+  #considerReturn(poll: PeerPoll): void {
     const { retired, nodeId } = this.#options.identity;
     const couldBefore = this.#couldReturn;
-    this.#couldReturn = retired?.kind === 'survivor' && mayReturn(canvass, retired.initialMember?.id ?? null);
+    this.#couldReturn = retired?.kind === 'survivor' && mayReturn(poll, retired.initialMember?.id ?? null);
     if (couldBefore && this.#couldReturn)
       this.#options.returns(
         `quorate recover had retired ${nodeId}, but its cluster serves without it`,
-        leaderIn(canvass)?.log ?? null,
+        leaderIn(poll)?.log ?? null,
       );
   }
 
-  #ask(peers: readonly PeerEndpoint[], done: (canvass: Canvass | null) => void): void {
+  #ask(peers: readonly PeerEndpoint[], done: (poll: PeerPoll | null) => void): void {
     const { own, exchange } = this.#options;
     const open = new Map(peers.map((peer) => [`${peer.id}=${formatEndpoint(peer.address)}`, peer]));
-    const heard: Standing[] = [];
+    const heard: PeerStatus[] = [];
     const busy: string[] = [];
     const finishIfComplete = (): void => {
       if (open.size === 0 && this.#rounds.delete(abort)) done({ own: own(), heard, busy });
@@ -144,7 +148,7 @@ export class Canvasser {
     finishIfComplete();
   }
 
-  #compareWith(other: Standing): void {
+  #compareWith(other: PeerStatus): void {
     const [own, now, peer] = [this.#options.own(), this.#options.clock.now(), nodeNameOf(other.member)];
     const rivalry = rivalryOf(own, other);
     this.#forgetSilentRivals();
@@ -166,7 +170,7 @@ export class Canvasser {
   }
 }
 
-function describeRivals(...rivals: readonly Standing[]): string {
+function describeRivals(...rivals: readonly PeerStatus[]): string {
   const sides = rivals.map(
     ({ member, client, lineage }) => `${nodeNameOf(member)} at ${client} runs in ${lineage[0]}`,
   );

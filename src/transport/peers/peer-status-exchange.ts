@@ -1,10 +1,10 @@
 /**
- * Exchanges `standing` messages with the node at one address, on a short-lived connection. Unlike a join request, an
+ * Exchanges `peerStatus` messages with the node at one address, on a short-lived connection. Unlike a join request, an
  * exchange ends by itself and changes no membership, and nodes of any cluster answer it.
  */
 import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
-import type { Standing } from '../../wire/messages/peer-protocol.ts';
+import type { PeerStatus } from '../../wire/messages/peer-protocol.ts';
 import { type Cancel, systemClock } from '../sockets/clock.ts';
 import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { DialedSocket } from '../sockets/frame-socket.ts';
@@ -17,14 +17,14 @@ const TICK_MS = 400;
 const MAX_REJECTIONS = 3;
 
 /** `busy`: a peer port is open there, but gives no answer, as while its node opens the data directory. */
-export type StandingOutcome = Standing | 'busy' | 'silent';
+export type PeerStatusOutcome = PeerStatus | 'busy' | 'silent';
 
 /** Calls `done` once and never synchronously, unless the exchange is cancelled before. */
-export function exchangeStanding(
+export function exchangePeerStatus(
   options: Pick<PeerLinksOptions, 'clock' | 'dial' | 'maxFrameBytes'>,
   { id, address }: PeerEndpoint,
-  own: Standing,
-  done: (outcome: StandingOutcome) => void,
+  own: PeerStatus,
+  done: (outcome: PeerStatusOutcome) => void,
 ): Cancel {
   const { clock = systemClock, dial = dialWebSocket, maxFrameBytes } = options;
   const sockets = new Set<DialedSocket>();
@@ -35,7 +35,7 @@ export function exchangeStanding(
     cancelTick?.();
     for (const socket of sockets) if (sockets.delete(socket)) socket.terminate();
   };
-  const finish = (outcome: StandingOutcome): void => {
+  const finish = (outcome: PeerStatusOutcome): void => {
     cancel();
     done(outcome);
   };
@@ -68,7 +68,7 @@ export function exchangeStanding(
       if (!sockets.has(socket)) return;
       const decoded = isBytes(data) ? decodePeerFrame(data, options) : null;
       const [message] = decoded?.ok === true ? decoded.value : [];
-      finish(message?.type === 'standing' ? message : 'busy');
+      finish(message?.type === 'peerStatus' ? message : 'busy');
     });
   };
   const tick = (left: number): void => {
