@@ -33,7 +33,7 @@ const USAGE = `usage: npm test -- [--full] [--strict] [TIER...]
   --strict   a test that is skipped because this machine lacks something fails
   TIER       only these tiers, without types, lint and format: ${TESTED.map(({ name }) => name).join(' ')}
 
-QUORATE_SEED=NUMBER gives the property tests and the planted bugs other seeds. With --full it also adds
+QUORATE_SEED=NUMBER gives the property tests and the mutants other seeds. With --full it also adds
 120 seeds of the simulator.
 As root on Debian, this installs the packages that the tests need, and names them first.`;
 

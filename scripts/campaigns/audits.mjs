@@ -6,16 +6,16 @@
  *   --nodes N,N      cluster sizes; default 3,5
  *   --seeds N        for each size; default 1
  *   --seed N         the first seed; random by default
- *   --bug NAME       uses a build with this bug of test/sim/planted. The audit should then fail
+ *   --mutant NAME       uses a build with this mutant of test/sim/mutants. The audit should then fail
  *
  * Prints one JSON line per run to standard output. Exits with 1 if a run failed.
  */
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 
-import { editsOf } from '../../test/sim/planted/bug.mjs';
-import { bugNamed } from '../../test/sim/planted/bugs.mjs';
-import { Build } from '../../test/support/planted/build.mjs';
+import { editsOf } from '../../test/sim/mutants/mutant.mjs';
+import { mutantNamed } from '../../test/sim/mutants/mutants.mjs';
+import { Build } from '../../test/support/mutation/build.mjs';
 import { numberOf } from '../../test/support/number-of.mjs';
 
 const { values } = parseArgs({
@@ -24,11 +24,11 @@ const { values } = parseArgs({
     nodes: { type: 'string', default: '3,5' },
     seeds: { type: 'string', default: '1' },
     seed: { type: 'string', default: String(randomInt(1_000_000_000)) },
-    bug: { type: 'string' },
+    mutant: { type: 'string' },
   },
 });
 
-const edits = values.bug === undefined ? [] : editsOf(bugNamed(values.bug));
+const edits = values.mutant === undefined ? [] : editsOf(mutantNamed(values.mutant));
 const sound = await Build.sound();
 const build = await Build.edited(edits, sound.entry);
 await sound.dispose();

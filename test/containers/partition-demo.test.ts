@@ -4,9 +4,9 @@ import { cp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 
-import { editsOf } from '../sim/planted/bug.mjs';
-import { BUGS } from '../sim/planted/bugs.mjs';
-import { Build } from '../support/planted/build.mjs';
+import { editsOf } from '../sim/mutants/mutant.mjs';
+import { MUTANTS } from '../sim/mutants/mutants.mjs';
+import { Build } from '../support/mutation/build.mjs';
 import { report } from '../support/report.ts';
 import { readText, ROOT } from '../tidy/repository.ts';
 
@@ -39,14 +39,14 @@ test('without Docker, the demo says what to install, and tells the same story in
   expect(code).toBe(0);
 });
 
-test('the demo fails if a planted bug lets the minority acknowledge writes', { tags: ['long'] }, async () => {
-  const { code, out } = await runDemo(await packageWithBug(), WITHOUT_DOCKER);
+test('the demo fails if a mutant lets the minority acknowledge writes', { tags: ['long'] }, async () => {
+  const { code, out } = await runDemo(await packageWithMutant(), WITHOUT_DOCKER);
   expect(out).toMatch(MINORITY_SERVED);
   expect(code).toBe(1);
 });
 
 test('the demo also fails with that bug in containers', { tags: ['docker', 'long'], timeout }, async () => {
-  const { code, out } = await runDemo(await packageWithBug());
+  const { code, out } = await runDemo(await packageWithMutant());
   expect(out).not.toContain(FALLBACK);
   expect(out).toMatch(MINORITY_SERVED);
   expect(code).toBe(1);
@@ -75,9 +75,9 @@ function runDemo(root: string, env = {}): Promise<{ readonly code: number | null
 }
 
 /** Returns the directory of a copy of the package. */
-async function packageWithBug(): Promise<string> {
+async function packageWithMutant(): Promise<string> {
   const build = await Build.edited(
-    BUGS.filter(({ name }) => name === 'raft-minority-commits').flatMap(editsOf),
+    MUTANTS.filter(({ name }) => name === 'raft-minority-commits').flatMap(editsOf),
   );
   onTestFinished(() => build.dispose());
   const root = path.resolve(build.main, '../../..');

@@ -9,7 +9,7 @@ import path from 'node:path';
 
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 
-import { Build } from '../support/planted/build.mjs';
+import { Build } from '../support/mutation/build.mjs';
 import { freePorts } from '../support/harness/free-ports.mjs';
 import { waitFor } from '../support/harness/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';

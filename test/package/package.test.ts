@@ -50,7 +50,7 @@ test('the package contains only files that are executed or read', () => {
  * The simulator has simulated disks and networks with faults (`quorate sim`). A real node must not contain any code
  * for faults.
  */
-test('the package contains no tests, planted bugs or failpoints', async () => {
+test('the package contains no tests, mutants or failpoints', async () => {
   const named = /(?:^|[/.-])(?:tests?|fixtures?|planted|failpoints?|mock)(?:[/.-]|$)/iu;
   expect(installed.files.filter((name) => named.test(name))).toEqual([]);
   const run = installed.files.filter((name) => /\.m?js$/u.test(name) && !name.startsWith('dist/sim/'));

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import type { TestContext } from 'vitest';
 
 import { Cluster } from '../../support/harness/cluster.mjs';
-import { Build } from '../../support/planted/build.mjs';
-import { editsOf } from '../../sim/planted/bug.mjs';
-import { LOCAL_READS, NO_CHECK_QUORUM } from '../../sim/planted/canaries.mjs';
+import { Build } from '../../support/mutation/build.mjs';
+import { editsOf } from '../../sim/mutants/mutant.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../../sim/mutants/canaries.mjs';
 import { withFaults } from '../../support/faults/with-faults.ts';
 import { powerCutAfterLies } from '../../support/scenarios/machines.ts';
 import { leaderDeaf, leaderIsolated } from '../../support/scenarios/partitions.ts';
@@ -20,20 +20,20 @@ import type { Scenario, StartCluster } from '../../support/scenarios/scenario.ts
 const UNSAFE = [
   {
     variant: 'local reads that pass for linearizable',
-    bug: LOCAL_READS,
+    mutant: LOCAL_READS,
     scenario: { ...leaderIsolated, load: { readers: true } },
     reason: /not linearizable/,
   },
   {
     variant: 'a leader without CheckQuorum',
-    bug: NO_CHECK_QUORUM,
+    mutant: NO_CHECK_QUORUM,
     scenario: leaderDeaf,
     reason: /leads no more: not within/,
   },
 ] as const;
 
-test.for(UNSAFE)('the scenario detects $variant', async ({ bug, scenario, reason }, context) => {
-  const build = await Build.edited(editsOf(bug));
+test.for(UNSAFE)('the scenario detects $variant', async ({ mutant, scenario, reason }, context) => {
+  const build = await Build.edited(editsOf(mutant));
   try {
     expect(await complaintsOf(context, scenario, { main: build.main })).toMatch(reason);
   } finally {

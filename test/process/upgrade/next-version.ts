@@ -1,4 +1,4 @@
-import type { Edit } from '../../support/planted/edits.mjs';
+import type { Edit } from '../../support/mutation/edits.mjs';
 
 /**
  * An invented next version with another feature level. From that level on it writes entries in a new format and sends a

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 
 import { type Cluster, type LocalNode, startCluster } from '../../support/cluster.ts';
 import { waitFor } from '../../support/harness/wait-for.mjs';
-import { Build } from '../../support/planted/build.mjs';
+import { Build } from '../../support/mutation/build.mjs';
 import { quorate } from '../cli/cli-process.ts';
 import { LongRunningCalls } from './long-running-calls.ts';
 import { NEXT_VERSION } from './next-version.ts';

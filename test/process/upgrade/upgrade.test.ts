@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { Build } from '../../support/planted/build.mjs';
+import { Build } from '../../support/mutation/build.mjs';
 import { SteadyWriter } from '../../support/trials/steady-writer.mjs';
 import { waitFor } from '../../support/harness/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';

@@ -106,5 +106,5 @@ test.each([
 });
 
 test('a password that was written in place of its hash is not in the error', () => {
-  expect(() => parseRulesFile('user app password hunter2', 'f')).toThrow(/^(?!.*hunter2)/u);
+  expect(() => parseRulesFile('user app password runner2', 'f')).toThrow(/^(?!.*runner2)/u);
 });

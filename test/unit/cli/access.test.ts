@@ -39,7 +39,7 @@ test.each([
 });
 
 test('access password --print gives a line that the rules accept, without the password', async () => {
-  const [, line] = await runAccess('hunter2\n', 'password', 'ci', '--print');
+  const [, line] = await runAccess('runner2\n', 'password', 'ci', '--print');
   expect(line).toMatch(/^user ci {2}password scrypt1\$/u);
   expect((await runAccess(line, 'check', '-'))[0]).toBe(0);
 });

@@ -62,17 +62,17 @@ test('a login in the URL is sent like that of the options, which replace it', as
 });
 
 test.each([
-  'quorate://ann:hunter2@127.0.0.1:1',
-  'quorate://ann:hunter2@',
-  'quorate://ann:hunter2@a,',
-  'quorate://ann:a@hunter2@a:0',
-  'quorate://ann:hunter2%@a',
-  'quorate://ann:hunter2',
-  'quorate://hunter2@a',
-  'quorate://a?password=hunter2',
-  'redis://ann:hunter2@a',
+  'quorate://ann:runner2@127.0.0.1:1',
+  'quorate://ann:runner2@',
+  'quorate://ann:runner2@a,',
+  'quorate://ann:a@runner2@a:0',
+  'quorate://ann:runner2%@a',
+  'quorate://ann:runner2',
+  'quorate://runner2@a',
+  'quorate://a?password=runner2',
+  'redis://ann:runner2@a',
 ])('the error for %s does not repeat the password', async (url) => {
   const error = await connect(url, { timeoutMs: 50 }).catch((thrown: unknown) => thrown);
   expect(error).toHaveProperty('code');
-  expect(inspect(error, { depth: null })).not.toContain('hunter2');
+  expect(inspect(error, { depth: null })).not.toContain('runner2');
 });

@@ -117,7 +117,7 @@ test.each<[Operation, string]>([
     change({ type: 'setPassword', user: 'root', passwordHash: null }),
     'without TLS, a user with all permissions needs a password',
   ],
-  [change({ type: 'addUser', user: 'bob', passwordHash: 'hunter2' }), 'the changes are malformed'],
+  [change({ type: 'addUser', user: 'bob', passwordHash: 'runner2' }), 'the changes are malformed'],
   [{ type: 'accessChange', ifRevision: 0, changes: bytes('[null]') }, 'the changes are malformed'],
   [{ type: 'accessChange', ifRevision: 1, changes: bytes('[]') }, 'the rules have changed meanwhile'],
   [

@@ -1,18 +1,18 @@
 /**
- * Runs test files against the source with the bug that QUORATE_PLANTED names, if any. The bug is planted while vitest loads
- * the files. Used by hunter.mjs.
+ * Runs test files against the source with the mutant that QUORATE_MUTANT names, if any. The mutant is planted while vitest loads
+ * the files. Used by mutation-runner.mjs.
  */
 import path from 'node:path';
 
 import { defineConfig } from 'vitest/config';
 
-import { editsOf } from '../../sim/planted/bug.mjs';
-import { bugNamed } from '../../sim/planted/bugs.mjs';
+import { editsOf } from '../../sim/mutants/mutant.mjs';
+import { mutantNamed } from '../../sim/mutants/mutants.mjs';
 import { plainExports } from '../plain-exports.ts';
 import { editedSources, ROOT } from './edits.mjs';
 
-const planted = process.env['QUORATE_PLANTED'] ?? '';
-const sources = editedSources(planted === '' ? [] : editsOf(bugNamed(planted)));
+const planted = process.env['QUORATE_MUTANT'] ?? '';
+const sources = editedSources(planted === '' ? [] : editsOf(mutantNamed(planted)));
 
 export default defineConfig({
   root: ROOT,

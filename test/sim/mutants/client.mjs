@@ -1,4 +1,4 @@
-/** Planted bugs in the SDK. @type {readonly import('./bug.mjs').Bug[]} */
+/** Mutants in the SDK. @type {readonly import('./mutant.mjs').Mutant[]} */
 export const CLIENT = [
   {
     name: 'client-responses-matched-by-kind',

@@ -1,9 +1,9 @@
-/** @param {string} invariant @returns {import('./bug.mjs').Finder} */
+/** @param {string} invariant @returns {import('./mutant.mjs').Finder} */
 function violates(invariant) {
   return { simulator: { load: 'light', kinds: ['queue'] }, invariant };
 }
 
-/** Planted bugs in queues: at least one for each invariant of src/sim/swarm/queue. @type {readonly import('./bug.mjs').Bug[]} */
+/** Mutants in queues: at least one for each invariant of src/sim/swarm/queue. @type {readonly import('./mutant.mjs').Mutant[]} */
 export const QUEUES = [
   {
     name: 'queue-push-survives-rollback',

@@ -1,11 +1,11 @@
-/** `npm test` plants only a few of the bugs, so it would find a row that no longer fits the code only by chance. */
+/** `npm test` plants only a few of the mutants, so it would find a row that no longer fits the code only by chance. */
 import { expect, test } from 'vitest';
 
-import { type Edit, editedSources } from '../support/planted/edits.mjs';
+import { type Edit, editedSources } from '../support/mutation/edits.mjs';
 import { NEXT_VERSION } from '../process/upgrade/next-version.ts';
-import { editsOf } from '../sim/planted/bug.mjs';
-import { BUGS } from '../sim/planted/bugs.mjs';
-import { LOCAL_READS, NO_CHECK_QUORUM } from '../sim/planted/canaries.mjs';
+import { editsOf } from '../sim/mutants/mutant.mjs';
+import { MUTANTS } from '../sim/mutants/mutants.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../sim/mutants/canaries.mjs';
 import { paths } from './repository.ts';
 
 function complaints(where: string, edits: readonly Edit[]): readonly string[] {
@@ -17,11 +17,11 @@ function complaints(where: string, edits: readonly Edit[]): readonly string[] {
   }
 }
 
-test('the text that a planted bug or the invented next version replaces occurs exactly once', () => {
-  expect(BUGS.length).toBeGreaterThan(100);
+test('the text that a mutant or the invented next version replaces occurs exactly once', () => {
+  expect(MUTANTS.length).toBeGreaterThan(100);
   expect([
-    ...[...BUGS, LOCAL_READS, NO_CHECK_QUORUM].flatMap((bug) =>
-      complaints(`${bug.name} in test/sim/planted`, editsOf(bug)),
+    ...[...MUTANTS, LOCAL_READS, NO_CHECK_QUORUM].flatMap((mutant) =>
+      complaints(`${mutant.name} in test/sim/mutants`, editsOf(mutant)),
     ),
     ...complaints('test/process/upgrade/next-version.ts', NEXT_VERSION),
   ]).toEqual([]);
@@ -36,14 +36,14 @@ test('an edit is rejected if its text is missing or ambiguous, whatever its whit
   );
 });
 
-test('each planted bug has its own name', () => {
-  const names = BUGS.map(({ name }) => name);
+test('each mutant has its own name', () => {
+  const names = MUTANTS.map(({ name }) => name);
   expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([]);
 });
 
-test('a test that is named as the finder of a bug is a file of unit or property tests', () => {
+test('a test that is named as the finder of a mutant is a file of unit or property tests', () => {
   const files = new Set([...paths('test/unit'), ...paths('test/property')]);
   expect(
-    BUGS.filter(({ finder }) => 'test' in finder && !files.has(finder.test)).map(({ name }) => name),
+    MUTANTS.filter(({ finder }) => 'test' in finder && !files.has(finder.test)).map(({ name }) => name),
   ).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** Planted bugs in storage. @type {readonly import('./bug.mjs').Bug[]} */
+/** Mutants in storage. @type {readonly import('./mutant.mjs').Mutant[]} */
 export const STORAGE = [
   {
     name: 'storage-check-skips-last-block',

@@ -1,4 +1,4 @@
-/** Planted bugs in the state machine. @type {readonly import('./bug.mjs').Bug[]} */
+/** Mutants in the state machine. @type {readonly import('./mutant.mjs').Mutant[]} */
 export const KV = [
   {
     name: 'kv-import-batch-applied-again',

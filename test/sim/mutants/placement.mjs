@@ -1,11 +1,11 @@
-/** Bugs in the choice of voters and leaders by zone, and in replicas. */
+/** Mutants in the choice of voters and leaders by zone, and in replicas. */
 
-/** The simulator finds such bugs too, but needs about ten seeds. @type {import('./bug.mjs').Finder} */
+/** The simulator finds such mutants too, but needs about ten seeds. @type {import('./mutant.mjs').Finder} */
 const RULES = { test: 'test/unit/server/cluster/placement/choose-voters.test.ts' };
-/** @type {import('./bug.mjs').Finder} */
+/** @type {import('./mutant.mjs').Finder} */
 const SCRIPTED = { test: 'test/property/sim/placement.test.ts' };
 
-/** @type {readonly import('./bug.mjs').Bug[]} */
+/** @type {readonly import('./mutant.mjs').Mutant[]} */
 export const PLACEMENT = [
   {
     name: 'placement-absent-voter-dropped',

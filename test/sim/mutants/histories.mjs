@@ -1,11 +1,11 @@
-/** Bugs that give a cluster a second history, or let two histories mix. The bugs of a restore are in kv.mjs. */
+/** Mutants that give a cluster a second history, or let two histories mix. The mutants of a restore are in kv.mjs. */
 
-/** @param {readonly string[]} kinds @param {number} [size] @returns {import('./bug.mjs').Finder} */
+/** @param {readonly string[]} kinds @param {number} [size] @returns {import('./mutant.mjs').Finder} */
 function simulated(kinds, size) {
   return { simulator: { load: 'light', kinds, ...(size === undefined ? {} : { size }) } };
 }
 
-/** @type {readonly import('./bug.mjs').Bug[]} */
+/** @type {readonly import('./mutant.mjs').Mutant[]} */
 export const HISTORIES = [
   {
     name: 'history-empty-initial-members-found',

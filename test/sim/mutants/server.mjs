@@ -1,4 +1,4 @@
-/** Planted bugs in the server. @type {readonly import('./bug.mjs').Bug[]} */
+/** Mutants in the server. @type {readonly import('./mutant.mjs').Mutant[]} */
 export const SERVER = [
   {
     name: 'server-age-from-response',

@@ -1,6 +1,6 @@
-/** Bugs that test/process/node/canaries.test.ts plants in real processes. The simulator hunts similar ones. */
+/** Mutants that test/process/node/canaries.test.ts plants in real processes. The simulator hunts similar ones. */
 
-/** @type {import('./bug.mjs').Mistake} */
+/** @type {import('./mutant.mjs').Mistake} */
 export const LOCAL_READS = {
   name: 'canary-local-reads',
   effect:
@@ -10,7 +10,7 @@ export const LOCAL_READS = {
   replace: 'this.#respond(request, 0); }',
 };
 
-/** @type {import('./bug.mjs').Mistake} */
+/** @type {import('./mutant.mjs').Mistake} */
 export const NO_CHECK_QUORUM = {
   name: 'canary-no-check-quorum',
   effect:

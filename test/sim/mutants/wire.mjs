@@ -1,4 +1,4 @@
-/** Planted bugs in the codecs. @type {readonly import('./bug.mjs').Bug[]} */
+/** Mutants in the codecs. @type {readonly import('./mutant.mjs').Mutant[]} */
 export const WIRE = [
   {
     name: 'wire-hint-reads-as-match',

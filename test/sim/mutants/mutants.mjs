@@ -1,4 +1,4 @@
-/** The table of planted bugs, from one file for each area. */
+/** The table of mutants, from one file for each area. */
 import { ACCESS_RULES } from './access-rules.mjs';
 import { ADAPTERS } from './adapters.mjs';
 import { ARCHIVE } from './archive.mjs';
@@ -13,7 +13,7 @@ import { SERVER } from './server.mjs';
 import { STORAGE } from './storage.mjs';
 import { WIRE } from './wire.mjs';
 
-export const BUGS = [
+export const MUTANTS = [
   ...CLIENT,
   ...HISTORIES,
   ...KV,
@@ -30,8 +30,8 @@ export const BUGS = [
 ];
 
 /** @param {string} name */
-export function bugNamed(name) {
-  const bug = BUGS.find((each) => each.name === name);
-  if (bug === undefined) throw new Error(`no planted bug is called "${name}"; test/sim/planted lists them`);
-  return bug;
+export function mutantNamed(name) {
+  const mutant = MUTANTS.find((each) => each.name === name);
+  if (mutant === undefined) throw new Error(`no mutant is called "${name}"; test/sim/mutants lists them`);
+  return mutant;
 }

@@ -1,4 +1,4 @@
-/** Planted bugs in the adapters of HTTP and etcd. @type {readonly import('./bug.mjs').Bug[]} */
+/** Mutants in the adapters of HTTP and etcd. @type {readonly import('./mutant.mjs').Mutant[]} */
 export const ADAPTERS = [
   {
     name: 'adapter-etcd-header-ahead-of-records',

@@ -1,4 +1,4 @@
-/** Runs seeds in a separate process, because a planted bug can throw, leak or hang. */
+/** Runs seeds in a separate process, because a mutant can throw, leak or hang. */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -26,7 +26,7 @@ import { createInterface } from 'node:readline';
 const CHILD = path.join(import.meta.dirname, 'seeds-child.mjs');
 const MAX_HEAP_MB = 1_024;
 /**
- * The longest time without a result before an event counts as endless. Without a bug, even a slow machine needs far
+ * The longest time without a result before an event counts as endless. Without a mutant, even a slow machine needs far
  * less.
  */
 const MAX_SILENCE_MS = 300_000;

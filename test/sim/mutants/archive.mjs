@@ -1,9 +1,9 @@
-/** Bugs of the log archive, and of a restore from it. */
+/** Mutants of the log archive, and of a restore from it. */
 
-/** With all protocols, every seed has the archive job. @type {import('./bug.mjs').Finder} */
+/** With all protocols, every seed has the archive job. @type {import('./mutant.mjs').Finder} */
 const WITH_ARCHIVE = { simulator: { protocols: 'all', size: 3, kinds: ['crash'] } };
 
-/** @type {readonly import('./bug.mjs').Bug[]} */
+/** @type {readonly import('./mutant.mjs').Mutant[]} */
 export const ARCHIVE = [
   {
     name: 'archive-uncommitted-entry',

@@ -1,20 +1,20 @@
 /**
- * The form of a row in the table of planted bugs.
+ * The form of a row in the table of mutants.
  *
- * @typedef {import('../../support/planted/edits.mjs').Edit} Edit
- * @typedef {import('../../support/planted/run-seeds.mjs').Options} Options
+ * @typedef {import('../../support/mutation/edits.mjs').Edit} Edit
+ * @typedef {import('../../support/mutation/run-seeds.mjs').Options} Options
  *
- * What is expected to find a bug. `simulator` has the options of a seed; by default it runs half a simulated minute
+ * What is expected to find a mutant. `simulator` has the options of a seed; by default it runs half a simulated minute
  * under full load, with every kind of fault. `test` is a file that runs the source in its own process, as the unit
- * and property tests do. `nothing` gives the reason why the bug has no finder.
+ * and property tests do. `nothing` gives the reason why the mutant has no finder.
  * With `invariant`, only a violation of that invariant counts, which shows that the invariant can fail.
- * The hunt begins at `firstSeed`, which has once found the bug. That only saves time: the following seeds are tried too.
+ * The hunt begins at `firstSeed`, which has once found the mutant. That only saves time: the following seeds are tried too.
  * @typedef {{ readonly simulator: Partial<Options>, readonly invariant?: string, readonly firstSeed?: number }} SimulatorFinder
  * @typedef {SimulatorFinder | { readonly test: string } | { readonly nothing: string }} Finder
  *
- * `effect` says what the bug does to a user. `also` has further edits, for a bug that needs more than one.
+ * `effect` says what the mutant does to a user. `also` has further edits, for a mutant that needs more than one.
  * @typedef {Edit & { readonly name: string, readonly effect: string, readonly also?: readonly Edit[] }} Mistake
- * @typedef {Mistake & { readonly finder: Finder }} Bug
+ * @typedef {Mistake & { readonly finder: Finder }} Mutant
  */
 
 /** @param {Mistake} mistake @returns {readonly Edit[]} */

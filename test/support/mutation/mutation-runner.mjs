@@ -1,39 +1,39 @@
-/** Plants a bug and lets its finder look for it. `npm run hunt` and test/sim/planted.test.ts share this code. */
+/** Plants a mutant and lets its finder look for it. `npm run test:mutation` and test/sim/mutants.test.ts share this code. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { editsOf } from '../../sim/planted/bug.mjs';
+import { editsOf } from '../../sim/mutants/mutant.mjs';
 import { numberOf } from '../number-of.mjs';
 import { Build } from './build.mjs';
 import { ROOT } from './edits.mjs';
 import { SeedProcess, seedRange } from './run-seeds.mjs';
 
 /**
- * @typedef {import('../../sim/planted/bug.mjs').Bug} Bug
+ * @typedef {import('../../sim/mutants/mutant.mjs').Mutant} Mutant
  * @typedef {import('./run-seeds.mjs').Job} Job
  * `by` is "simulator" or a test file, and `what` the violated invariant or the title of the failed test. `seed` found
- * the bug, as the last of `tries` seeds.
+ * the mutant, as the last of `tries` seeds.
  * @typedef {{
  *   readonly type: 'found', readonly by: string, readonly what: string, readonly seed: number, readonly tries: number,
  * }} Found
- * `missed`: the finder did not find the bug. `unhunted`: the bug has no finder.
+ * `missed`: the finder did not find the mutant. `unhunted`: the mutant has no finder.
  * @typedef {Found | { readonly type: 'missed' | 'unhunted', readonly why: string }} Result
  */
 
 /**
- * The most seeds that the simulator gets for one bug. A change to the code gives each seed another history, so each
- * hunt is a new draw. If one seed finds a bug with the chance p, all of them miss it with (1 - p)^200. The simulator
- * is the finder only of bugs that it has found within six seeds, so p is usually above 0.2. Even at p = 0.05 a hunt
+ * The most seeds that the simulator gets for one mutant. A change to the code gives each seed another history, so each
+ * hunt is a new draw. If one seed finds a mutant with the chance p, all of them miss it with (1 - p)^200. The simulator
+ * is the finder only of mutants that it has found within six seeds, so p is usually above 0.2. Even at p = 0.05 a hunt
  * misses with 3.5e-5, and one of 80 such hunts misses in 0.3 % of the runs. A hunt ends at the first violation, so only
  * a miss uses the whole budget.
  */
 const MAX_SIMULATOR_SEEDS = 200;
-/** An edit is not type-checked. After a rename it may crash, which must not count as finding the bug. */
+/** An edit is not type-checked. After a rename it may crash, which must not count as finding the mutant. */
 const MISSING_NAME = /\bis not (?:a function|defined)\b/u;
 /**
- * The most runs of a file of property tests, each with another seed for its hundreds of cases. If a run finds the bug
+ * The most runs of a file of property tests, each with another seed for its hundreds of cases. If a run finds the mutant
  * with the chance 0.5, all of them miss it with 1e-6. Unit tests are deterministic and run once.
  */
 const MAX_PROPERTY_SEEDS = 20;
@@ -42,39 +42,39 @@ const MINUTES = 0.5;
 const BRIEF_RUN = [
   Number.parseInt(process.versions.node, 10) >= 24 ? '--no-turbofan' : '--no-turbo-inlining',
 ];
-/** A planted bug can cause an endless loop, which the timeout of a test cannot interrupt. */
+/** A mutant can cause an endless loop, which the timeout of a test cannot interrupt. */
 const MAX_TEST_FILE_MS = 300_000;
 const VITEST = path.join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
 const CONFIG = path.join(import.meta.dirname, 'vitest.config.mjs');
 
-export class Hunter {
+export class MutationRunner {
   #soundEntry;
   #freshSeed =
     process.env['QUORATE_SEED'] === undefined ? null : numberOf('QUORATE_SEED', process.env['QUORATE_SEED']);
   /** Processes of the sound build that run no seed at the moment. @type {SeedProcess[]} */
   #idle = [];
-  /** Many bugs are found by the same seed, which runs only once without a bug. @type {Map<string, Promise<void>>} */
+  /** Many mutants are found by the same seed, which runs only once without a mutant. @type {Map<string, Promise<void>>} */
   #controls = new Map();
 
-  /** @param {string} soundEntry `entry` of a build without bugs */
+  /** @param {string} soundEntry `entry` of a build without mutants */
   constructor(soundEntry) {
     this.#soundEntry = soundEntry;
   }
 
   /**
-   * Tries one seed after another until the bug is found. Throws if a failure is not due to the bug.
-   * @param {Bug} bug @param {number} [budget] the most seeds @returns {Promise<Result>}
+   * Tries one seed after another until the mutant is found. Throws if a failure is not due to the mutant.
+   * @param {Mutant} mutant @param {number} [budget] the most seeds @returns {Promise<Result>}
    */
-  async hunt(bug, budget) {
-    const { finder } = bug;
+  async hunt(mutant, budget) {
+    const { finder } = mutant;
     if ('nothing' in finder) return { type: 'unhunted', why: finder.nothing };
     if ('test' in finder) {
       const runs = finder.test.startsWith('test/property/') ? (budget ?? MAX_PROPERTY_SEEDS) : 1;
-      return await runTests(bug, finder.test, seedRange(this.#freshSeed ?? 1, runs));
+      return await runTests(mutant, finder.test, seedRange(this.#freshSeed ?? 1, runs));
     }
     const seeds = seedRange(this.#freshSeed ?? finder.firstSeed ?? 1, budget ?? MAX_SIMULATOR_SEEDS);
     const jobs = seeds.map((seed) => ({ seed, minutes: MINUTES, ...finder.simulator }));
-    const build = await Build.edited(editsOf(bug), this.#soundEntry);
+    const build = await Build.edited(editsOf(mutant), this.#soundEntry);
     const runner = new SeedProcess(build.entry, BRIEF_RUN);
     try {
       return await this.#simulate(runner, jobs, finder.invariant);
@@ -98,7 +98,7 @@ export class Hunter {
       if (MISSING_NAME.test(outcome.message)) return staleEdit(outcome.message);
       if (invariant !== undefined && outcome.signature !== invariant) continue;
       const key = JSON.stringify(job);
-      if (!this.#controls.has(key)) this.#controls.set(key, this.#passWithoutBug(job));
+      if (!this.#controls.has(key)) this.#controls.set(key, this.#passWithoutMutant(job));
       await this.#controls.get(key);
       return { type: 'found', by: 'simulator', what: outcome.signature, seed: job.seed, tries: index + 1 };
     }
@@ -107,14 +107,14 @@ export class Hunter {
   }
 
   /** @param {Job} job */
-  async #passWithoutBug(job) {
+  async #passWithoutMutant(job) {
     const runner = this.#idle.pop() ?? new SeedProcess(this.#soundEntry);
     const outcome = await runner.run(job);
     if (outcome.type !== 'held') {
       await runner.close();
       const why = outcome.type === 'broken' ? outcome.message : outcome.why;
       throw new Error(
-        `${JSON.stringify(job)} also fails without the planted bug, so the product has a bug:\n${why}`,
+        `${JSON.stringify(job)} also fails without the mutant, so the product has a mutant:\n${why}`,
       );
     }
     this.#idle.push(runner);
@@ -127,19 +127,19 @@ function staleEdit(message) {
 }
 
 /**
- * The file's own tier runs the first seed without the bug. A later seed is run without it here.
- * @param {Bug} bug @param {string} file @param {readonly number[]} seeds @returns {Promise<Result>}
+ * The file's own tier runs the first seed without the mutant. A later seed is run without it here.
+ * @param {Mutant} mutant @param {string} file @param {readonly number[]} seeds @returns {Promise<Result>}
  */
-async function runTests(bug, file, seeds) {
+async function runTests(mutant, file, seeds) {
   for (const [index, seed] of seeds.entries()) {
-    const { success, testResults } = await reportOf(bug, file, seed);
+    const { success, testResults } = await reportOf(mutant, file, seed);
     if (success) continue;
     const failed = testResults
       .flatMap((each) => each.assertionResults)
       .find(({ status }) => status === 'failed');
     if (failed === undefined) {
       const messages = testResults.map(({ message }) => message).join('\n');
-      throw new Error(`${file} fails with ${bug.name}, but none of its tests does:\n${messages}`);
+      throw new Error(`${file} fails with ${mutant.name}, but none of its tests does:\n${messages}`);
     }
     // Vitest reports a timeout with this placeholder in its stack.
     if (
@@ -150,28 +150,28 @@ async function runTests(bug, file, seeds) {
     const crash = failed.failureMessages?.find((message) => MISSING_NAME.test(message));
     if (crash !== undefined) return staleEdit(crash);
     if (index > 0 && !(await reportOf(null, file, seed)).success)
-      throw new Error(`${file} also fails without ${bug.name}, with QUORATE_SEED=${seed}`);
+      throw new Error(`${file} also fails without ${mutant.name}, with QUORATE_SEED=${seed}`);
     return { type: 'found', by: file, what: failed.fullName, seed, tries: index + 1 };
   }
   return { type: 'missed', why: `${file} passes` };
 }
 
 /**
- * @param {Bug | null} bug @param {string} file @param {number} seed
+ * @param {Mutant | null} mutant @param {string} file @param {number} seed
  * @returns {Promise<import('vitest/reporters').JsonTestResults>}
  */
-async function reportOf(bug, file, seed) {
+async function reportOf(mutant, file, seed) {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-hunt-'));
   const report = path.join(dir, 'report.json');
   const args = [VITEST, 'run', `--config=${CONFIG}`, '--reporter=json', `--outputFile=${report}`, file];
-  const env = { ...process.env, QUORATE_PLANTED: bug?.name ?? '', QUORATE_SEED: `${seed}` };
+  const env = { ...process.env, QUORATE_MUTANT: mutant?.name ?? '', QUORATE_SEED: `${seed}` };
   try {
     /** @type {Error | null} */
     const cause = await new Promise((resolve) => {
       execFile(process.execPath, args, { cwd: ROOT, env, timeout: MAX_TEST_FILE_MS }, resolve);
     });
     const text = await readFile(report, 'utf8').catch(() => {
-      throw new Error(`vitest wrote no report for ${file} with ${bug?.name ?? 'no bug'}`, { cause });
+      throw new Error(`vitest wrote no report for ${file} with ${mutant?.name ?? 'no mutant'}`, { cause });
     });
     return JSON.parse(text);
   } finally {
@@ -179,7 +179,7 @@ async function reportOf(bug, file, seed) {
   }
 }
 
-/** Returns one line about a hunt. @param {string} name of the bug @param {Result} result */
+/** Returns one line about a hunt. @param {string} name of the mutant @param {Result} result */
 export function lineOf(name, result) {
   if (result.type !== 'found')
     return `${name}: ${result.type === 'missed' ? 'MISSED' : 'no finder'}: ${result.why}`;
@@ -187,13 +187,13 @@ export function lineOf(name, result) {
   return `${name}: ${result.by}${seed}: ${result.what}`;
 }
 
-/** Returns how many of `count` bugs were found, and by what. @param {readonly Result[]} results @param {number} count */
+/** Returns how many of `count` mutants were found, and by what. @param {readonly Result[]} results @param {number} count */
 export function summaryOf(results, count) {
   const found = results.filter((result) => result.type === 'found');
   const simulated = found.filter(({ by }) => by === 'simulator').length;
   const unhunted = results.filter(({ type }) => type === 'unhunted').length;
   return [
-    `${found.length} of ${count} planted bugs found: ${simulated} by the simulator, ${found.length - simulated} by tests.`,
+    `${found.length} of ${count} mutants found: ${simulated} by the simulator, ${found.length - simulated} by tests.`,
     `${count - found.length - unhunted} missed, ${unhunted} without a finder.`,
   ].join(' ');
 }

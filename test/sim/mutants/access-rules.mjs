@@ -1,7 +1,7 @@
-/** @type {import('./bug.mjs').Finder} */
+/** @type {import('./mutant.mjs').Finder} */
 const SIMULATED = { simulator: { load: 'light', kinds: ['other-rules'] } };
 
-/** Planted bugs in the server's access rules. @type {readonly import('./bug.mjs').Bug[]} */
+/** Mutants in the server's access rules. @type {readonly import('./mutant.mjs').Mutant[]} */
 export const ACCESS_RULES = [
   {
     name: 'server-rules-anyone-administers',

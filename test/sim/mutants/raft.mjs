@@ -1,4 +1,4 @@
-/** Planted bugs in the Raft core. @type {readonly import('./bug.mjs').Bug[]} */
+/** Mutants in the Raft core. @type {readonly import('./mutant.mjs').Mutant[]} */
 export const RAFT = [
   {
     name: 'raft-aba-over-ack',

@@ -1,11 +1,11 @@
-/** Bugs of `quorate recover`, of the nodes that meet a recovered cluster, and of the clients that follow it. */
+/** Mutants of `quorate recover`, of the nodes that meet a recovered cluster, and of the clients that follow it. */
 
-/** @type {import('./bug.mjs').Finder} */
+/** @type {import('./mutant.mjs').Finder} */
 const SIMULATED = { simulator: { minutes: 0.6, load: 'light', kinds: ['recover'] } };
-/** @type {import('./bug.mjs').Finder} */
+/** @type {import('./mutant.mjs').Finder} */
 const PROCEDURE = { test: 'test/unit/server/restore/recovery/procedure.test.ts' };
 
-/** @type {readonly import('./bug.mjs').Bug[]} */
+/** @type {readonly import('./mutant.mjs').Mutant[]} */
 export const RECOVERY = [
   {
     name: 'recovery-position-read-before-retiring',

@@ -1,4 +1,4 @@
-/** A built copy of the source, as it is or with edits such as a planted bug. It is deleted on disposal. */
+/** A built copy of the source, as it is or with edits such as a mutant. It is deleted on disposal. */
 import { execFile } from 'node:child_process';
 import { access, cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,0 +1,55 @@
+/**
+ * Plants the mutants of test/sim/mutants one at a time, and prints what finds each: `npm run test:mutation -- [NAME...]`
+ *
+ *   NAME            only the mutants whose names begin with this; default: all
+ *   --budget N      the most seeds for one mutant; default: 200 of the simulator, 20 of a file of property tests
+ *   --finder JSON   tries this finder instead of the one in the table, for example '{"simulator":{"load":"heavy"}}'
+ *   --jobs N        number of parallel hunts; default 2
+ *
+ * QUORATE_SEED sets the first seed; default: the mutant's `firstSeed`, or 1. Exits with 1 if a finder misses its mutant.
+ */
+import { parseArgs } from 'node:util';
+
+import { MUTANTS } from '../../test/sim/mutants/mutants.mjs';
+import { Build } from '../../test/support/mutation/build.mjs';
+import { MutationRunner, lineOf, summaryOf } from '../../test/support/mutation/mutation-runner.mjs';
+import { numberOf } from '../../test/support/number-of.mjs';
+
+/** @typedef {import('../../test/support/mutation/mutation-runner.mjs').Result} Result */
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { budget: { type: 'string' }, finder: { type: 'string' }, jobs: { type: 'string', default: '2' } },
+});
+const budget = values.budget === undefined ? undefined : numberOf('--budget', values.budget);
+const unknown = positionals.find((start) => !MUTANTS.some(({ name }) => name.startsWith(start)));
+if (unknown !== undefined) throw new Error(`no mutant begins with "${unknown}"; test/sim/mutants lists them`);
+const mutants = MUTANTS.filter(
+  ({ name }) => positionals.length === 0 || positionals.some((start) => name.startsWith(start)),
+);
+
+const sound = await Build.sound();
+const runner = new MutationRunner(sound.entry);
+const waiting = [...mutants];
+/** @type {Result[]} */
+const results = [];
+try {
+  await Promise.all(Array.from({ length: numberOf('--jobs', values.jobs) }, work));
+} finally {
+  await runner.close();
+  await sound.dispose();
+}
+process.stdout.write(`${summaryOf(results, mutants.length)}\n`);
+process.exitCode = results.some(({ type }) => type === 'missed') ? 1 : 0;
+
+async function work() {
+  for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
+    const finder = values.finder === undefined ? mutant.finder : JSON.parse(values.finder);
+    /** @type {Result} */
+    const result = await runner
+      .hunt({ ...mutant, finder }, budget)
+      .catch((/** @type {Error} */ error) => ({ type: 'missed', why: error.message }));
+    results.push(result);
+    process.stdout.write(`${lineOf(mutant.name, result)}\n`);
+  }
+}
