@@ -23,7 +23,7 @@ export function nodeAdmin(parts: Partial<NodeAdminDeps> = {}, rules = 'auth off'
   const node: NodeAdminDeps = {
     access,
     clock,
-    core: () => null,
+    runtime: () => null,
     status: () => status,
     condition: () => status,
     events: new RecentEvents(SILENT, clock, {}),

@@ -9,7 +9,7 @@ import { openNode } from '../../src/server/node/open-node.ts';
 
 const HOST = {
   ...machineHost,
-  coreTuning: { checkInvariants: 'cheap' } as const,
+  runtimeTuning: { checkInvariants: 'cheap' } as const,
   scrubPace: { bytesPerSecond: 64 * 1024 * 1024, initialDelayMs: 200, intervalMs: 200, retryIntervalMs: 200 },
 };
 

@@ -25,7 +25,7 @@ export interface DrillTarget {
   /** Injects faults into this node. Undefined if drills are not allowed. */
   readonly faults: FaultInjector | undefined;
   status(): NodeStatus;
-  core(): {
+  runtime(): {
     readonly raft: { status(): { readonly peers: readonly PeerStatus[] } };
     readonly machine: Pick<StateMachine, 'eventLog'>;
   } | null;
@@ -59,7 +59,7 @@ export class Drills {
 
   /** When the last drill began, in milliseconds since 1970; 0 if there was no drill. */
   get lastAt(): number {
-    return this.#node.core()?.machine.eventLog.drill.at(-1)?.atMs ?? 0;
+    return this.#node.runtime()?.machine.eventLog.drill.at(-1)?.atMs ?? 0;
   }
 
   /** Rejects with DRILL_REJECTED if a drill is not possible now. */
@@ -103,7 +103,7 @@ export class Drills {
       });
     }
     if (faults.now() < this.#faultEndsAt) throw drillRejectedError(`a drill is in progress on ${status.id}`);
-    const followers = this.#node.core()?.raft.status().peers ?? [];
+    const followers = this.#node.runtime()?.raft.status().peers ?? [];
     const why = checkDrillPreconditions(status, followers, faults.now(), faults.maxSilentMs);
     if (why !== null) throw drillRejectedError(why, { hint: 'quorate status shows the state of the nodes' });
     return faults;
@@ -118,7 +118,7 @@ export class Drills {
       query: { type: 'get', keys: [] },
     });
     const date = faults.wallNow();
-    const times = (this.#node.core()?.machine.eventLog.drill ?? []).map(({ atMs }) => atMs);
+    const times = (this.#node.runtime()?.machine.eventLog.drill ?? []).map(({ atMs }) => atMs);
     // Ignore records with a future date: either they were written with a wrong clock, or this node's clock is wrong.
     const agoMs = date - Math.max(...times.filter((atMs) => atMs <= date));
     if (agoMs < MIN_DRILL_INTERVAL_MS) {

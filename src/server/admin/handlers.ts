@@ -22,9 +22,9 @@ export const HANDLERS: { readonly [Name in HandledRouteName]: Handler<Name> } = 
     problems: (await admin.node.nextStart?.check(timeoutMs)) ?? [],
   }),
   events: ({ sinceMs }, { admin }) => admin.node.events.since(sinceMs),
-  clients: (_params, { admin }) => sumUsage(admin.node.core()?.clientUsage() ?? []),
+  clients: (_params, { admin }) => sumUsage(admin.node.runtime()?.clientUsage() ?? []),
   ages: ({ revisions }, { admin }) => ({
-    ages: revisions.split(',').map((revision) => admin.node.core()?.ageOf(Number(revision)) ?? null),
+    ages: revisions.split(',').map((revision) => admin.node.runtime()?.ageOf(Number(revision)) ?? null),
   }),
   permissions: handlePermissions,
   changeAccess: handleAccessChange,

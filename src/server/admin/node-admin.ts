@@ -25,7 +25,7 @@ import { type DrillTarget, Drills } from './drills.ts';
 import type { AccessPermission } from '../../kv/access/required-permissions.ts';
 import type { AuditSink, AuditRecord } from '../runtime/host/audit.ts';
 import type { RequestRejection } from '../access/authorization/rejections.ts';
-import type { TransferOutcome } from '../runtime/core/loop-types.ts';
+import type { TransferOutcome } from '../runtime/contract/loop-types.ts';
 import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { formatMetrics } from '../runtime/metrics/exposition.ts';
 import { collectMetrics } from '../status/metric-definitions.ts';
@@ -33,7 +33,7 @@ import type { GrpcTraffic } from '../runtime/metrics/grpc-metrics.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import type { PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
 import { readProcessStats } from '../runtime/metrics/process-stats.ts';
-import type { RunningCore } from '../runtime/core/running-core.ts';
+import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { PinnedSnapshot } from '../maintenance/snapshots/on-demand.ts';
 import type { DescriptorStats } from '../maintenance/space/descriptor-monitor.ts';
@@ -58,7 +58,7 @@ export interface RevisionAge {
   readonly maxMs: number;
 }
 
-interface AdminCore extends Pick<RunningCore, 'post' | 'meters'> {
+interface AdminRuntime extends Pick<ActiveRuntime, 'post' | 'meters'> {
   takeSnapshot(principal: Principal): Promise<PinnedSnapshot>;
   readLog(after: LogIndex, maxBytes: number): Promise<CommittedEntries>;
   /** Returns what each open connection of this node uses. */
@@ -72,8 +72,8 @@ interface AdminCore extends Pick<RunningCore, 'post' | 'meters'> {
 
 /** What administration needs from the node. */
 export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
-  /** Returns the running core; null until the node has joined its cluster, and while a snapshot is being installed. */
-  core(): (AdminCore & ReturnType<DrillTarget['core']>) | null;
+  /** Returns the runtime; null until the node has joined its cluster, and while a snapshot is being installed. */
+  runtime(): (AdminRuntime & ReturnType<DrillTarget['runtime']>) | null;
   init(options: InitOptions): Promise<InitResult>;
   /** Carries out one step of `quorate recover`. */
   recover(request: RecoveryRequest): Promise<SurvivorReport>;
@@ -96,7 +96,7 @@ export interface NodeAdminDeps extends Pick<DrillTarget, 'faults'> {
   };
   /** Resolves when the rules that the node has applied would also hold after a crash. */
   accessSaved(): Promise<void>;
-  /** Whether the running core has replayed its log and the entry that made the node a member. */
+  /** Whether the runtime has replayed its log and the entry that made the node a member. */
   hasState(): boolean;
   readonly audit?: AuditSink | undefined;
   readonly nextStart?: StartChecker | undefined;
@@ -128,7 +128,7 @@ export class NodeAdmin {
     this.drills = new Drills({
       faults: node.faults,
       status: () => node.status(),
-      core: () => node.core(),
+      runtime: () => node.runtime(),
       client: this.ownClient,
     });
   }
@@ -220,9 +220,9 @@ export class NodeAdmin {
   }
 
   metrics(caller: Sender): string {
-    const depths = this.node.hasState() ? this.node.core()?.queueDepths() : undefined;
+    const depths = this.node.hasState() ? this.node.runtime()?.queueDepths() : undefined;
     const rules = this.node.access.state;
-    const meters = this.node.core()?.meters ?? new NodeMetrics();
+    const meters = this.node.runtime()?.meters ?? new NodeMetrics();
     const { descriptors, peers, etcd } = this.node.ports();
     return formatMetrics(
       collectMetrics({
@@ -232,8 +232,8 @@ export class NodeAdmin {
         descriptors: descriptors?.stats ?? null,
         peers: peers?.traffic ?? [],
         grpc: etcd.traffic,
-        putCount: this.node.core()?.putCount ?? 0,
-        watchCount: this.node.core()?.watchCount ?? 0,
+        putCount: this.node.runtime()?.putCount ?? 0,
+        watchCount: this.node.runtime()?.watchCount ?? 0,
         queues:
           depths === undefined || rules === null ? null : queueMetrics(depths, rules.permissionsOf(caller)),
         lastDrillAt: this.drills.lastAt,
@@ -249,7 +249,7 @@ export class NodeAdmin {
   clientFor({ principal, credential, address }: AdminCaller, response?: EventEmitter): KvClient {
     const info = { principal, credential, address, protocol: 'http' } as const;
     const call = async <T>(request: (client: KvClient) => Promise<T>): Promise<T> => {
-      this.#requireServingCore();
+      this.#requireServingRuntime();
       const client = new LocalClient((adapter) => this.node.connect(info, adapter));
       response?.once('close', () => {
         if (client.pendingCount > 0) client.disconnect(new QuorateError('ABORTED', 'the client has hung up'));
@@ -270,10 +270,10 @@ export class NodeAdmin {
    * Transfers leadership to node `to`, or to any suitable follower if `to` is null. Takes at most an election timeout.
    */
   async transfer(to: string | null): Promise<TransferOutcome> {
-    const core = this.#requireServingCore();
+    const runtime = this.#requireServingRuntime();
     const outcome = new Deferred<TransferOutcome>();
     this.#transfers.add(outcome);
-    core.post({ type: 'transfer', to, respond: (result) => outcome.resolve(result) });
+    runtime.post({ type: 'transfer', to, respond: (result) => outcome.resolve(result) });
     try {
       return await outcome.promise;
     } finally {
@@ -281,11 +281,11 @@ export class NodeAdmin {
     }
   }
 
-  #requireServingCore(): Pick<RunningCore, 'post'> {
+  #requireServingRuntime(): Pick<ActiveRuntime, 'post'> {
     if (this.#stoppedBy !== null) throw this.#stoppedBy;
     const rejection = rejectionOf(this.node.condition());
     if (rejection !== null) throw new QuorateError(rejection.code, rejection.message);
-    return this.#requireCore();
+    return this.#requireRuntime();
   }
 
   /**
@@ -301,7 +301,7 @@ export class NodeAdmin {
         `${id} is short of disk space and cannot make a snapshot; use another node`,
       );
     }
-    if (timeoutMs === 'local') this.#requireServingCore();
+    if (timeoutMs === 'local') this.#requireServingRuntime();
     else await this.catchUp(timeoutMs);
     if (!this.node.hasState())
       throw new QuorateError(
@@ -311,7 +311,7 @@ export class NodeAdmin {
     if (this.status().isImporting) throw errorFromFailure({ code: 'IMPORTING' });
     // The node may have been behind when it first checked the permission.
     this.require(caller, { permission: 'snapshot' }, 'snapshot');
-    return await this.#requireCore().takeSnapshot(caller.principal);
+    return await this.#requireRuntime().takeSnapshot(caller.principal);
   }
 
   /** Resolves with rules that include every change that was answered before the call. It checks no permission. */
@@ -327,9 +327,9 @@ export class NodeAdmin {
   /** Like `readAccess`, for the event log. */
   async readEventLog(timeoutMs: number): Promise<EventLog> {
     await this.catchUp(timeoutMs);
-    const core = this.node.core();
-    if (core === null) throw new QuorateError('UNAVAILABLE', 'the node is stopping; use another node');
-    return core.machine.eventLog;
+    const runtime = this.node.runtime();
+    if (runtime === null) throw new QuorateError('UNAVAILABLE', 'the node is stopping; use another node');
+    return runtime.machine.eventLog;
   }
 
   /** Resolves with this node's revision, once it has applied all that was answered before the call. */
@@ -352,7 +352,7 @@ export class NodeAdmin {
 
   /** The record of the last backup that a client has fetched from any node. */
   get lastBackup(): EventLogRecord | undefined {
-    return this.node.core()?.machine.eventLog.backup.at(-1);
+    return this.node.runtime()?.machine.eventLog.backup.at(-1);
   }
 
   /**
@@ -361,19 +361,19 @@ export class NodeAdmin {
    */
   async readLog(caller: AdminCaller, after: LogIndex, maxBytes: number): Promise<CommittedEntries> {
     this.require(caller, { permission: 'snapshot' }, 'log');
-    return await this.#requireCore().readLog(after, maxBytes);
+    return await this.#requireRuntime().readLog(after, maxBytes);
   }
 
-  #requireCore(): Pick<AdminCore, 'post' | 'takeSnapshot' | 'readLog'> {
-    const core = this.node.core();
-    if (core !== null) return core;
+  #requireRuntime(): Pick<AdminRuntime, 'post' | 'takeSnapshot' | 'readLog'> {
+    const runtime = this.node.runtime();
+    if (runtime !== null) return runtime;
     throw new QuorateError(
       'UNAVAILABLE',
       'the node is installing a snapshot; try again, or use another node',
     );
   }
 
-  /** Rejects the open leadership transfers, because the consensus core has stopped. */
+  /** Rejects the open leadership transfers, because the runtime has stopped. */
   rejectOpenTransfers(reason: QuorateError): void {
     if (reason.code === 'SHUTTING_DOWN') this.#stoppedBy = reason;
     for (const outcome of this.#transfers) outcome.reject(withOutcome(reason, 'unknown'));

@@ -9,7 +9,7 @@ import type { HostClock, NodeDirectory } from '../runtime/host/node-host.ts';
 import type { ClusterMembers } from './members/cluster-members.ts';
 import { CopyDetector, type NodeCopy } from './divergence/copy-detector.ts';
 import { notAMemberMessage } from './members/membership-plans.ts';
-import type { RunningCore } from '../runtime/core/running-core.ts';
+import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import { isName } from '../config/setting-kinds.ts';
 import { isRecoveredFrom, newestGenesisOf } from './members/genesis-members.ts';
 import { isAddress } from './members/peer-address.ts';
@@ -20,7 +20,7 @@ interface JoinResponderParts {
   readonly members: ClusterMembers;
   readonly forks: ForkDetector;
   readonly links: PeerLinks;
-  readonly core: () => RunningCore | null;
+  readonly runtime: () => ActiveRuntime | null;
   /** Forwards a request to all connected peers. */
   broadcast(request: JoinRequest): void;
   /** Called when this node is empty, and the request of `member` shows that a cluster exists. */
@@ -56,14 +56,14 @@ export class JoinResponder {
    * address.
    */
   #respondToNode(request: JoinRequest, { certified }: ExpectedPeerIds): PeerMessage {
-    const { directory, members, forks, links, core } = this.#parts;
+    const { directory, members, forks, links, runtime } = this.#parts;
     const { nodeId, retired } = this.#identity;
     const newest = newestGenesisOf(directory.identity);
     if (newest !== null && isRecoveredFrom(newest, request.clusterId))
       return { type: 'recoveredCluster', genesis: newest };
     if (retired !== null)
       return { type: 'reject', code: 'UNAVAILABLE', message: `quorate recover has retired ${nodeId}` };
-    const ordinary = (): PeerMessage => members.respondToJoin(request, core(), links);
+    const ordinary = (): PeerMessage => members.respondToJoin(request, runtime(), links);
     const own = directory.identity.genesis?.clusterId;
     const isOwnCluster = own !== undefined && (request.clusterId ?? own) === own && isName(request.nodeId);
     // Without TLS a sender can claim any name, so there is no reason to trust some names less.
@@ -81,9 +81,9 @@ export class JoinResponder {
    * its leader, because a member without a leader asks all nodes.
    */
   #rejectCopy({ nodeId: name, incarnation, address }: JoinRequest): PeerMessage | null {
-    const { members, links, clock, core } = this.#parts;
+    const { members, links, clock, runtime } = this.#parts;
     const member = memberId(name, incarnation);
-    const view = core()?.loop.view;
+    const view = runtime()?.loop.view;
     const linkId = view?.isLeader === true || view?.leader === member ? view.linkIdOf(member) : null;
     const dialed = links.dialedAddress(name);
     const isOwn =

@@ -22,14 +22,14 @@ import { BootstrapRunner } from './bootstrap/bootstrap-runner.ts';
 import type { CertifiedPeer } from '../runtime/host/listening.ts';
 import type { HostClock, NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import { createDecisionLogger } from '../runtime/host/logger.ts';
-import type { LoopEvent } from '../runtime/core/loop-types.ts';
+import type { LoopEvent } from '../runtime/contract/loop-types.ts';
 import { PeerMetrics, type PeerTraffic } from '../runtime/metrics/peer-metrics.ts';
 import { PeerPoller, type PeerPollerOptions } from './members/peer-poller.ts';
 import { ClusterMembers } from './members/cluster-members.ts';
 import type { NodeCopy } from './divergence/copy-detector.ts';
 import { JoinScheduler } from './members/join-scheduler.ts';
 import { SupportedLevels } from './members/supported-levels.ts';
-import type { RunningCore } from '../runtime/core/running-core.ts';
+import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../runtime/events/recent-events.ts';
 import { linkOptions, ownPeerAddress } from './members/link-options.ts';
@@ -47,10 +47,10 @@ import { NEW_CLUSTER_NOTICE } from './members/standalone.ts';
 const SEARCH_ELECTION_TIMEOUTS = 5;
 
 export interface PeersOwner {
-  /** Passes an event to the consensus core. */
+  /** Passes an event to the runtime. */
   post(event: LoopEvent): void;
-  core(): RunningCore | null;
-  /** Returns the Raft core, which also runs while `core` serves nothing; null while the log is not open. */
+  runtime(): ActiveRuntime | null;
+  /** Returns the Raft core, which also runs while `runtime` serves nothing; null while the log is not open. */
   raft(): Raft | null;
   /** Called once, when the cluster's genesis record (cluster id and first voters) is durable on this node. */
   bootstrapped(genesis: Genesis): void;
@@ -127,7 +127,7 @@ export class Peers {
     this.members = new ClusterMembers(settings, directory, {
       levels,
       disconnectedMs: (id) => this.#clock.now() - (this.#disconnectedAt.get(id) ?? this.#startedAt),
-      isCaughtUp: (id) => effects.core()?.loop.isCaughtUp(id, host.clock.now()) === true,
+      isCaughtUp: (id) => effects.runtime()?.loop.isCaughtUp(id, host.clock.now()) === true,
       failed: (error) => effects.failed(error),
       explain: createDecisionLogger('debug', recentEvents.log),
     });
@@ -139,9 +139,9 @@ export class Peers {
     const messaging = { clock: host.clock, send, newRequestId: randomId };
     this.leaderRequests = new LeaderRequests({
       ...messaging,
-      core: () => effects.core(),
+      runtime: () => effects.runtime(),
       ...effects.leaderTasks,
-      begin: (change) => this.members.change(change, effects.core()),
+      begin: (change) => this.members.change(change, effects.runtime()),
     });
     this.relay = new Relay({
       ...messaging,
@@ -179,7 +179,7 @@ export class Peers {
       members: this.members,
       forks: this.forks,
       links: this.#links,
-      core: () => effects.core(),
+      runtime: () => effects.runtime(),
       broadcast: (request) => this.#broadcastJoinRequest(request),
       onClusterFound: (member) => {
         this.#onExistingClusterFound(member);
@@ -220,7 +220,7 @@ export class Peers {
           this.#forwardAddressChanges();
           this.forks.poll();
           this.#links.flush();
-          this.members.updateLevelAndZones(this.#effects.core(), this.#supportedLevels);
+          this.members.updateLevelAndZones(this.#effects.runtime(), this.#supportedLevels);
         },
       },
       {
@@ -362,7 +362,7 @@ export class Peers {
     const { newest } = this.members;
     const { outline } = this.forks;
     const { voters = [], outgoing = [], learners = [] } = newest?.membership ?? {};
-    const view = this.#effects.core()?.loop.view;
+    const view = this.#effects.runtime()?.loop.view;
     return {
       type: 'peerStatus',
       member: memberId(identity.nodeId, identity.incarnation),
@@ -459,7 +459,7 @@ export class Peers {
       this.bootstrapping.receive(name, message);
       this.leaderRequests.receive(peer, message);
       this.relay.receive(peer, message);
-      if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.core());
+      if (message.type === 'joinRequest') this.members.handleForwardedJoin(message, this.#effects.runtime());
     }
     this.#effects.post({ type: 'peerMessages', peer, messages });
   }
@@ -475,9 +475,9 @@ export class Peers {
     this.#links.flush();
   }
 
-  /** Returns all other nodes if this node is not a member, or if its running core has no leader; otherwise none. */
+  /** Returns all other nodes if this node is not a member, or if its runtime has no leader; otherwise none. */
   #joinTargets(isMember: boolean): readonly PeerEndpoint[] {
-    return !isMember || this.#effects.core()?.loop.view.hasReachableLeader === false
+    return !isMember || this.#effects.runtime()?.loop.view.hasReachableLeader === false
       ? this.members.others
       : [];
   }
@@ -488,7 +488,7 @@ export class Peers {
       return address === null ? null : formatEndpoint(address);
     };
     for (const request of this.members.movedMemberJoinRequests(reachedAt)) {
-      this.members.handleForwardedJoin(request, this.#effects.core());
+      this.members.handleForwardedJoin(request, this.#effects.runtime());
       this.#broadcastJoinRequest(request);
     }
   }

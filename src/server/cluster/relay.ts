@@ -1,7 +1,7 @@
 /**
  * Fetches the reports of another node for a client that reaches only this one: the routes with the parameter `node`.
  * A request travels over an open peer connection, in the client's name, and is never passed on again. Unlike
- * `LeaderRequests` it needs neither a leader nor a running core, because reports matter most when those are missing.
+ * `LeaderRequests` it needs neither a leader nor a runtime, because reports matter most when those are missing.
  */
 import type { Principal, Sender } from '../../kv/contract/principal.ts';
 import type { MemberId } from '../../raft/contract/types.ts';

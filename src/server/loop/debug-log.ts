@@ -4,7 +4,7 @@ import { describeMessageBody } from '../../raft/describe.ts';
 import type { DecisionLogger, EffectiveMembership } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import type { ConnectionId, LoopEvent } from '../runtime/core/loop-types.ts';
+import type { ConnectionId, LoopEvent } from '../runtime/contract/loop-types.ts';
 import { incarnationOf, nodeNameOf } from '../../wire/names/member-id.ts';
 
 export function traceReceived(trace: DecisionLogger, event: LoopEvent): void {

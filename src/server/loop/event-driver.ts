@@ -7,7 +7,7 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
 import type { HostClock } from '../runtime/host/node-host.ts';
-import type { LoopEvent } from '../runtime/core/loop-types.ts';
+import type { LoopEvent } from '../runtime/contract/loop-types.ts';
 import type { StageTimer } from '../runtime/metrics/stage-timer.ts';
 import type { NodeLoop } from './node-loop.ts';
 import { PauseDetector } from './pause-detector.ts';

@@ -6,8 +6,8 @@ import type { RaftResult } from '../../raft/contract/io.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ClientConnections } from './clients/connections.ts';
 import type { TransferRequests } from './leader/transfer-requests.ts';
-import type { LeaderView } from '../runtime/core/leader-view.ts';
-import type { LoopPorts } from '../runtime/core/loop-types.ts';
+import type { LeaderView } from '../runtime/contract/leader-view.ts';
+import type { LoopPorts } from '../runtime/contract/loop-types.ts';
 import type { Timer, TimerQueue } from '../scheduling/timer-queue.ts';
 
 /** The longest duration of an orderly stop. Clients that are still connected after it are disconnected. */

@@ -3,7 +3,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import type { LoopPorts } from '../runtime/core/loop-types.ts';
+import type { LoopPorts } from '../runtime/contract/loop-types.ts';
 import { checkWriteRequest } from '../access/authorization/request-checks.ts';
 import type { ReadPath } from './reads/read-path.ts';
 import type { NodeLimits } from '../config/settings.ts';

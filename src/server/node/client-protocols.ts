@@ -14,10 +14,10 @@ import { serveHttp } from '../protocols/http/routes.ts';
 import { changeAccess } from '../admin/access.ts';
 import type { ClientServices } from './client-services.ts';
 import { EtcdPort, isGatewayRequest } from '../protocols/etcd/etcd-port.ts';
-import type { NodeCore } from './node-core.ts';
+import type { NodeRuntime } from './node-runtime.ts';
 import type { ClusterMembers } from '../cluster/members/cluster-members.ts';
 import type { LeaderState } from '../../etcd/index.ts';
-import { isCoreReady } from './describe-node.ts';
+import { isRuntimeReady } from './describe-node.ts';
 
 /** How long the node waits for its own change of the access rules, or renewal of login tokens. */
 const OWN_CHANGE_TIMEOUT_MS = 5_000;
@@ -31,7 +31,7 @@ interface ClientProtocolParts {
   readonly admin: NodeAdmin;
   readonly connect: OpenConnection;
   /** Returns null while the node does not serve. */
-  readonly core: () => NodeCore | null;
+  readonly runtime: () => NodeRuntime | null;
   /** Returns undefined while the node does not know its members. */
   readonly members: () => Pick<ClusterMembers, 'hasHeardOf' | 'numbering'> | undefined;
 }
@@ -51,8 +51,8 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     failures: new AuthFailureLog(parts.log, host.audit),
     logins: {
       ttlMs: settings.loginTtlMs,
-      expiryOf: (id) => parts.core()?.machine.loginExpiry(id) ?? null,
-      isReady: () => isCoreReady(parts.core()),
+      expiryOf: (id) => parts.runtime()?.machine.loginExpiry(id) ?? null,
+      isReady: () => isRuntimeReady(parts.runtime()),
       write: (operation) => admin.ownClient.write({ operation, timeoutMs: OWN_CHANGE_TIMEOUT_MS }),
     },
     catchUp: (timeoutMs) => admin.catchUp(timeoutMs),
@@ -63,9 +63,9 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
     name: settings.id,
     numbering: () => parts.members()?.numbering,
     connect,
-    core: parts.core,
-    leaderState: () => leaderStateOf(parts.core(), host.clock.now()),
-    isReady: () => isCoreReady(parts.core()),
+    runtime: parts.runtime,
+    leaderState: () => leaderStateOf(parts.runtime(), host.clock.now()),
+    isReady: () => isRuntimeReady(parts.runtime()),
     watchProgressMs: settings.watchProgressMs,
     admin,
     authenticator,
@@ -93,8 +93,8 @@ export function createClientProtocols(parts: ClientProtocolParts): ClientProtoco
   return { authenticator, etcd, handlers };
 }
 
-function leaderStateOf(core: NodeCore | null, now: number): LeaderState {
-  if (core === null) return 'no state';
-  if (core.loop.view.leader !== null) return 'known';
-  return core.loop.leaderless.hasExpired(now) ? 'lost' : 'awaited';
+function leaderStateOf(runtime: NodeRuntime | null, now: number): LeaderState {
+  if (runtime === null) return 'no state';
+  if (runtime.loop.view.leader !== null) return 'known';
+  return runtime.loop.leaderless.hasExpired(now) ? 'lost' : 'awaited';
 }

@@ -1,4 +1,4 @@
-/** Connects the parts of a node that all clients share. They outlast each `NodeCore`. */
+/** Connects the parts of a node that all clients share. They outlast each `NodeRuntime`. */
 import { maxClientFrameBytes } from '../../wire/defaults.ts';
 import { ClientMemory } from '../loop/clients/client-memory.ts';
 import { ClientPort } from '../loop/clients/client-port.ts';
@@ -6,7 +6,7 @@ import { FrameIntake } from '../protocols/websocket/frame-intake.ts';
 import { maxUnsentBytes } from '../config/memory-limits.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
-import type { LoopEvent } from '../runtime/core/loop-types.ts';
+import type { LoopEvent } from '../runtime/contract/loop-types.ts';
 import { Scheduler } from '../scheduling/scheduler.ts';
 
 export interface ClientServices {
@@ -18,7 +18,7 @@ export interface ClientServices {
 
 export function createClientServices(
   limits: NodeLimits,
-  { clock, coreTuning }: NodeHost,
+  { clock, runtimeTuning }: NodeHost,
   post: (event: LoopEvent) => void,
 ): ClientServices {
   const weights = limits.principalWeights;
@@ -28,7 +28,7 @@ export function createClientServices(
     clock,
     weights,
     hasMemoryFor: (principal) => memory.hasBudgetFor(principal),
-    budgets: coreTuning?.budgets,
+    budgets: runtimeTuning?.budgets,
   });
   const { io } = scheduler;
   const intake = new FrameIntake({ maxFrameBytes: maxClientFrameBytes(limits.maxRequestBytes) }, io);

@@ -12,7 +12,7 @@ import { configuredMembers, type MemberInfo } from '../cluster/members/member-li
 import { sharedSettings } from '../cluster/members/link-options.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { stallTimeoutMs } from '../config/core-tuning.ts';
+import { stallTimeoutMs } from '../config/runtime-tuning.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
 import { PACKAGE_VERSION } from '../runtime/host/package-files.ts';
 import type { EventLogRecord } from '../../kv/event-log/event-log-table.ts';
@@ -25,8 +25,8 @@ import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import type { HeapStatus } from '../maintenance/space/heap-monitor.ts';
 import type { MemberStatus, NodeStatus, TablesStatus } from '../../admin/status.ts';
 import { isCommittedVoter, isPlacedMember, notReadyReason, type Readiness } from '../status/readiness.ts';
-import type { CoreLifecycle } from './core-lifecycle.ts';
-import type { NodeCore } from './node-core.ts';
+import type { RuntimeLifecycle } from './runtime-lifecycle.ts';
+import type { NodeRuntime } from './node-runtime.ts';
 
 /**
  * The objects from which the node's status is built. The field `lifecycle` manages the node's Raft core and state
@@ -37,7 +37,7 @@ export interface StatusSources {
   readonly phase: NodeStatus['phase'];
   readonly waitingFor: string;
   readonly identity: IdentityRecord | null;
-  readonly lifecycle: Pick<CoreLifecycle, 'core' | 'comparison'> | null;
+  readonly lifecycle: Pick<RuntimeLifecycle, 'runtime' | 'comparison'> | null;
   /** null until the data directory is open. */
   readonly peers: Pick<
     Peers,
@@ -88,13 +88,13 @@ const NO_VALUES: ValueStorageStats = { memoryBytes: 0, coldBytes: 0, memoryReads
 
 export function describeNode(sources: StatusSources): NodeStatus {
   const { settings, identity, started } = sources;
-  const core = sources.lifecycle?.core ?? null;
-  const { syncs, wakes } = core?.meters ?? EMPTY_METERS;
+  const runtime = sources.lifecycle?.runtime ?? null;
+  const { syncs, wakes } = runtime?.meters ?? EMPTY_METERS;
   const now = started.machine.clock.now();
   const wall = wallClock(started, now);
   const copies = sources.peers?.copies ?? [];
   const { members, invited, registrations, placement } =
-    sources.peers?.members.list(core?.raft ?? null) ?? configuredMembers(settings);
+    sources.peers?.members.list(runtime?.raft ?? null) ?? configuredMembers(settings);
   return {
     id: settings.id,
     zone: settings.zone ?? null,
@@ -109,30 +109,30 @@ export function describeNode(sources: StatusSources): NodeStatus {
     clusterId: identity?.genesis?.clusterId ?? null,
     originalClusters: identity?.genesis?.recoveryOrigin?.originalClusters ?? [],
     incarnation: identity?.incarnation ?? '',
-    ...consensusStatus(core, now),
+    ...consensusStatus(runtime, now),
     integrity: {
       ...(sources.lifecycle?.comparison ?? { agreedIndex: 0, undecided: null }),
-      ...(core?.scrubber.status ?? NEVER_SCRUBBED),
+      ...(runtime?.scrubber.status ?? NEVER_SCRUBBED),
     },
     keptDirectories: sources.keptDirectories,
     oldNodesWithLostWrites: sources.peers?.peerPoller.oldNodesWithLostWrites ?? [],
     freeBytes: sources.freeBytes,
     freeBytesInADay: sources.freeBytesInADay,
     reserveBytes: settings.diskReserveBytes,
-    shortOfSpace: core?.loop.space.membersShortOf('disk').map(nodeNameOf) ?? [],
+    shortOfSpace: runtime?.loop.space.membersShortOf('disk').map(nodeNameOf) ?? [],
     heap: sources.heap,
-    shortOfMemory: core?.loop.space.membersShortOf('memory').map(nodeNameOf) ?? [],
-    rejectsGrowth: (core?.loop.space.rejection ?? null) !== null,
-    values: { budgetBytes: settings.memoryBudgetBytes, ...(core?.machine.values ?? NO_VALUES) },
-    tables: core === null ? null : tablesStatus(core),
-    openRequests: core?.loop.openRequests ?? 0,
+    shortOfMemory: runtime?.loop.space.membersShortOf('memory').map(nodeNameOf) ?? [],
+    rejectsGrowth: (runtime?.loop.space.rejection ?? null) !== null,
+    values: { budgetBytes: settings.memoryBudgetBytes, ...(runtime?.machine.values ?? NO_VALUES) },
+    tables: runtime === null ? null : tablesStatus(runtime),
+    openRequests: runtime?.loop.openRequests ?? 0,
     connections: sources.connections,
     members: members.map((member) => memberStatus(member, sources, now)),
     invited,
     registrations,
     placement,
     recent: { syncs: syncs.status(now), timerDelays: wakes.status(now) },
-    busyShare: core?.load.busyShare(now) ?? null,
+    busyShare: runtime?.load.busyShare(now) ?? null,
     leaderChanges: sources.recentEvents.leaders.changes(now),
     ...recentPast(sources, now),
     ...(sources.startProblems === undefined ? {} : { startProblems: sources.startProblems }),
@@ -176,7 +176,7 @@ function recentPast(
   const incidents = recentEvents.incidents.summarize(now);
   const nowMs = started.machine.wallNow?.();
   if (nowMs === undefined) return { incidents, drillMsAgo: null };
-  const { failover = [], drill = [] } = lifecycle?.core?.machine.eventLog ?? {};
+  const { failover = [], drill = [] } = lifecycle?.runtime?.machine.eventLog ?? {};
   const lastDrill = drill.at(-1);
   return {
     incidents: [...incidents, ...storedIncidents(failover, restarts, nowMs)],
@@ -201,7 +201,7 @@ function maskDigest(digest: string): string {
   return createHash('sha256').update(digest).digest('hex').slice(0, 32);
 }
 
-function tablesStatus({ machine, raft }: NodeCore): TablesStatus {
+function tablesStatus({ machine, raft }: NodeRuntime): TablesStatus {
   const { lastFencedWrite, ...uses } = machine.tableOccupancies;
   if (lastFencedWrite === null) return { ...uses, lastFencedWrite };
   const { prefix, principal, atMs } = lastFencedWrite;
@@ -248,27 +248,27 @@ type ConsensusStatus = Pick<
   | 'digest'
 >;
 
-function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
-  const raft = core?.raft.status();
-  const machine = core?.machine;
+function consensusStatus(runtime: NodeRuntime | null, now: Millis): ConsensusStatus {
+  const raft = runtime?.raft.status();
+  const machine = runtime?.machine;
   return {
-    ...replicationProgressOf(core),
+    ...replicationProgressOf(runtime),
     role: raft?.role ?? 'follower',
     term: raft?.term ?? 0,
     isVoter: raft !== undefined && countsForMajority(raft),
-    ledForMs: core?.loop.view.ledForMs(now) ?? -1,
+    ledForMs: runtime?.loop.view.ledForMs(now) ?? -1,
     leaderContactMsAgo: raft === undefined || raft.leader === null ? -1 : msSinceLeaderContact(raft, now),
-    leaderlessMs: core?.loop.view.leaderlessMs(now) ?? 0,
-    commitWaitMs: core?.raft.commitWaitMs(now) ?? null,
-    stateAgeMs: core?.loop.stateAgeMs(now) ?? null,
-    timeoutMultiplier: core?.raft.timeoutMultiplier(now) ?? 1,
+    leaderlessMs: runtime?.loop.view.leaderlessMs(now) ?? 0,
+    commitWaitMs: runtime?.raft.commitWaitMs(now) ?? null,
+    stateAgeMs: runtime?.loop.stateAgeMs(now) ?? null,
+    timeoutMultiplier: runtime?.raft.timeoutMultiplier(now) ?? 1,
     logBaseIndex: raft?.base.index ?? 0,
     lastIndex: raft?.last.index ?? 0,
     durableIndex: raft?.durableIndex ?? 0,
     appliedIndex: machine?.appliedIndex ?? 0,
-    snapshotIndex: core?.snapshotIndex ?? 0,
-    snapshotFailure: core?.snapshotFailure ?? null,
-    membersIndex: core?.raft.membershipAt(raft?.committed ?? 0).index ?? 0,
+    snapshotIndex: runtime?.snapshotIndex ?? 0,
+    snapshotFailure: runtime?.snapshotFailure ?? null,
+    membersIndex: runtime?.raft.membershipAt(raft?.committed ?? 0).index ?? 0,
     revision: machine?.revision ?? 0,
     clusterTimeMs: machine?.clusterTimeMs ?? 0,
     keyCount: machine?.keyCount ?? 0,
@@ -282,8 +282,8 @@ type ReplicationProgress = Pick<
   'leader' | 'isBehind' | 'hasVote' | 'isReplica' | 'commitIndex' | 'appliedIndex'
 >;
 
-function replicationProgressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): ReplicationProgress {
-  if (core === null)
+function replicationProgressOf(runtime: Pick<NodeRuntime, 'isBehind' | 'raft'> | null): ReplicationProgress {
+  if (runtime === null)
     return {
       leader: null,
       isBehind: false,
@@ -292,13 +292,13 @@ function replicationProgressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null)
       commitIndex: 0,
       appliedIndex: 0,
     };
-  const { leader, leaderCommitted, committed, applied } = core.raft.status();
-  const hasVote = isCommittedVoter(core.raft);
+  const { leader, leaderCommitted, committed, applied } = runtime.raft.status();
+  const hasVote = isCommittedVoter(runtime.raft);
   return {
     leader: leader === null ? null : nodeNameOf(leader),
-    isBehind: core.isBehind || (leader !== null && leaderCommitted === null),
+    isBehind: runtime.isBehind || (leader !== null && leaderCommitted === null),
     hasVote,
-    isReplica: !hasVote && isPlacedMember(core.raft),
+    isReplica: !hasVote && isPlacedMember(runtime.raft),
     commitIndex: leaderCommitted ?? committed,
     appliedIndex: applied,
   };
@@ -317,7 +317,7 @@ function memberStatus(
   { settings, peers, lifecycle }: StatusSources,
   now: Millis,
 ): MemberStatus {
-  const progress = lifecycle?.core?.raft.status().peers.find((each) => each.id === member);
+  const progress = lifecycle?.runtime?.raft.status().peers.find((each) => each.id === member);
   const self = id === settings.id;
   const client = peers?.clientAddressOf(id) ?? null;
   const lastClient = peers?.lastClients.get(id);
@@ -333,8 +333,8 @@ function memberStatus(
   };
 }
 
-/** Whether a node with this core is ready. It is called after every turn, so it does not build the whole status. */
-export function isCoreReady(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): boolean {
+/** Whether a node with this runtime is ready. It is called after every turn, so it does not build the whole status. */
+export function isRuntimeReady(runtime: Pick<NodeRuntime, 'isBehind' | 'raft'> | null): boolean {
   const rest = {
     phase: 'serving',
     waitingFor: '',
@@ -342,7 +342,7 @@ export function isCoreReady(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): b
     stateAgeMs: null,
     digest: '',
   } as const;
-  return notReadyReason({ ...rest, ...replicationProgressOf(core) }, null) === null;
+  return notReadyReason({ ...rest, ...replicationProgressOf(runtime) }, null) === null;
 }
 
 /** Returns the part of access that is local to a node with TLS, so that `quorate doctor` can compare it. */

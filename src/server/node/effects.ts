@@ -1,7 +1,7 @@
-/** Connects the effects of a core to the node's peers and clients. At the log level `trace`, each message is logged. */
+/** Connects the effects of a runtime to the node's peers and clients. At the log level `trace`, each message is logged. */
 import type { Peers } from '../cluster/peers.ts';
 import { tracePeerMessage, traceResponse } from '../loop/debug-log.ts';
-import type { ClientEffects, PeerEffects } from '../runtime/core/loop-types.ts';
+import type { ClientEffects, PeerEffects } from '../runtime/contract/loop-types.ts';
 import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
 import type { ClientServices } from './client-services.ts';
 import type { LoopObserver } from '../runtime/host/node-host.ts';

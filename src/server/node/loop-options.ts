@@ -3,10 +3,10 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { KeyRangeSet } from '../../kv/access/key-ranges.ts';
 import { parseKeyRange } from '../config/key-patterns.ts';
-import { coreTuning } from '../config/core-tuning.ts';
+import { runtimeTuning } from '../config/runtime-tuning.ts';
 import type { NodeHost } from '../runtime/host/node-host.ts';
-import type { CoreStores } from './core-types.ts';
-import type { NodeLoopOptions } from '../runtime/core/loop-types.ts';
+import type { RuntimeStores } from './runtime-types.ts';
+import type { NodeLoopOptions } from '../runtime/contract/loop-types.ts';
 import type { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import type { NodeSettings } from '../config/settings.ts';
 
@@ -14,14 +14,12 @@ import type { NodeSettings } from '../config/settings.ts';
 export function buildLoopOptions(
   settings: NodeSettings,
   genesis: Genesis,
-  { self, log, restored }: CoreStores,
-  { tap, coreTuning: changes }: NodeHost,
+  { self, log, restored }: RuntimeStores,
+  { tap, runtimeTuning: changes }: NodeHost,
   meters: NodeMetrics,
 ): NodeLoopOptions {
-  const { maxEntryBytes, minOpenLimit, initialOpenLimit, maxProposedBytes, maxOpenRequestBytes } = coreTuning(
-    settings.memoryBytes,
-    changes,
-  );
+  const { maxEntryBytes, minOpenLimit, initialOpenLimit, maxProposedBytes, maxOpenRequestBytes } =
+    runtimeTuning(settings.memoryBytes, changes);
   return {
     identity: {
       self,

@@ -79,7 +79,7 @@ export const machineHost: NodeHost = {
   },
   bind: bindPorts,
   dialPeer: dialWebSocket,
-  coreTuning: { checkInvariants: 'none' },
+  runtimeTuning: { checkInvariants: 'none' },
 };
 
 /** Returns a `NodeHost` for this machine whose connections use TLS and authenticate every peer. */

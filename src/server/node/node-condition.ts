@@ -8,8 +8,8 @@ export function conditionOf(
   self: string,
   disk: { readonly waitingFor: string | null },
 ): NodeCondition {
-  const { core = null, repairReason = null, stallReason = null } = lifecycleOf(state) ?? {};
-  if (core !== null) return { phase: isStopping(state) ? 'stopping' : 'serving', waitingFor: '' };
+  const { runtime = null, repairReason = null, stallReason = null } = lifecycleOf(state) ?? {};
+  if (runtime !== null) return { phase: isStopping(state) ? 'stopping' : 'serving', waitingFor: '' };
   const [directory, peers] = [directoryOf(state), peersOf(state)];
   const retirement =
     directory === null ? null : describeRetirement(directory.identity, directory.keptDirectories);

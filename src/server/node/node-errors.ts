@@ -20,8 +20,8 @@ export function toLoopError(error: unknown): QuorateError {
 }
 
 /**
- * Returns the error with which open requests fail when the consensus core stops. `behind` means that the node is about
- * to restart its core from a snapshot that it has received.
+ * Returns the error with which open requests fail when the runtime stops. `behind` means that the node is about
+ * to restart its runtime from a snapshot that it has received.
  */
 export function interruptionError(cause: 'stopping' | 'behind'): QuorateError {
   if (cause === 'stopping') return new QuorateError('SHUTTING_DOWN', 'the node is stopping');

@@ -10,23 +10,23 @@
  */
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeDirectory } from '../runtime/host/node-host.ts';
-import type { CoreLifecycle } from './core-lifecycle.ts';
+import type { RuntimeLifecycle } from './runtime-lifecycle.ts';
 
 interface MemberParts {
   readonly directory: NodeDirectory;
   readonly peers: Peers;
-  readonly lifecycle: CoreLifecycle;
+  readonly lifecycle: RuntimeLifecycle;
 }
 
 type OpenState =
   /** The node opens its ports, waits for disk space, opens its directory, and resumes a recovery. */
   | { readonly type: 'opening'; readonly directory: NodeDirectory | null; readonly done: Promise<void> }
-  /** The node talks to its peers, but runs no core: it has no cluster yet, or is forked or retired. */
+  /** The node talks to its peers, but runs no runtime: it has no cluster yet, or is forked or retired. */
   | { readonly type: 'joining'; readonly directory: NodeDirectory; readonly peers: Peers }
   | ({ readonly type: 'member' } & MemberParts)
-  /** The core transfers leadership and answers the open requests. */
+  /** The runtime transfers leadership and answers the open requests. */
   | ({ readonly type: 'stopping' } & MemberParts)
-  /** The node closes its former peers and core, and then changes its directory. */
+  /** The node closes its former peers and runtime, and then changes its directory. */
   | { readonly type: 'rejoining'; readonly directory: NodeDirectory; readonly done: Promise<void> };
 
 export type NodeState =
@@ -38,7 +38,7 @@ export type NodeTransition =
   | { readonly type: 'open'; readonly done: Promise<void> }
   | { readonly type: 'directoryOpened'; readonly directory: NodeDirectory }
   | { readonly type: 'join'; readonly peers: Peers }
-  | { readonly type: 'bootstrapped'; readonly lifecycle: CoreLifecycle }
+  | { readonly type: 'bootstrapped'; readonly lifecycle: RuntimeLifecycle }
   | { readonly type: 'stop' }
   | { readonly type: 'rejoin'; readonly done: Promise<void> }
   | { readonly type: 'close'; readonly done: Promise<void> };
@@ -96,7 +96,7 @@ export function peersOf(state: NodeState): Peers | null {
   return isConnected(open) ? open.peers : null;
 }
 
-export function lifecycleOf(state: NodeState): CoreLifecycle | null {
+export function lifecycleOf(state: NodeState): RuntimeLifecycle | null {
   const open = openStateOf(state);
   return open.type === 'member' || open.type === 'stopping' ? open.lifecycle : null;
 }

@@ -29,7 +29,7 @@ import { asQuorateError, interruptionError, missingTlsError } from './node-error
 import type { NodeDirectory, NodeHost, PresentRun } from '../runtime/host/node-host.ts';
 import type { BoundListeners, NodeHandlers, PortLimits } from '../runtime/host/listening.ts';
 import type { Logger } from '../runtime/host/logger.ts';
-import type { LoopEvent } from '../runtime/core/loop-types.ts';
+import type { LoopEvent } from '../runtime/contract/loop-types.ts';
 import { RecentEvents } from '../runtime/events/recent-events.ts';
 import { NodeAdmin } from '../admin/node-admin.ts';
 import { FailoverRecorder } from '../runtime/events/failover-recorder.ts';
@@ -42,8 +42,8 @@ import { HeapMonitor } from '../maintenance/space/heap-monitor.ts';
 import type { NodeCondition, NodeStatus } from '../../admin/status.ts';
 import { type ClientProtocols, createClientProtocols } from './client-protocols.ts';
 import { type ClientServices, createClientServices } from './client-services.ts';
-import { CoreLifecycle } from './core-lifecycle.ts';
-import { describeNode, isCoreReady, type StartTime, captureStartTime } from './describe-node.ts';
+import { RuntimeLifecycle } from './runtime-lifecycle.ts';
+import { describeNode, isRuntimeReady, type StartTime, captureStartTime } from './describe-node.ts';
 import { logStartProgress } from './start-progress.ts';
 import { conditionOf } from './node-condition.ts';
 import type { Sender } from '../../kv/contract/principal.ts';
@@ -105,7 +105,7 @@ export class RunningNode {
     this.#recentEvents = new RecentEvents(log, host.clock, settings);
     this.#log = this.#recentEvents.log;
     const { limits } = settings;
-    this.#clients = createClientServices(limits, host, (event) => this.core?.post(event));
+    this.#clients = createClientServices(limits, host, (event) => this.runtime?.post(event));
     const { io } = this.#clients.scheduler;
     this.survivor = new Survivor({
       settings: () => this.#settings,
@@ -129,7 +129,7 @@ export class RunningNode {
       findStartProblems && new StartChecker(host.clock, () => findStartProblems(this.#presentRun));
     this.#admin = new NodeAdmin(
       {
-        core: () => this.core,
+        runtime: () => this.runtime,
         connect: this.#connect,
         status: () => this.status(),
         condition: () => this.#condition,
@@ -137,7 +137,7 @@ export class RunningNode {
         faults: host.faults,
         access: this.#access,
         accessSaved: () => this.#storedAccess.saved,
-        hasState: () => (this.core?.loop.access ?? null) !== null,
+        hasState: () => (this.runtime?.loop.access ?? null) !== null,
         audit: host.audit,
         nextStart: this.#nextStart,
         ports: () => ({ descriptors: this.#descriptors, peers: this.#peers, etcd: this.#protocols.etcd }),
@@ -163,11 +163,11 @@ export class RunningNode {
       clients: this.#clients,
       admin: this.#admin,
       connect: this.#connect,
-      core: () => this.core,
+      runtime: () => this.runtime,
       members: () => this.#peers?.members,
     });
     const { clock, wallNow } = host;
-    const recorder = { clock, log: this.#log, client: this.#admin.ownClient, core: () => this.core };
+    const recorder = { clock, log: this.#log, client: this.#admin.ownClient, runtime: () => this.runtime };
     this.#failovers = wallNow === undefined ? null : new FailoverRecorder({ ...recorder, wallNow });
     this.#disk = new DiskMonitor({
       settings,
@@ -175,7 +175,7 @@ export class RunningNode {
       log: this.#log,
       node: {
         post: (event) => this.#lifecycle?.post(event),
-        shortages: () => this.core?.loop.space ?? null,
+        shortages: () => this.runtime?.loop.space ?? null,
         fail: (error) => this.#fail(error),
       },
     });
@@ -199,9 +199,9 @@ export class RunningNode {
     return this.#failed.promise;
   }
 
-  /** The running `NodeCore` (Raft, state machine and event loop); null while this node cannot serve requests. */
-  get core(): CoreLifecycle['core'] {
-    return this.#lifecycle?.core ?? null;
+  /** The running `NodeRuntime` (Raft, state machine and event loop); null while this node cannot serve requests. */
+  get runtime(): RuntimeLifecycle['runtime'] {
+    return this.#lifecycle?.runtime ?? null;
   }
 
   get #directory(): NodeDirectory | null {
@@ -212,7 +212,7 @@ export class RunningNode {
     return peersOf(this.#state);
   }
 
-  get #lifecycle(): CoreLifecycle | null {
+  get #lifecycle(): RuntimeLifecycle | null {
     return lifecycleOf(this.#state);
   }
 
@@ -221,7 +221,7 @@ export class RunningNode {
       settings: this.#settings,
       clusterUsesTls: this.#access.state?.rules.usesTls === true,
       hasLinks: (this.#peers?.linked.size ?? 0) > 0,
-      directory: () => (this.#state.type === 'member' && this.core !== null ? this.#directory : null),
+      directory: () => (this.#state.type === 'member' && this.runtime !== null ? this.#directory : null),
     };
   }
 
@@ -297,24 +297,24 @@ export class RunningNode {
 
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
-    // The core has halted, and would never answer.
+    // The runtime has halted, and would never answer.
     if (this.#state.type === 'closing') throw interruptionError('stopping');
-    const { core } = this;
-    if (core !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
+    const { runtime } = this;
+    if (runtime !== null && this.#followAccess()) return this.#clients.port.open(client, adapter);
     const condition = this.#condition;
     const { code, message } =
-      rejectionOf(condition) ?? notServingYet(core === null ? condition.waitingFor : WITHOUT_STATE);
+      rejectionOf(condition) ?? notServingYet(runtime === null ? condition.waitingFor : WITHOUT_STATE);
     const retryAfterMs = this.#reconnects.nextDelayMs(this.#host.clock.now());
     throw new QuorateError(code, message, { details: { retryAfterMs } });
   };
 
-  /** Passes the access rules of the running core to the ports. Returns false if this node must serve no data. */
+  /** Passes the access rules of the runtime to the ports. Returns false if this node must serve no data. */
   #followAccess(): boolean {
-    const { core } = this;
-    const state = core?.loop.access ?? null;
-    if (core === null || state === null || this.#directory === null) return false;
+    const { runtime } = this;
+    const state = runtime?.loop.access ?? null;
+    if (runtime === null || state === null || this.#directory === null) return false;
     if (state !== this.#access.state) {
-      const applied = { state, logId: logIdOf(this.#directory.identity), term: core.loop.applied.term };
+      const applied = { state, logId: logIdOf(this.#directory.identity), term: runtime.loop.applied.term };
       if (this.#state.type === 'closing' || !this.#storedAccess.adopt(applied)) return false;
     }
     if (!state.rules.usesTls || this.#access.hasTls || this.#settings.insecure) return true;
@@ -324,7 +324,7 @@ export class RunningNode {
 
   async #recover(request: RecoveryRequest): Promise<SurvivorReport> {
     // After a crash, the log can have a revocation that the stored rules lack.
-    if (request.step !== 'survey' && this.core?.loop.isReplaying === true)
+    if (request.step !== 'survey' && this.runtime?.loop.isReplaying === true)
       throw new QuorateError('UNAVAILABLE', `${this.id} is replaying its log; repeat the command`);
     return await this.survivor.handle(request);
   }
@@ -392,7 +392,7 @@ export class RunningNode {
       effects: {
         post: (event) => this.#lifecycle?.post(event),
         bootstrapped: (genesis) => this.#onBootstrapped(directory, genesis, peers),
-        core: () => this.core,
+        runtime: () => this.runtime,
         raft: () => this.#lifecycle?.raft ?? null,
         admitted: (...admission) => this.#rejoinCluster(peers, () => directory.completeJoin(...admission)),
         replaced: (reason) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(reason)),
@@ -402,7 +402,8 @@ export class RunningNode {
           this.#rejoinCluster(peers, () => directory.yieldToRecoveredCluster(...recoveredCluster)),
         leaderTasks: leaderTasksOf(this.#admin),
         report: (call, sender) => reportToPeer(this.#admin, call, sender),
-        timeoutMultiplier: () => this.#lifecycle?.core?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,
+        timeoutMultiplier: () =>
+          this.#lifecycle?.runtime?.raft.timeoutMultiplier(this.#host.clock.now()) ?? 1,
         failed: (error) => this.#fail(error),
       },
     });
@@ -411,7 +412,7 @@ export class RunningNode {
   }
 
   /**
-   * Closes the peer connections and the `NodeCore`, runs `work`, and joins the cluster again. `work` changes the data
+   * Closes the peer connections and the `NodeRuntime`, runs `work`, and joins the cluster again. `work` changes the data
    * directory: it starts a new one after data loss, records a fork or that the cluster has admitted this node, or takes
    * a step of a recovery.
    */
@@ -430,7 +431,7 @@ export class RunningNode {
     done.catch((error: unknown) => this.#fail(error));
     this.#transition({ type: 'rejoin', done });
     lifecycle?.halt();
-    this.#onCoreInterrupted(state);
+    this.#onRuntimeInterrupted(state);
   }
 
   async #restartForRecovery(work: () => Promise<void>): Promise<void> {
@@ -445,10 +446,10 @@ export class RunningNode {
   }
 
   /**
-   * Disconnects all clients, because the `NodeCore` that held their open requests has stopped serving. If `stop` is
-   * waiting for that core, it stops waiting and closes the node.
+   * Disconnects all clients, because the `NodeRuntime` that held their open requests has stopped serving. If `stop` is
+   * waiting for that runtime, it stops waiting and closes the node.
    */
-  #onCoreInterrupted(during: NodeState): void {
+  #onRuntimeInterrupted(during: NodeState): void {
     if (isStopping(during)) this.#stopped.resolve();
     this.#disconnectAll(interruptionError('behind'));
   }
@@ -457,7 +458,7 @@ export class RunningNode {
     const { forked, retired } = directory.identity;
     if (!isConnected(this.#state) || this.#state.peers !== peers) return;
     if (forked !== null || retired !== null) return;
-    const lifecycle = new CoreLifecycle({
+    const lifecycle = new RuntimeLifecycle({
       settings: this.#settings,
       genesis,
       directory,
@@ -472,7 +473,7 @@ export class RunningNode {
         flush: () => this.#endOfTurn(),
         stopped: () => this.#stopped.resolve(),
         freeBytes: () => this.#disk.freeBytes,
-        interrupted: () => this.#onCoreInterrupted(this.#state),
+        interrupted: () => this.#onRuntimeInterrupted(this.#state),
         dataLost: ({ message }) => this.#rejoinCluster(peers, () => directory.replaceWithEmpty(message)),
         linked: peers.linked,
         failed: (error) => this.#fail(error),
@@ -489,14 +490,14 @@ export class RunningNode {
     this.#clients.port.flush();
     this.#protocols.etcd.followNode();
     this.#peers?.leaderRequests.poll();
-    const { core } = this;
-    if (core !== null) this.#recentEvents.turn(core);
-    if (core !== null) this.#failovers?.turn(core);
-    if (this.#directory?.hasRedundantData === true && isCoreReady(core))
+    const { runtime } = this;
+    if (runtime !== null) this.#recentEvents.turn(runtime);
+    if (runtime !== null) this.#failovers?.turn(runtime);
+    if (this.#directory?.hasRedundantData === true && isRuntimeReady(runtime))
       this.#directory.deleteLostData().catch((error: unknown) => this.#fail(error));
-    if (!this.#isReady && isCoreReady(this.core)) {
+    if (!this.#isReady && isRuntimeReady(this.runtime)) {
       this.#isReady = true;
-      this.#recentEvents.logReady(this.core);
+      this.#recentEvents.logReady(this.runtime);
       this.#ready.resolve();
     }
   }
@@ -543,10 +544,10 @@ export class RunningNode {
 
   /** Stops in order: redirects clients, transfers leadership, answers open requests, and then closes everything. */
   async stop(): Promise<void> {
-    if (this.#state.type === 'member' && this.core !== null) {
+    if (this.#state.type === 'member' && this.runtime !== null) {
       this.#transition({ type: 'stop' });
       this.#protocols.etcd.sayGoodbye();
-      this.core.post({ type: 'stop' });
+      this.runtime.post({ type: 'stop' });
       await Promise.race([this.#stopped.promise, this.#failed.promise]);
     }
     await this.close();

@@ -110,7 +110,7 @@ export class ClientGate {
     // The client only asks whether this port has TLS. That is no failed login.
     if (request.url === TLS_PROBE_TARGET) return unauthenticated('send the login now');
     const { source } = this.#authenticator.access;
-    if (source === 'core' || source === 'none' || isOpen(request, wants))
+    if (source === 'runtime' || source === 'none' || isOpen(request, wants))
       return this.#checkLogin(request, wants);
     const rejection = source === 'file' ? this.#checkLogin(request, wants) : unauthenticated(CORRUPT_RULES);
     if (rejection === null || !asksForData(request, wants)) return rejection;

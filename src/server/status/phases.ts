@@ -8,7 +8,7 @@ export interface Rejection {
 }
 
 interface PhaseRow {
-  /** Builds the error for clients from what the node waits for; null if the core answers them. */
+  /** Builds the error for clients from what the node waits for; null if the runtime answers them. */
   readonly rejection: ((waitingFor: string) => Rejection) | null;
   /** Whether `/startupz` passes. */
   readonly hasStarted: boolean;

@@ -84,7 +84,7 @@ export class AccessRun extends OperatedRun implements AccessWorld {
       ]),
     ];
     const exist = (): boolean =>
-      this.nodes.some((node) => node.running?.core?.machine.access.rules.users.has(ROOT));
+      this.nodes.some((node) => node.running?.runtime?.machine.access.rules.users.has(ROOT));
     await this.until(exist, () => this.#change(...changes));
     for (const user of USERS) await this.#replaceToken(user);
     await this.#change({ type: 'setEnabled', isOn: true });
@@ -122,7 +122,7 @@ export class AccessRun extends OperatedRun implements AccessWorld {
 
   protected override check(seen: Observation): void {
     if (seen.type !== 'applied') return;
-    const machine = this.nodes.find(({ member }) => member === seen.node)?.running?.core?.machine;
+    const machine = this.nodes.find(({ member }) => member === seen.node)?.running?.runtime?.machine;
     if (machine !== undefined) this.invariants.onApplied(seen.node, seen.entry, machine);
   }
 }

@@ -195,7 +195,7 @@ class SessionAuditRun implements SimulationContext {
       .findIndex((value, at) => value !== BigInt(at) + 1n);
     if (missing >= 0)
       this.#fail(`${increments} increments were requested, but no response contains ${missing + 1}`);
-    const revisions = this.#nodes.map(({ running }) => running?.core?.machine.revision ?? 0);
+    const revisions = this.#nodes.map(({ running }) => running?.runtime?.machine.revision ?? 0);
     const counted = BigInt(Math.max(...revisions)) - 1n;
     if (counted !== BigInt(increments))
       this.#fail(`${increments} increments were requested, but ${counted} took effect`);

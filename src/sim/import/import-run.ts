@@ -54,7 +54,7 @@ export class ImportRun extends OperatedRun {
     await Promise.all([this.#injectFaults(), this.#importUntilFinished()]);
     this.#invariants.checkFinished(this.#source);
     await this.settle();
-    await this.until(() => this.nodes.every(({ running }) => running?.core?.machine.leaseCount === 0));
+    await this.until(() => this.nodes.every(({ running }) => running?.runtime?.machine.leaseCount === 0));
   }
 
   async #injectFaults(): Promise<void> {
@@ -157,7 +157,7 @@ export class ImportRun extends OperatedRun {
 
   protected override check(seen: Observation): void {
     if (seen.type !== 'applied') return;
-    const machine = this.nodes.find(({ member }) => member === seen.node)?.running?.core?.machine;
+    const machine = this.nodes.find(({ member }) => member === seen.node)?.running?.runtime?.machine;
     if (machine !== undefined) this.#invariants.onApplied(seen.node, seen.entry, machine);
   }
 }

@@ -3,7 +3,7 @@ import type { RaftOutput } from '../../raft/contract/io.ts';
 import type { StateLimits } from '../../kv/cost/limits.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { memberId } from '../../wire/names/member-id.ts';
-import type { CoreTuning } from '../../server/config/core-tuning.ts';
+import type { RuntimeTuning } from '../../server/config/runtime-tuning.ts';
 import type {
   LoopObserver,
   NodeDirectory,
@@ -32,7 +32,7 @@ import type { LoopContract } from '../invariants/service/loop-contract.ts';
 
 /** Limits and settings that replace the production defaults in a simulated node. */
 export interface NodeTuning {
-  readonly coreTuning: Partial<CoreTuning>;
+  readonly runtimeTuning: Partial<RuntimeTuning>;
   readonly stateLimits: StateLimits;
   /** The size of a snapshot chunk. @default 2,048, so that even the snapshot of a small state has several chunks */
   readonly snapshotChunkBytes?: number;
@@ -72,7 +72,7 @@ export function simulatedHost(self: SimulatedProcess, env: HostEnvironment): Nod
     newProcessId: () => Buffer.from(env.processIds.bytes(16)).toString('hex'),
     dialPeer: (address) => network.dial(self, address),
     tap: env.tap,
-    coreTuning: env.coreTuning,
+    runtimeTuning: env.runtimeTuning,
     stateLimits: env.stateLimits,
     levels: env.levels,
     ...(env.scrubPace === undefined ? {} : { scrubPace: env.scrubPace }),

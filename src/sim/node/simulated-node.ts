@@ -5,7 +5,7 @@
 import { describeMemberChange } from '../../server/cluster/members/member-change-plans.ts';
 import type { MemberChange } from '../../wire/messages/member-change.ts';
 import type { InitOptions } from '../../server/cluster/bootstrap/init-requests.ts';
-import { isCoreReady } from '../../server/node/describe-node.ts';
+import { isRuntimeReady } from '../../server/node/describe-node.ts';
 import { RunningNode } from '../../server/node/node.ts';
 import type { Logger } from '../../server/runtime/host/logger.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
@@ -133,7 +133,7 @@ export class SimulatedNode {
 
   /** How long the oldest request for a read index has been unanswered, by the node's clock; 0 if there is none. */
   get readIndexAgeMs(): number {
-    const requestedAt = this.running?.core?.loop.oldestReadIndexRequestAt ?? Infinity;
+    const requestedAt = this.running?.runtime?.loop.oldestReadIndexRequestAt ?? Infinity;
     return Math.max(0, (this.#process?.self.clock.now() ?? 0) - requestedAt);
   }
 
@@ -143,7 +143,7 @@ export class SimulatedNode {
   }
 
   get isLeader(): boolean {
-    return this.running?.core?.loop.view.isLeader ?? false;
+    return this.running?.runtime?.loop.view.isLeader ?? false;
   }
 
   /**
@@ -151,16 +151,16 @@ export class SimulatedNode {
    * the process runs but its Raft core has not started yet, for example after the node has lost all its data.
    */
   get needsSnapshot(): boolean {
-    return this.running !== null && (this.running.core?.isBehind ?? true);
+    return this.running !== null && (this.running.runtime?.isBehind ?? true);
   }
 
   /** True if the node has stopped serving, because it has met another history of its cluster. */
   get isForked(): boolean {
-    return this.running?.core === null && this.running.status().phase === 'forked';
+    return this.running?.runtime === null && this.running.status().phase === 'forked';
   }
 
   get term(): number {
-    return this.running?.core?.loop.view.term ?? 0;
+    return this.running?.runtime?.loop.view.term ?? 0;
   }
 
   /**
@@ -215,9 +215,9 @@ export class SimulatedNode {
       if (!self.isAlive) return;
       this.#world.observe(observation);
       if (observation.type !== 'turned') return;
-      const core = this.running?.core ?? null;
-      if (core?.loop.openRequests === 0 && core.loop.pendingCount === 0) this.idleAtMs = kernel.now();
-      if (isReady || !isCoreReady(core)) return;
+      const runtime = this.running?.runtime ?? null;
+      if (runtime?.loop.openRequests === 0 && runtime.loop.pendingCount === 0) this.idleAtMs = kernel.now();
+      if (isReady || !isRuntimeReady(runtime)) return;
       isReady = true;
       for (const listener of this.onReady) listener();
     };
@@ -246,10 +246,10 @@ export class SimulatedNode {
         this.#listening = { self, handlers, authentication };
       },
       tap: createLoopObserver(() => this.member, observe, contract, {
-        digest: () => this.running?.core?.machine.digest() ?? null,
+        digest: () => this.running?.runtime?.machine.digest() ?? null,
         status: () => {
           if (!this.#stopping) self.usesPromises = false;
-          return this.running?.core?.raft.status() ?? null;
+          return this.running?.runtime?.raft.status() ?? null;
         },
       }),
     });

@@ -10,7 +10,7 @@ import { encodeLogPage, type LogPage } from '../../server/restore/archive/log-pa
 import { deleteOldFiles } from '../../server/restore/archive/retention.ts';
 import { BARRIER } from '../../server/admin/node-admin.ts';
 import { readLogPage } from '../../server/protocols/http/serve-log.ts';
-import type { NodeCore } from '../../server/node/node-core.ts';
+import type { NodeRuntime } from '../../server/node/node-runtime.ts';
 import type { SnapshotManifest } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { MemoryArchiveDirectory, type MemorySnapshot } from '../disk/memory-archive-directory.ts';
@@ -121,7 +121,10 @@ export class ArchiveJob {
     const { draws, onRequest } = this.#parts;
     const onPage = onRequest();
     const page = await readLogPage(
-      { catchUp: () => catchUp(arrival), readLog: async (...range) => await coreOf(node).readLog(...range) },
+      {
+        catchUp: () => catchUp(arrival),
+        readLog: async (...range) => await runtimeOf(node).readLog(...range),
+      },
       { after, timeoutMs: arrival.timeoutMs, ...draws.pick(PAGE_SIZES) },
       arrival.nextTurn,
     );
@@ -149,7 +152,7 @@ export class ArchiveJob {
 
 async function serveSnapshot(node: SimulatedNode, arrival: IncomingRequest): Promise<MemorySnapshot> {
   await catchUp({ ...arrival, timeoutMs: TIMEOUT_MS });
-  const snapshot = await coreOf(node).takeSnapshot(arrival.principal);
+  const snapshot = await runtimeOf(node).takeSnapshot(arrival.principal);
   const { manifest } = snapshot;
   try {
     const chunks: Uint8Array[] = [];
@@ -165,10 +168,10 @@ async function catchUp({ node, principal, address, timeoutMs }: IncomingRequest)
   return (await client.read({ ...BARRIER, timeoutMs })).revision;
 }
 
-function coreOf({ running, id }: SimulatedNode): NodeCore {
-  const core = running?.core ?? null;
-  if (core === null) throw new QuorateError('UNAVAILABLE', `${id} does not serve`);
-  return core;
+function runtimeOf({ running, id }: SimulatedNode): NodeRuntime {
+  const runtime = running?.runtime ?? null;
+  if (runtime === null) throw new QuorateError('UNAVAILABLE', `${id} does not serve`);
+  return runtime;
 }
 
 function ignoreFailure(error: unknown): null {

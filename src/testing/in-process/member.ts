@@ -3,7 +3,7 @@ import { FREE_PORT } from '../../server/config/bound-ports.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { openStderrLog } from '../../server/node/embedded-log.ts';
 import type { NodeHost } from '../../server/runtime/host/node-host.ts';
-import { isCoreReady } from '../../server/node/describe-node.ts';
+import { isRuntimeReady } from '../../server/node/describe-node.ts';
 import { bootstrapAndAwaitReady } from '../../server/node/bootstrap.ts';
 import { machineHost } from '../../server/node/machine-host.ts';
 import type { RunningNode } from '../../server/node/node.ts';
@@ -45,8 +45,8 @@ export class LocalMember implements Member {
   }
 
   async leaderId(): Promise<string | null> {
-    const core = this.#node?.core ?? null;
-    const leader = isCoreReady(core) ? (core?.loop.view.leader ?? null) : null;
+    const runtime = this.#node?.runtime ?? null;
+    const leader = isRuntimeReady(runtime) ? (runtime?.loop.view.leader ?? null) : null;
     return leader === null ? null : nodeNameOf(leader);
   }
 

@@ -29,7 +29,7 @@ async function flipBitOf(value: Uint8Array, dataDir: string): Promise<void> {
 
 /** Makes the node's state wrong from the next entry on. */
 function makeWrong(node: RunningNode): void {
-  const machine = node.core?.machine ?? expect.unreachable();
+  const machine = node.runtime?.machine ?? expect.unreachable();
   const begin = machine.begin.bind(machine);
   machine.begin = (index, clusterTimeMs, requests, term) =>
     begin(index, clusterTimeMs + 60_000, requests, term);
@@ -128,10 +128,10 @@ test('a node recovers that has a wrong state and is an older copy at the same ti
       peer: asMemberId(leader.id),
       messages: [{ type: 'logRegression' }],
     } as const;
-    if (message.startsWith('its state at')) queueMicrotask(() => core.post(logRegression));
+    if (message.startsWith('its state at')) queueMicrotask(() => runtime.post(logRegression));
   });
   await node.ready;
-  const core = node.core ?? expect.unreachable();
+  const runtime = node.runtime ?? expect.unreachable();
   makeWrong(node);
   await until('both found', async () => {
     await db.put('key', 'right');

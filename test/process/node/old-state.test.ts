@@ -13,7 +13,7 @@ import { Nodes, until } from '../../support/nodes-inside.ts';
 
 /** Makes the node's state wrong from the next entry on, so that the node fetches another one. Returns the state. */
 function spoil(node: RunningNode): WeakRef<object> {
-  const machine = node.core?.machine ?? expect.unreachable();
+  const machine = node.runtime?.machine ?? expect.unreachable();
   const begin = machine.begin.bind(machine);
   machine.begin = (index, clusterTimeMs, ...rest) => begin(index, clusterTimeMs + 60_000, ...rest);
   // The log of changes refers to the records, and the machine and all watches refer to it.

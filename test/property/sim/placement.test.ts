@@ -93,7 +93,7 @@ test('a stopping leader chooses a successor in the most preferred zone', async (
 test('a replica with a wrong state repairs itself', async () => {
   const cluster = await PlacedCluster.start('aaab', 'a=3', 'a');
   cluster.suspended.add('equal digests');
-  const machine = cluster.node('n4').running?.core?.machine;
+  const machine = cluster.node('n4').running?.runtime?.machine;
   if (machine === undefined) throw new Error('n4 has no state');
   const begin = machine.begin.bind(machine);
   machine.begin = (index, clusterTimeMs, requests, term) =>
@@ -107,6 +107,6 @@ test('a replica with a wrong state repairs itself', async () => {
     await cluster.put([{ key, value: Buffer.from('x') }]);
     await cluster.run(1_500);
   }
-  const states = cluster.nodes.map(({ running }) => running?.core?.machine.digest());
+  const states = cluster.nodes.map(({ running }) => running?.runtime?.machine.digest());
   expect(states).toEqual(states.map(() => states[0]));
 });

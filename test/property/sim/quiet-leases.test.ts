@@ -47,7 +47,7 @@ class QuietCluster extends LinkedCluster {
     this.#lastId += 1n;
     const lease = { id: this.#lastId, ttlMs, sentAtMs: this.nowMs };
     this.send({ type: 'leaseGrant', id: lease.id, ttlMs });
-    await this.until(() => (leader.running?.core?.machine.leaseOwner(lease.id) ?? null) !== null);
+    await this.until(() => (leader.running?.runtime?.machine.leaseOwner(lease.id) ?? null) !== null);
     return lease;
   }
 

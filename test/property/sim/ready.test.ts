@@ -3,7 +3,7 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { isCoreReady } from '../../../src/server/node/describe-node.ts';
+import { isRuntimeReady } from '../../../src/server/node/describe-node.ts';
 import { notReadyReason } from '../../../src/server/status/readiness.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
@@ -15,7 +15,9 @@ const ROUND_TRIP_MS = 20;
 
 /** Either the `ready` line or `/readyz` is enough for an operator. */
 function saysReady({ running }: SimulatedNode): boolean {
-  return running !== null && (isCoreReady(running.core) || notReadyReason(running.status(), null) === null);
+  return (
+    running !== null && (isRuntimeReady(running.runtime) || notReadyReason(running.status(), null) === null)
+  );
 }
 
 async function until(cluster: LinkedCluster, what: string, done: () => boolean): Promise<void> {

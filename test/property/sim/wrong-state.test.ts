@@ -23,7 +23,7 @@ function rotten(request: CommittedRequest): CommittedRequest {
 
 /** Changes the value of every put on this node, until it gets another state machine. */
 function spoil(node: SimulatedNode): void {
-  const machine = node.running?.core?.machine;
+  const machine = node.running?.runtime?.machine;
   if (machine === undefined) throw new Error(`${node.id} has no state`);
   const begin = machine.begin.bind(machine);
   machine.begin = (index, clusterTimeMs, requests, term) =>
@@ -44,7 +44,7 @@ async function until(cluster: LinkedCluster, withinMs: number, done: () => boole
 
 /** Returns true if all nodes have applied the same entries and have equal states. */
 function areEqual({ nodes }: LinkedCluster): boolean {
-  const states = nodes.map(({ running }) => running?.core?.machine);
+  const states = nodes.map(({ running }) => running?.runtime?.machine);
   const [first] = states;
   return (
     first !== undefined &&

@@ -42,7 +42,7 @@ export const HISTORIES = [
   {
     name: 'history-term-ids-not-compared',
     effect: 'Two histories that have reached the same term look alike, so a node appends to a different log.',
-    file: 'src/server/node/node-core.ts',
+    file: 'src/server/node/node-runtime.ts',
     find: 'termId: randomUint32(host),',
     replace: 'termId: 0,',
     finder: { firstSeed: 10, ...simulated(['older-copies', 'crash'], 3) },

@@ -83,7 +83,7 @@ export const RECOVERY = [
     effect: 'The old site goes on serving after the network has healed.',
     file: 'src/server/cluster/peers.ts',
     find: 'if (roster !== null && isRecoveredFrom(',
-    replace: 'if (roster !== null && this.#effects.core() === null && isRecoveredFrom(',
+    replace: 'if (roster !== null && this.#effects.runtime() === null && isRecoveredFrom(',
     finder: { firstSeed: 2, ...SIMULATED },
   },
   {

@@ -31,7 +31,7 @@ export const SERVER = [
     name: 'server-close-forgets-snapshots',
     effect:
       "A node closes its directory while a snapshot's chunk is still being written. The next process that opens it shares the file with the old one.",
-    file: 'src/server/node/node-core.ts',
+    file: 'src/server/node/node-runtime.ts',
     find: 'await this.#snapshotStore.idle();',
     replace: '',
     finder: { test: 'test/unit/server/maintenance/snapshots/closing.test.ts' },
@@ -78,10 +78,10 @@ export const SERVER = [
     name: 'server-old-state-kept-while-installing',
     effect:
       'A node builds the state of a fetched snapshot before it has released its old one. If the keys fill half of its heap, it aborts at every start.',
-    file: 'src/server/node/core-lifecycle.ts',
-    find: 'this.#closeCore(this.#core); this.#enqueue(() => this.#installSnapshotAndOpen(manifest));',
+    file: 'src/server/node/runtime-lifecycle.ts',
+    find: 'this.#closeRuntime(this.#runtime); this.#enqueue(() => this.#installSnapshotAndOpen(manifest));',
     replace:
-      'const old = this.#core; this.#closeCore(old); this.#enqueue(() => this.#installSnapshotAndOpen(manifest).then(() => old.halt()));',
+      'const old = this.#runtime; this.#closeRuntime(old); this.#enqueue(() => this.#installSnapshotAndOpen(manifest).then(() => old.halt()));',
     finder: { test: 'test/unit/server/maintenance/snapshots/installing.test.ts' },
   },
   {
@@ -195,9 +195,9 @@ export const SERVER = [
     name: 'server-quarantined-node-serves',
     effect:
       'A node that knows that its state is wrong disconnects its clients, but serves new ones from that state.',
-    file: 'src/server/node/core-lifecycle.ts',
-    find: 'return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#core;',
-    replace: 'return this.stallReason !== null ? null : this.#core;',
+    file: 'src/server/node/runtime-lifecycle.ts',
+    find: 'return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#runtime;',
+    replace: 'return this.stallReason !== null ? null : this.#runtime;',
     finder: { test: 'test/property/sim/wrong-state.test.ts' },
   },
   {

@@ -1,7 +1,7 @@
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
-import { LeaderView } from '../../../src/server/runtime/core/leader-view.ts';
+import { LeaderView } from '../../../src/server/runtime/contract/leader-view.ts';
 import { checkQuery, checkWriteRequest } from '../../../src/server/access/authorization/request-checks.ts';
 import { Watches } from '../../../src/server/loop/watches/watches.ts';
 import { toInternalRequest } from '../../../src/server/loop/writes/write-batches.ts';

@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest';
 
 import { NodeLink, PENDING_BYTES } from '../../../src/etcd/link/node-link.ts';
 import type { ClientPort } from '../../../src/server/loop/clients/client-port.ts';
-import type { LoopEvent } from '../../../src/server/runtime/core/loop-types.ts';
+import type { LoopEvent } from '../../../src/server/runtime/contract/loop-types.ts';
 import { clientMemory } from '../../support/client-memory.ts';
 import { clientPort } from '../../support/client-port.ts';
 import { PROTOBUF_FORMAT } from '../../../src/etcd/grpc/server.ts';

@@ -22,7 +22,7 @@ const INIT_NEEDS_ROOT: RequestRejection = {
 
 type KnownRules =
   | { readonly source: 'none' | 'corrupt file'; readonly state: null }
-  | { readonly source: 'file' | 'core'; readonly state: AccessState };
+  | { readonly source: 'file' | 'runtime'; readonly state: AccessState };
 
 const NO_STATE: RequestRejection = {
   code: 'PERMISSION_DENIED',
@@ -63,7 +63,7 @@ export class NodeAccess {
 
   update(state: AccessState): void {
     if (state === this.state) return;
-    this.#known = { source: 'core', state };
+    this.#known = { source: 'runtime', state };
     for (const listener of this.#listeners) listener();
   }
 
@@ -78,8 +78,8 @@ export class NodeAccess {
     const { source, state } = this.#known;
     // Without TLS there is no certificate root, and anyone who reaches the node can also act as its peer.
     const isTrusted = !this.hasTls || isRootCertificate(sender.credential ?? '');
-    // A node that has run a core belongs to a cluster, so `init` bootstraps nothing there.
-    if (operation === 'init' && source !== 'core' && !isTrusted) return INIT_NEEDS_ROOT;
+    // A node that has run a runtime belongs to a cluster, so `init` bootstraps nothing there.
+    if (operation === 'init' && source !== 'runtime' && !isTrusted) return INIT_NEEDS_ROOT;
     if (state !== null)
       return describeDenial(sender, state.permissionsOf(sender)?.check([permission]) ?? null);
     return isTrusted || permission.permission === 'observe' || operation === 'survey' ? null : NO_STATE;

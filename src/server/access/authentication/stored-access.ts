@@ -47,7 +47,7 @@ export class StoredAccess {
     this.#parts.access.restore(rules?.state ?? 'corrupt');
   }
 
-  /** Puts the rules of the running core in force, and stores them. Returns false if the node has applied newer ones before. */
+  /** Puts the rules of the runtime in force, and stores them. Returns false if the node has applied newer ones before. */
   adopt(applied: AppliedRules): boolean {
     const order = this.#compare(applied);
     if (order < 0) return false;

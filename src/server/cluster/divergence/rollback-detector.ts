@@ -18,7 +18,7 @@ import type { Cancel } from '../../../transport/index.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import { isOutOfDescriptors } from '../../../storage/index.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { LoopEvent } from '../../runtime/core/loop-types.ts';
+import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 
 /**
  * How often this node tells its peers how many durable log writes it has made. The peers use that count to detect a
@@ -82,7 +82,7 @@ export class RollbackDetector {
     });
   }
 
-  /** Starts to report the write count of a newly opened log. Call it before the consensus core sends any message. */
+  /** Starts to report the write count of a newly opened log. Call it before the runtime sends any message. */
   onLogOpened(log: Pick<LogStore, 'writes'>): void {
     this.#log = log;
     this.#writesAtOpen = log.writes;

@@ -33,8 +33,8 @@ import {
 } from '../../../wire/versions.ts';
 import { genesisMembership } from './genesis-members.ts';
 import type { NodeDirectory } from '../../runtime/host/node-host.ts';
-import type { RunningCore } from '../../runtime/core/running-core.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { isName, MAX_MEMBERS } from '../../config/setting-kinds.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import {
@@ -57,7 +57,7 @@ import { memberNumberOf, type Numbering } from './member-numbers.ts';
 import { isAddress } from './peer-address.ts';
 import { checkStandaloneChange, checkStandaloneMembers } from './standalone.ts';
 
-export interface MembershipCore extends Pick<RunningCore, 'post'> {
+export interface MembershipRuntime extends Pick<ActiveRuntime, 'post'> {
   readonly raft: { status(): MembershipContext['status'] };
   readonly loop: { readonly view: Pick<LeaderView, 'isLeader' | 'linkIdOf'> };
 }
@@ -142,7 +142,7 @@ export class ClusterMembers {
   }
 
   /**
-   * Applies a membership change from the core: updates the peer connections, and stores the membership if it is
+   * Applies a membership change from the runtime: updates the peer connections, and stores the membership if it is
    * committed. Throws FORMAT_UNSUPPORTED if this version does not support the membership's feature level.
    */
   onMembershipChanged({ membership, index, isCommitted }: EffectiveMembership, links: MemberLinks): void {
@@ -276,13 +276,13 @@ export class ClusterMembers {
   /**
    * Returns true if the change has begun, or false if nothing has to change. Throws the errors of `planMemberChange`.
    */
-  change(change: MemberChange, core: MembershipCore | null): boolean {
-    if (core === null) return false;
+  change(change: MemberChange, runtime: MembershipRuntime | null): boolean {
+    if (runtime === null) return false;
     const rejection = checkStandaloneChange(this.#settings, change);
     if (rejection !== null) throw rejection;
-    const membership = planMemberChange(change, this.#membershipContext(core));
+    const membership = planMemberChange(change, this.#membershipContext(runtime));
     if (membership === null) return false;
-    core.post({ type: 'reconfigure', membership });
+    runtime.post({ type: 'reconfigure', membership });
     return true;
   }
 
@@ -290,19 +290,19 @@ export class ClusterMembers {
    * If this node leads: raises the feature level (format and protocol version) of the cluster if all members support a
    * higher one, and writes the zones that the members report to the log.
    */
-  updateLevelAndZones(core: MembershipCore | null, supported: SupportedLevels): void {
-    if (!isLeading(core)) return;
-    const context = this.#membershipContext(core);
-    proposeMembership(core, planLevelUpgrade(context, supported) ?? planZoneUpdate(context));
+  updateLevelAndZones(runtime: MembershipRuntime | null, supported: SupportedLevels): void {
+    if (!isLeading(runtime)) return;
+    const context = this.#membershipContext(runtime);
+    proposeMembership(runtime, planLevelUpgrade(context, supported) ?? planZoneUpdate(context));
   }
 
-  #membershipContext(core: MembershipCore): MembershipContext {
-    const status = core.raft.status();
+  #membershipContext(runtime: MembershipRuntime): MembershipContext {
+    const status = runtime.raft.status();
     const members = membersOf(status.membership);
     return {
       status,
       roster: members.map((id) => memberRecord(id, this.#addressOf(id), this.#zoneOf(id))),
-      isUp: (id) => id === status.id || core.loop.view.linkIdOf(id) !== null,
+      isUp: (id) => id === status.id || runtime.loop.view.linkIdOf(id) !== null,
       disconnectedMs: (id) => this.#effects.disconnectedMs(id),
       isCaughtUp: this.#effects.isCaughtUp,
       numberOf: (name) => memberNumberOf(name, { clusterId: this.#genesis?.clusterId ?? null }),
@@ -313,7 +313,7 @@ export class ClusterMembers {
   list(raft: Pick<Raft, 'status' | 'membershipAt'> | null): MemberList {
     const latest = this.#committedMembership;
     if (latest === null) return configuredMembers(this.#settings);
-    // The core reports only the last membership of its log. An earlier one may have been committed without a report.
+    // The runtime reports only the last membership of its log. An earlier one may have been committed without a report.
     const committed = raft?.status().committed ?? 0;
     const membership =
       raft !== null && committed > latest.index ? raft.membershipAt(committed).membership : latest.membership;
@@ -321,10 +321,10 @@ export class ClusterMembers {
   }
 
   /**
-   * Answers a join request. `core` is null while this node's consensus core is not running. Only the leader adds nodes.
+   * Answers a join request. `runtime` is null while this node's runtime is not running. Only the leader adds nodes.
    */
-  respondToJoin(request: JoinRequest, core: MembershipCore | null, links: MemberLinks): PeerMessage {
-    const response = this.#decideJoin(request, core);
+  respondToJoin(request: JoinRequest, runtime: MembershipRuntime | null, links: MemberLinks): PeerMessage {
+    const response = this.#decideJoin(request, runtime);
     const id = memberId(request.nodeId, request.incarnation);
     if (response.type === 'reject')
       this.#effects.explain?.(
@@ -341,15 +341,15 @@ export class ClusterMembers {
    * node, the leader adds the node. If it is from a member that has moved, the leader writes the new address to the
    * log.
    */
-  handleForwardedJoin(request: JoinRequest, core: MembershipCore | null): void {
-    if (!isLeading(core) || this.#decideJoin(request, core).type !== 'admitted') return;
+  handleForwardedJoin(request: JoinRequest, runtime: MembershipRuntime | null): void {
+    if (!isLeading(runtime) || this.#decideJoin(request, runtime).type !== 'admitted') return;
     // Only an existing member can change its address here. A new node's request (`memberSince` is null) is forwarded
     // without any check that the node is reachable at that address.
     if (request.memberSince === null) return;
     const { nodeId, incarnation, address } = request;
     proposeMembership(
-      core,
-      planAddressChange({ id: memberId(nodeId, incarnation), address }, this.#membershipContext(core)),
+      runtime,
+      planAddressChange({ id: memberId(nodeId, incarnation), address }, this.#membershipContext(runtime)),
     );
   }
 
@@ -366,7 +366,7 @@ export class ClusterMembers {
     return this.#addressOf(id) === address;
   }
 
-  #decideJoin(request: JoinRequest, core: MembershipCore | null): PeerMessage {
+  #decideJoin(request: JoinRequest, runtime: MembershipRuntime | null): PeerMessage {
     const { clusterName, clusterId, nodeId: name, incarnation, address, zone, memberSince } = request;
     const { clusterName: own, id: self } = this.#settings;
     const [genesis, committed] = [this.#genesis, this.#committedMembership];
@@ -397,7 +397,7 @@ export class ClusterMembers {
     const present = membersOf(committed.membership).filter((each) => nodeNameOf(each) === name);
     if (present.includes(id))
       return { type: 'admitted', genesis, ...committed, clients: this.#clientsExcept(name) };
-    if (core !== null && present.some((each) => core.loop.view.linkIdOf(each) !== null))
+    if (runtime !== null && present.some((each) => runtime.loop.view.linkIdOf(each) !== null))
       return reject(
         'MEMBER_RUNNING',
         `${name} is already running as the member, using another data directory`,
@@ -410,11 +410,11 @@ export class ClusterMembers {
     const isKnown =
       memberSince !== null || nodeNamesOf(committed.membership).has(name) || this.expectsNodeAt(address);
     const advice = notAMemberMessage(name) + describeUnclaimed(committed.membership, address);
-    if (!isLeading(core)) return isKnown ? this.#referToLeader(core) : reject('WRONG_NODE', advice);
+    if (!isLeading(runtime)) return isKnown ? this.#referToLeader(runtime) : reject('WRONG_NODE', advice);
     const replaces = request.replaces === null ? null : memberId(name, request.replaces);
-    const next = planJoin({ ...memberRecord(id, address, zone), replaces }, this.#membershipContext(core));
+    const next = planJoin({ ...memberRecord(id, address, zone), replaces }, this.#membershipContext(runtime));
     if (typeof next === 'string') return reject('WRONG_NODE', next);
-    proposeMembership(core, next);
+    proposeMembership(runtime, next);
     return reject('WRONG_NODE', `${name} is being added`);
   }
 
@@ -423,8 +423,8 @@ export class ClusterMembers {
   }
 
   /** Mentions `quorate recover` only if too many voters have come back without their data for any election to succeed. */
-  #referToLeader(core: MembershipCore | null): PeerMessage {
-    const leader = core?.raft.status().leader ?? null;
+  #referToLeader(runtime: MembershipRuntime | null): PeerMessage {
+    const leader = runtime?.raft.status().leader ?? null;
     if (leader !== null) return reject('NO_QUORUM', `only the leader ${nodeNameOf(leader)} can add nodes`);
     const { voters } = this;
     const names = voters.map(nodeNameOf).join(', ');
@@ -511,12 +511,12 @@ export class ClusterMembers {
   }
 }
 
-function isLeading(core: MembershipCore | null): core is MembershipCore {
-  return core?.loop.view.isLeader === true;
+function isLeading(runtime: MembershipRuntime | null): runtime is MembershipRuntime {
+  return runtime?.loop.view.isLeader === true;
 }
 
-function proposeMembership(core: MembershipCore, membership: Membership | null): void {
-  if (membership !== null) core.post({ type: 'reconfigure', membership });
+function proposeMembership(runtime: MembershipRuntime, membership: Membership | null): void {
+  if (membership !== null) runtime.post({ type: 'reconfigure', membership });
 }
 
 function reject(code: ErrorCode, message: string): PeerMessage {

@@ -24,13 +24,13 @@ import {
 } from '../../../wire/messages/peer-protocol.ts';
 import { Deferred } from '../../runtime/host/deferred.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { checkMemberChange, isChangeApplied } from './member-change-plans.ts';
 
 /** The most requests that may be open on one node, including those that followers have forwarded to it. */
 const MAX_OPEN_REQUESTS = 64;
 
-export interface LeaderRequestCore {
+export interface LeaderRequestRuntime {
   readonly raft: Pick<Raft, 'status' | 'membershipAt'>;
   readonly loop: { readonly view: Pick<LeaderView, 'self' | 'isLeader' | 'reachableLeader' | 'linkIdOf'> };
 }
@@ -45,7 +45,7 @@ export interface LeaderTasks {
 export interface LeaderRequestNode extends LeaderTasks {
   readonly clock: Pick<HostClock, 'now'>;
   /** Returns null while the Raft core is not running. */
-  core(): LeaderRequestCore | null;
+  runtime(): LeaderRequestRuntime | null;
   /** Begins the change. Returns false if the log has it already. Throws the errors of `planMemberChange`. */
   begin(change: MemberChange): boolean;
   /** Sends the message at once, or drops it if the peer is not connected. */
@@ -106,12 +106,13 @@ export class LeaderRequests {
     const open = { task, sender, deadline: this.#node.clock.now() + timeoutMs };
     return this.#admit(open, async () => {
       for (;;) {
-        const core = this.#core;
-        if (core === null)
+        const runtime = this.#runtime;
+        if (runtime === null)
           throw new QuorateError('UNAVAILABLE', 'this node has stopped serving; ask another one');
-        const { isLeader, reachableLeader: leader } = core.loop.view;
+        const { isLeader, reachableLeader: leader } = runtime.loop.view;
         if (isLeader || leader !== null) {
-          const result = leader === null ? await this.#lead(open) : await this.#forward(open, leader, core);
+          const result =
+            leader === null ? await this.#lead(open) : await this.#forward(open, leader, runtime);
           if (result.type === 'failed') throw errorOf(result);
           if (result.type !== 'notLeader') return result;
         }
@@ -133,7 +134,7 @@ export class LeaderRequests {
       };
       const respond = (result: LeaderResult): void =>
         this.#node.send(peer, { type: 'leaderResponse', request, result });
-      if (this.#core?.loop.view.isLeader !== true) return respond({ type: 'notLeader' });
+      if (this.#runtime?.loop.view.isLeader !== true) return respond({ type: 'notLeader' });
       this.#admit(open, () => this.#lead(open)).then(respond, (error: unknown) => respond(failureOf(error)));
     } else if (message.type === 'leaderResponse') {
       const forwarded = this.#forwarded.get(message.request);
@@ -142,7 +143,7 @@ export class LeaderRequests {
   }
 
   /**
-   * Lets the waiting requests check their progress. Called after each turn of the event loop, and when the core stops.
+   * Lets the waiting requests check their progress. Called after each turn of the event loop, and when the runtime stops.
    * Heartbeats and election timeouts cause turns, so the deadlines need no timer.
    */
   poll(): void {
@@ -155,8 +156,8 @@ export class LeaderRequests {
     this.poll();
   }
 
-  get #core(): LeaderRequestCore | null {
-    return this.#isClosed ? null : this.#node.core();
+  get #runtime(): LeaderRequestRuntime | null {
+    return this.#isClosed ? null : this.#node.runtime();
   }
 
   async #admit<T>(open: OpenRequest, work: () => Promise<T>): Promise<T> {
@@ -179,7 +180,7 @@ export class LeaderRequests {
     const { task, sender } = open;
     if (task.type === 'route') return await this.#handle(task, sender);
     for (let hasBegun = false; ; await this.#polled()) {
-      const raft = this.#core?.raft;
+      const raft = this.#runtime?.raft;
       if (raft === undefined) return leadershipLost(task, { hasBegun });
       const { role, committed, mayReconfigure } = raft.status();
       const leads = role === 'leader';
@@ -193,7 +194,7 @@ export class LeaderRequests {
   }
 
   async #handle(call: RouteCall, sender: Sender): Promise<LeaderResult> {
-    if (this.#core?.loop.view.isLeader !== true) return { type: 'notLeader' };
+    if (this.#runtime?.loop.view.isLeader !== true) return { type: 'notLeader' };
     const json = await this.#node.handle(call, sender);
     if (json.length <= MAX_ROUTE_TEXT_LENGTH) return { type: 'responded', json };
     throw new QuorateError(
@@ -203,8 +204,8 @@ export class LeaderRequests {
     );
   }
 
-  async #forward(open: OpenRequest, leader: MemberId, core: LeaderRequestCore): Promise<LeaderResult> {
-    const { view } = core.loop;
+  async #forward(open: OpenRequest, leader: MemberId, runtime: LeaderRequestRuntime): Promise<LeaderResult> {
+    const { view } = runtime.loop;
     const { task, sender } = open;
     const { principal, credential = '' } = sender;
     const [request, link] = [this.#node.newRequestId(), view.linkIdOf(leader)];
@@ -214,7 +215,7 @@ export class LeaderRequests {
       const timeoutMs = this.#remainingMs(open);
       this.#node.send(leader, { type: 'leaderRequest', request, task, principal, credential, timeoutMs });
       for (; forwarded.result === null; await this.#polled()) {
-        if (this.#core !== core || view.linkIdOf(leader) !== link)
+        if (this.#runtime !== runtime || view.linkIdOf(leader) !== link)
           return leadershipLost(task, { hasBegun: true });
         if (this.#remainingMs(open) === 0) throw timeoutError(task, { hasBegun: true });
       }
@@ -224,11 +225,11 @@ export class LeaderRequests {
     const { result } = forwarded;
     // A node that is being removed may never hear that this was committed.
     const isBehind = (index: number): boolean => {
-      const { committed, membership } = core.raft.status();
+      const { committed, membership } = runtime.raft.status();
       return committed < index && [...membership.voters, ...membership.learners].includes(view.self);
     };
     if (result.type === 'committed')
-      while (this.#core === core && isBehind(result.index) && this.#remainingMs(open) > 0)
+      while (this.#runtime === runtime && isBehind(result.index) && this.#remainingMs(open) > 0)
         await this.#polled();
     return result;
   }

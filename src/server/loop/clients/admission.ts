@@ -14,8 +14,8 @@ import type { Bytes } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../../wire/defaults.ts';
 import { isSheddable, isRenewal, isRenewalOrSessionOpen } from '../../../wire/operations/write-priority.ts';
-import type { CoreTuning } from '../../config/core-tuning.ts';
-import type { ConnectionId } from '../../runtime/core/loop-types.ts';
+import type { RuntimeTuning } from '../../config/runtime-tuning.ts';
+import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import type { ClientRequest, RequestTable, RequestOrigin } from '../requests/request-table.ts';
 
 /**
@@ -62,8 +62,8 @@ const INCREASE_FACTOR = 1.1;
  */
 const HARD_LIMIT_FACTOR = 2;
 
-type AdaptiveLimitOptions = Pick<CoreTuning, 'minOpenLimit' | 'initialOpenLimit'>;
-type AdmissionLimits = AdaptiveLimitOptions & Pick<CoreTuning, 'maxOpenRequestBytes'>;
+type AdaptiveLimitOptions = Pick<RuntimeTuning, 'minOpenLimit' | 'initialOpenLimit'>;
+type AdmissionLimits = AdaptiveLimitOptions & Pick<RuntimeTuning, 'maxOpenRequestBytes'>;
 
 export class AdmissionControl {
   readonly #requests: RequestTable;

@@ -19,7 +19,7 @@ import type { Principal, PrincipalWeights } from '../../../kv/contract/principal
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { Cancel } from '../../../transport/index.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { ResponseMemory } from '../../runtime/core/loop-types.ts';
+import type { ResponseMemory } from '../../runtime/contract/loop-types.ts';
 import { type BudgetAccount, MemoryBudget } from '../../scheduling/memory-budget.ts';
 
 /**

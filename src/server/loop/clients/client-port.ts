@@ -12,7 +12,7 @@ import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
 import type { InvalidRequest, ReceivedMessage } from '../../../wire/messages/client-protocol.ts';
 import type { ClientMemory, Reservation } from './client-memory.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { ConnectionId, LoopEvent } from '../../runtime/core/loop-types.ts';
+import type { ConnectionId, LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import { responseBytes } from '../../../ops/response-size.ts';
 

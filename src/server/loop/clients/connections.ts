@@ -25,7 +25,7 @@ import { AdmissionControl } from './admission.ts';
 import { bugFailure, toFailedMessage, type RequestFailure } from '../requests/client-failure.ts';
 import type { ClientUsage } from '../../../admin/activity.ts';
 import { respondToHello, notMemberRejection } from './handshake.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { MemberDirectory } from './member-directory.ts';
 import type {
   NodeIdentity,
@@ -33,7 +33,7 @@ import type {
   LoopEvent,
   LoopPorts,
   NodeLoopOptions,
-} from '../../runtime/core/loop-types.ts';
+} from '../../runtime/contract/loop-types.ts';
 import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
 import {
   DENIAL_DETAILS,

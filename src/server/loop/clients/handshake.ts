@@ -6,7 +6,7 @@ import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { CLIENT_PROTOCOL, negotiateVersion } from '../../../wire/versions.ts';
 import type { MemberDirectory } from './member-directory.ts';
 import type { NodeLimits } from '../../config/settings.ts';
-import type { NodeIdentity } from '../../runtime/core/loop-types.ts';
+import type { NodeIdentity } from '../../runtime/contract/loop-types.ts';
 
 type Hello = Extract<ClientMessage, { type: 'hello' }>;
 type Welcome = Omit<Extract<ServerMessage, { type: 'welcome' }>, 'revision'>;

@@ -1,6 +1,6 @@
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { ClientConnections } from './connections.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import type { WritePath } from '../writes/write-path.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';

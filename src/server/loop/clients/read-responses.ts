@@ -5,7 +5,7 @@ import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { ClientConnections } from './connections.ts';
-import type { NodeLoopOptions } from '../../runtime/core/loop-types.ts';
+import type { NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
 import type { ReadResponses } from '../reads/state-reads.ts';
 
 /** The result of a read that has already failed. The client never gets it, because a request is answered once. */

@@ -13,7 +13,7 @@ import type { HistoryRetention } from '../../../kv/history/compaction.ts';
 import type { Operation } from '../../../kv/contract/operation-and-query-types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { AT_ONCE, NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /**

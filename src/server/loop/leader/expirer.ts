@@ -15,7 +15,7 @@ import type { Operation } from '../../../kv/contract/operation-and-query-types.t
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { LogIndex, Millis, Term } from '../../../raft/contract/types.ts';
 import type { ClusterClock } from './cluster-clock.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
 export const EXPIRY_CHECK_INTERVAL_MS = 50;

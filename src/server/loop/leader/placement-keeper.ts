@@ -7,7 +7,7 @@ import type { DecisionLogger } from '../../../raft/contract/io.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../../raft/status.ts';
 import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { type MemberCondition, nextMembership } from '../../cluster/placement/choose-voters.ts';
 import type { Steadiness } from '../../cluster/placement/steadiness.ts';
 import { NEVER, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';

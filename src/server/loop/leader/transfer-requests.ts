@@ -10,9 +10,9 @@ import type { MemberId, Millis, RequestRef } from '../../../raft/contract/types.
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { leaderRankOf } from '../../../wire/names/zones.ts';
 import type { Steadiness } from '../../cluster/placement/steadiness.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { ShortageTracker } from '../../maintenance/space/shortage-tracker.ts';
-import type { TransferRequest } from '../../runtime/core/loop-types.ts';
+import type { TransferRequest } from '../../runtime/contract/loop-types.ts';
 
 /**
  * A leadership transfer is rejected if the target lacks more committed entries than this. A healthy follower under full

@@ -17,9 +17,9 @@ import type { LogIndex, MemberId, Millis, RequestRef } from '../../../raft/contr
 import { readLevelName } from '../../../wire/messages/read-level.ts';
 import type { ResponseThrottle } from './response-throttle.ts';
 import { BoundedReads } from './bounded-reads.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { LongReads } from './long-reads.ts';
-import type { LoopPorts, NodeLoopOptions } from '../../runtime/core/loop-types.ts';
+import type { LoopPorts, NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { type ReadResponses, type ReadMachine, StateReads } from './state-reads.ts';
 import { MIN_SWEEP_LENGTH, RequestQueue } from '../requests/request-queue.ts';

@@ -1,5 +1,5 @@
 /** Queues waiting reads. The queue of each connection is one task in a lane of the scheduler. */
-import type { ConnectionId } from '../../runtime/core/loop-types.ts';
+import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { Lane, LaneTask } from '../../scheduling/lane.ts';

@@ -12,7 +12,7 @@
  * Only requests are queued, never answers. A response is computed from the state once the limits allow sending it.
  */
 import type { Principal } from '../../../kv/contract/principal.ts';
-import type { ResponseMemory } from '../../runtime/core/loop-types.ts';
+import type { ResponseMemory } from '../../runtime/contract/loop-types.ts';
 import type { ReadRequest, RequestOrigin } from '../requests/request-table.ts';
 import type { Lane, Micros } from '../../scheduling/lane.ts';
 import { RESPONSE_BYTES_PER_US } from '../../scheduling/scheduler.ts';

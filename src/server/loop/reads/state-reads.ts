@@ -9,7 +9,7 @@ import type { Millis } from '../../../raft/contract/types.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { ResponseThrottle } from './response-throttle.ts';
 import { LongReads } from './long-reads.ts';
-import type { LoopPorts } from '../../runtime/core/loop-types.ts';
+import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { Micros } from '../../scheduling/lane.ts';

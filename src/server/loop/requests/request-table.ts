@@ -17,7 +17,7 @@ import type { Millis } from '../../../raft/contract/types.ts';
 import type { ClientMessage, RequestId, RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { isRenewal } from '../../../wire/operations/write-priority.ts';
 import { MemoryBudget } from '../../scheduling/memory-budget.ts';
-import type { ConnectionId } from '../../runtime/core/loop-types.ts';
+import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import { isLeaseQuery } from '../../../kv/contract/query-kinds.ts';
 
 /** The principal of a request, and the connection on which it is answered. */

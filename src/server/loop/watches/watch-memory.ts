@@ -3,7 +3,7 @@
  * keys of a watched range may be long.
  */
 import type { KeyRange } from '../../../kv/contract/operation-and-query-types.ts';
-import type { ConnectionId } from '../../runtime/core/loop-types.ts';
+import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import type { RequestOrigin } from '../requests/request-table.ts';
 import { maxWatchBytes } from '../../config/memory-limits.ts';
 import type { NodeLimits } from '../../config/settings.ts';

@@ -4,7 +4,7 @@ import type { TextRange } from '../../../kv/tables/key-text.ts';
 import type { Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import type { Millis } from '../../../raft/contract/types.ts';
 import type { RequestId, WatchFilter } from '../../../wire/messages/client-protocol.ts';
-import type { ConnectionId } from '../../runtime/core/loop-types.ts';
+import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 
 /** A watched key range with its options. All watches that share a group get the same encoded events. */
 export interface WatchGroup {

@@ -16,7 +16,7 @@ import type { Millis } from '../../../raft/contract/types.ts';
 import type { RequestId } from '../../../wire/messages/client-protocol.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { toFailedMessage } from '../requests/client-failure.ts';
-import type { ConnectionId, LoopPorts } from '../../runtime/core/loop-types.ts';
+import type { ConnectionId, LoopPorts } from '../../runtime/contract/loop-types.ts';
 import type { RequestOrigin } from '../requests/request-table.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import type { RequestRejection } from '../../access/authorization/rejections.ts';
@@ -32,7 +32,7 @@ import { UnsentChanges } from './unsent-changes.ts';
 import type { ServerWatch } from './watch-types.ts';
 import { rangeBytesOf, WatchMemory } from './watch-memory.ts';
 import { groupByConnection, WatchTable } from './watch-table.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { TimerQueue } from '../../scheduling/timer-queue.ts';
 
 /** Up-to-date watches that get the same changes. One message to each connection serves all of them. */

@@ -4,7 +4,7 @@ import type { Millis, LogPosition } from '../../../raft/contract/types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import type { LoopObserver } from '../../runtime/host/node-host.ts';
-import type { LoopPorts } from '../../runtime/core/loop-types.ts';
+import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import type { AppendedWrites } from './appended-writes.ts';
 

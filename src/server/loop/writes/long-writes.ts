@@ -21,7 +21,7 @@ import {
   peekOperationType,
 } from '../../../wire/operations/header.ts';
 import { isRenewal, isSheddable } from '../../../wire/operations/write-priority.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { Proposal, ProposalOrigin } from './proposal.ts';
 
 /**

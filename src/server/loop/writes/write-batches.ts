@@ -13,7 +13,7 @@ import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { ForwardResult } from '../../../wire/messages/peer-protocol.ts';
 import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts';
 import { groupByBytes } from '../requests/group-by-bytes.ts';
-import type { ConnectionId } from '../../runtime/core/loop-types.ts';
+import type { ConnectionId } from '../../runtime/contract/loop-types.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { estimateKeys, proposalCostBytes, mayAffectManyKeys } from './long-writes.ts';
 import type { InboundBatch, Proposal } from './proposal.ts';

@@ -7,7 +7,7 @@ import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isSheddable } from '../../../wire/operations/write-priority.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
-import type { LoopPorts } from '../../runtime/core/loop-types.ts';
+import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import {
   groupIntoForwardBatches,

@@ -23,9 +23,9 @@ import { isExpiry, isRenewal } from '../../../wire/operations/write-priority.ts'
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
 import { WriteForwarder } from './write-forwarder.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { LongWrites, mayAffectManyKeys } from './long-writes.ts';
-import type { LoopPorts } from '../../runtime/core/loop-types.ts';
+import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
 import { AppendedWrites } from './appended-writes.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
@@ -308,7 +308,7 @@ export class WritePath {
 
   /**
    * Fails the unanswered writes that were forwarded to `peer`, with the outcome `unknown`. Called when the connection
-   * has closed or the peer's core has stopped.
+   * has closed or the peer's runtime has stopped.
    */
   peerDown(peer: MemberId): void {
     const message = `the connection to the leader ${nodeNameOf(peer)} was lost before it answered`;

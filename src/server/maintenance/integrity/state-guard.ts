@@ -15,8 +15,8 @@ import type { Cancel } from '../../../transport/index.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import type { PeerMessage } from '../../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../../runtime/host/node-host.ts';
-import type { LoopEvent } from '../../runtime/core/loop-types.ts';
-import type { RunningCore } from '../../runtime/core/running-core.ts';
+import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
+import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
 import { StateComparison } from './state-comparison.ts';
 
 /**
@@ -39,7 +39,7 @@ export interface StateGuardOptions {
 
 interface Quarantine {
   readonly reason: string;
-  readonly core: GuardedCore;
+  readonly runtime: GuardedRuntime;
   /** The snapshot that replaces the wrong state must contain at least the entry with this index. */
   readonly minIndex: LogIndex;
   readonly majority: readonly MemberId[];
@@ -47,7 +47,7 @@ interface Quarantine {
   from: MemberId | null;
 }
 
-type GuardedCore = Pick<RunningCore, 'machine' | 'markStateCorrupt' | 'refetchSnapshot'>;
+type GuardedRuntime = Pick<ActiveRuntime, 'machine' | 'markStateCorrupt' | 'refetchSnapshot'>;
 
 export interface ComparisonStatus {
   /** The last index at which a majority, including this node, had the same state; 0 until there is one. */
@@ -62,7 +62,7 @@ export class StateGuard {
   readonly #options: StateGuardOptions;
   readonly #comparison: StateComparison;
   readonly #linked = new Set<MemberId>();
-  #core: GuardedCore | null = null;
+  #runtime: GuardedRuntime | null = null;
   #quarantine: Quarantine | null = null;
   #cancelTick: Cancel = () => {};
 
@@ -99,29 +99,29 @@ export class StateGuard {
   }
 
   /**
-   * Starts guarding the state of a newly started `NodeCore`. If the state was marked as wrong before a restart,
+   * Starts guarding the state of a newly started `NodeRuntime`. If the state was marked as wrong before a restart,
    * `distrusted` is the reason and the repair resumes. Otherwise `distrusted` is null.
    */
-  onCoreOpened(core: GuardedCore, distrusted: string | null): void {
+  onRuntimeOpened(runtime: GuardedRuntime, distrusted: string | null): void {
     this.#comparison.resetOwnDigests();
-    this.#core = core;
+    this.#runtime = runtime;
     const { self, voters } = this.#options;
     const others = voters().filter((id) => id !== self);
-    if (distrusted !== null) this.#beginQuarantine(core, distrusted, others);
+    if (distrusted !== null) this.#beginQuarantine(runtime, distrusted, others);
   }
 
   /**
-   * Called when the consensus core has stopped. Forgets that its state machine was wrong, because the next core loads a
+   * Called when the runtime has stopped. Forgets that its state machine was wrong, because the next runtime loads a
    * new state machine.
    */
-  onCoreClosed(): void {
+  onRuntimeClosed(): void {
     this.halt();
     this.#quarantine = null;
   }
 
   /** Stops reacting to a wrong state, and stops requesting snapshots. */
   halt(): void {
-    this.#core = null;
+    this.#runtime = null;
     this.#cancelTick();
   }
 
@@ -145,26 +145,26 @@ export class StateGuard {
   }
 
   #onDiverged(index: LogIndex, majority: readonly MemberId[]): void {
-    if (this.#core === null || this.isQuarantined) return;
+    if (this.#runtime === null || this.isQuarantined) return;
     const reason = `its state at index ${index} differs from that of ${majority.map(nodeNameOf).join(' and ')}`;
-    this.#beginQuarantine(this.#core, reason, majority);
+    this.#beginQuarantine(this.#runtime, reason, majority);
     this.#options.onDiverged(reason);
   }
 
-  #beginQuarantine(core: GuardedCore, reason: string, majority: readonly MemberId[]): void {
-    const minIndex = core.machine.appliedIndex;
-    this.#quarantine = { reason, core, minIndex, majority, since: this.#options.clock.now(), from: null };
-    core.markStateCorrupt();
+  #beginQuarantine(runtime: GuardedRuntime, reason: string, majority: readonly MemberId[]): void {
+    const minIndex = runtime.machine.appliedIndex;
+    this.#quarantine = { reason, runtime, minIndex, majority, since: this.#options.clock.now(), from: null };
+    runtime.markStateCorrupt();
     this.#retrySnapshotFetch(this.#quarantine);
   }
 
   #retrySnapshotFetch(quarantine: Quarantine): void {
     const { clock, retryEveryMs } = this.#options;
     this.#cancelTick = clock.schedule(retryEveryMs, () => this.#retrySnapshotFetch(quarantine));
-    const { core, majority, minIndex, since } = quarantine;
+    const { runtime, majority, minIndex, since } = quarantine;
     const connected = majority.filter((id) => this.#linked.has(id));
     const turn = Math.floor((clock.now() - since) / NEXT_PEER_AFTER_MS);
     quarantine.from = connected[turn % connected.length] ?? null;
-    if (quarantine.from !== null) core.refetchSnapshot(quarantine.from, minIndex);
+    if (quarantine.from !== null) runtime.refetchSnapshot(quarantine.from, minIndex);
   }
 }

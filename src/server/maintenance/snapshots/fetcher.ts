@@ -262,7 +262,7 @@ export class SnapshotFetcher {
     if (this.#options.durableTerm() < manifest.term) return;
     const complete: FetchPhase = { type: 'complete', manifest };
     this.#phase = complete;
-    // `fetched` halts the core, so it must not be called from within a turn of the core's event loop.
+    // `fetched` halts the runtime, so it must not be called from within a turn of the runtime's event loop.
     clock.schedule(0, () => {
       if (this.#phase !== complete) return;
       if (this.#hasApplied(manifest.id)) this.#phase = IDLE;

@@ -1,8 +1,8 @@
 /**
- * Turns a fetched snapshot into the node's state, and remembers failed fetches. It outlives the node's cores, because
- * the old core is closed before the new state is built: a node has memory for only one state.
+ * Turns a fetched snapshot into the node's state, and remembers failed fetches. It outlives the node's runtimes, because
+ * the old runtime is closed before the new state is built: a node has memory for only one state.
  *
- *   all chunks on disk ─► old core closed ─► state built ─► digest right ─► manifest durable ─► new core
+ *   all chunks on disk ─► old runtime closed ─► state built ─► digest right ─► manifest durable ─► new runtime
  *
  * Until its manifest is written, a snapshot replaces nothing. So after a failure or a crash the node starts again from
  * its own snapshot and log.

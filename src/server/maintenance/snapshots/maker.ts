@@ -108,7 +108,7 @@ export interface MakerOptions {
   readonly explain?: DecisionLogger | undefined;
 }
 
-/** Totals for the log entries that were applied since this core started. */
+/** Totals for the log entries that were applied since this runtime started. */
 export interface AppliedLogTotals {
   readonly bytes: number;
   /** The estimated time that a restart would need to replay these entries. */

@@ -58,7 +58,7 @@ export interface SnapshotsEffects {
   made(manifest: SnapshotManifest): void;
   compact(through: LogIndex): void;
   fetching(manifest: SnapshotManifest, existingBytes: number): void;
-  /** Called when all chunks of a peer's snapshot are on disk. The core must be closed, and the snapshot installed. */
+  /** Called when all chunks of a peer's snapshot are on disk. The runtime must be closed, and the snapshot installed. */
   fetched(manifest: SnapshotManifest): void;
   warn(message: string): void;
   failed(error: unknown): void;

@@ -12,7 +12,7 @@ import type { Cancel } from '../../../transport/index.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import type { HostClock, NodeHost } from '../../runtime/host/node-host.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
-import type { LoopEvent } from '../../runtime/core/loop-types.ts';
+import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import { DiskForecast } from './disk-forecast.ts';
 import { isNearlyFull, isDiskLow, minFreeBytesToStart } from './disk-thresholds.ts';

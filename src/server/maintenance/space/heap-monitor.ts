@@ -10,7 +10,7 @@
 import type { Cancel } from '../../../transport/index.ts';
 import type { HeapMeter, HostClock } from '../../runtime/host/node-host.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
-import type { LoopEvent } from '../../runtime/core/loop-types.ts';
+import type { LoopEvent } from '../../runtime/contract/loop-types.ts';
 
 /** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const POLL_INTERVAL_MS = 250;

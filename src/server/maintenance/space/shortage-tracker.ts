@@ -25,8 +25,8 @@ import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { RESOURCES, type StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
-import type { LoopPorts } from '../../runtime/core/loop-types.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
+import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import { AT_ONCE, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 

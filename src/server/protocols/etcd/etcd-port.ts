@@ -25,7 +25,7 @@ import type { NodeStatus } from '../../../admin/status.ts';
 import { quotaBytes } from '../../status/etcd-metrics.ts';
 import { notReadyReason, withoutBacklog } from '../../status/readiness.ts';
 import { createClusterActions } from './etcd-actions.ts';
-import type { RunningCore } from '../../runtime/core/running-core.ts';
+import type { ActiveRuntime } from '../../runtime/contract/active-runtime.ts';
 import { WaitingConnections } from './waiting-connections.ts';
 import { etcdMemberId, etcdMembers } from './etcd-members.ts';
 import { hashToUint64, type Numbering } from '../../cluster/members/member-numbers.ts';
@@ -37,7 +37,7 @@ export interface EtcdPortDeps {
   readonly numbering: () => Numbering | undefined;
   readonly connect: OpenConnection;
   /** Returns null while the node does not serve. */
-  readonly core: () => RunningCore | null;
+  readonly runtime: () => ActiveRuntime | null;
   readonly leaderState: () => LeaderState;
   readonly isReady: () => boolean;
   readonly watchProgressMs: number;
@@ -87,7 +87,7 @@ export class EtcdPort implements EtcdNode {
   }
 
   /**
-   * Follows the state of the node. Call it at the end of each turn, and when the core has stopped. The port opens when
+   * Follows the state of the node. Call it at the end of each turn, and when the runtime has stopped. The port opens when
    * the node is ready, or has waited in vain for a leader: it then serves serializable reads and its status.
    */
   followNode(): void {
@@ -179,12 +179,12 @@ export class EtcdPort implements EtcdNode {
   }
 
   term(): number {
-    this.#term = Math.max(this.#term, this.#deps.core()?.loop.view.term ?? 0);
+    this.#term = Math.max(this.#term, this.#deps.runtime()?.loop.view.term ?? 0);
     return this.#term;
   }
 
   revision(): number {
-    return this.#deps.core()?.machine.revision ?? 0;
+    return this.#deps.runtime()?.machine.revision ?? 0;
   }
 
   get watchProgressMs(): number {

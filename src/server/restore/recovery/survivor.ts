@@ -28,7 +28,7 @@ import { type PeerPoll, obstacleToRecovery } from '../../cluster/members/peer-st
 import type { NodeSettings } from '../../config/settings.ts';
 import type { Logger } from '../../runtime/host/logger.ts';
 import type { NodeDirectory, NodeHost } from '../../runtime/host/node-host.ts';
-import type { LeaderView } from '../../runtime/core/leader-view.ts';
+import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { NodeStatus } from '../../../admin/status.ts';
 import { bootstrapRecoveredCluster } from './bootstrap-recovered-cluster.ts';
 import { type FoundStep, notNeededError, type RecoveryRequest } from './steps.ts';
@@ -40,7 +40,7 @@ import type {
 } from '../../../admin/survivor-report.ts';
 import { isAddress } from '../../cluster/members/peer-address.ts';
 
-interface SurvivorCore {
+interface SurvivorRuntime {
   readonly raft: Pick<Raft, 'status' | 'membershipAt'>;
   readonly loop: { readonly view: LeaderView };
 }
@@ -51,7 +51,7 @@ export interface SurvivorNode {
   readonly log: Logger;
   /** Returns null while the node starts, stops or restarts. */
   directory(): NodeDirectory | null;
-  running(): SurvivorCore | null;
+  running(): SurvivorRuntime | null;
   status(): NodeStatus;
   /** Asks the node's peers now. Resolves with null if the node restarts or stops meanwhile. */
   poll(): Promise<PeerPoll | null>;
@@ -236,13 +236,13 @@ export class Survivor {
     }
     if (forked !== null)
       return { kind: 'unusable', reason: `its history has forked at index ${forked.index}` };
-    const core = this.#node.running();
-    if (core === null) return { kind: 'busy', reason: this.#node.status().waitingFor };
-    return this.#runningState(core, { isTrusted }, timeOfDayMs);
+    const runtime = this.#node.running();
+    if (runtime === null) return { kind: 'busy', reason: this.#node.status().waitingFor };
+    return this.#runningState(runtime, { isTrusted }, timeOfDayMs);
   }
 
   #runningState(
-    { raft, loop: { view } }: SurvivorCore,
+    { raft, loop: { view } }: SurvivorRuntime,
     { isTrusted }: Pick<LogSummary, 'isTrusted'>,
     timeOfDayMs: number,
   ): SurvivorState {

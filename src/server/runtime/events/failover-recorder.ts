@@ -19,7 +19,7 @@ import type { RaftStatus } from '../../../raft/status.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { detailsOf, writeToEventLog } from '../events/event-log.ts';
 import type { HostClock } from '../host/node-host.ts';
-import type { LeaderView } from '../core/leader-view.ts';
+import type { LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -58,7 +58,7 @@ export interface RecoveryRecord {
   readonly firstRevision: number;
 }
 
-export interface ObservedCore {
+export interface ObservedRuntime {
   readonly raft: Pick<Raft, 'clusterTimeMs' | 'committed' | 'termsThrough'> & {
     status(): Pick<RaftStatus, 'base'>;
   };
@@ -72,7 +72,7 @@ export interface FailoverRecorderDeps {
   readonly wallNow: () => number;
   readonly log: Logger;
   readonly client: KvClient;
-  readonly core: () => ObservedCore | null;
+  readonly runtime: () => ObservedRuntime | null;
 }
 
 /** A moment at which this node knew a leader. */
@@ -106,14 +106,14 @@ export class FailoverRecorder {
   }
 
   /** Called after every turn of the node's event loop. */
-  turn(core: ObservedCore): void {
+  turn(runtime: ObservedRuntime): void {
     const now = this.#node.clock.now();
-    const seen = sightingOf(core, now);
+    const seen = sightingOf(runtime, now);
     if (seen === null) {
-      if (!core.loop.view.isTransfer) this.#lostAt ??= now;
+      if (!runtime.loop.view.isTransfer) this.#lostAt ??= now;
       return;
     }
-    const isUninterrupted = this.#followService(core, seen);
+    const isUninterrupted = this.#followService(runtime, seen);
     if (now < this.#idleUntil) return;
     const [outage] = this.#unstored;
     if (!isUninterrupted) this.#begin(() => this.#measure(seen));
@@ -121,7 +121,7 @@ export class FailoverRecorder {
   }
 
   /** Updates the last sign of service. Returns false instead if an outage may lie between it and `seen`. */
-  #followService({ raft, loop: { view } }: ObservedCore, seen: Sighting): boolean {
+  #followService({ raft, loop: { view } }: ObservedRuntime, seen: Sighting): boolean {
     const served = this.#served;
     if (served === null) {
       if (view.isLeader) return false;
@@ -156,16 +156,16 @@ export class FailoverRecorder {
     const { clock, client, wallNow } = this.#node;
     const query = { type: 'get', keys: [] } as const;
     await client.read({ timeoutMs: TIMEOUT_MS, level: 'linearizable', minRevision: 0, query });
-    const core = this.#node.core();
-    const seen = core === null ? null : sightingOf(core, clock.now());
-    if (core === null || seen === null) return 0;
-    const { isLeader } = core.loop.view;
+    const runtime = this.#node.runtime();
+    const seen = runtime === null ? null : sightingOf(runtime, clock.now());
+    if (runtime === null || seen === null) return 0;
+    const { isLeader } = runtime.loop.view;
     const served = this.#served;
     // A leader's cluster time runs from its election, which is before it serves.
     const first = isLeader && elected.term === seen.term ? elected : seen;
     const details =
       served === null
-        ? describeRestart(core, seen)
+        ? describeRestart(runtime, seen)
         : describeOutage({ served, lostAt: this.#lostAt, elected: first, servedAt: seen.at });
     this.#served = seen;
     this.#lostAt = null;
@@ -179,7 +179,7 @@ export class FailoverRecorder {
   async #store(outage: UnstoredOutage): Promise<Millis> {
     const { client, log } = this.#node;
     const { atMs, details } = outage;
-    const records = this.#node.core()?.machine.eventLog.failover.map(detailsOf) ?? [];
+    const records = this.#node.runtime()?.machine.eventLog.failover.map(detailsOf) ?? [];
     try {
       if (isMissingFrom(records, outage))
         await writeToEventLog(client, { kind: 'failover', atMs, details }, TIMEOUT_MS);
@@ -193,7 +193,7 @@ export class FailoverRecorder {
   }
 }
 
-function sightingOf({ raft, machine, loop }: ObservedCore, at: Millis): Sighting | null {
+function sightingOf({ raft, machine, loop }: ObservedRuntime, at: Millis): Sighting | null {
   const { leader, term } = loop.view;
   if (leader === null) return null;
   return { leader, term, at, clusterTimeMs: Math.max(raft.clusterTimeMs, machine.clusterTimeMs) };
@@ -226,7 +226,7 @@ function describeOutage({ served, lostAt, elected, servedAt }: OutageTimes): Fai
 }
 
 /** Describes the outage that was ended by the first leader that this process knows; null if the cluster is new. */
-function describeRestart({ raft }: ObservedCore, { leader, term }: Sighting): FailoverRecord | null {
+function describeRestart({ raft }: ObservedRuntime, { leader, term }: Sighting): FailoverRecord | null {
   const earlier = raft.termsThrough(raft.committed).findLast((run) => run.term < term);
   // The log of a restored cluster begins with this term.
   const fromTerm = earlier?.term ?? raft.status().base.term;

@@ -4,7 +4,7 @@
  */
 import type { Millis, Term } from '../../../raft/contract/types.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
-import type { LeaderView } from '../core/leader-view.ts';
+import type { LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../host/logger.ts';
 
 /** A node that knows no leader this long after its start logs a warning. */

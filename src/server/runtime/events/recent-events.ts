@@ -9,13 +9,13 @@ import { LeaderChangeLog } from './leader-change-log.ts';
 import type { Logger } from '../host/logger.ts';
 import { BUCKETS_MS } from '../metrics/histogram.ts';
 import { IncidentLog } from '../metrics/incident-log.ts';
-import type { RunningCore } from '../core/running-core.ts';
+import type { ActiveRuntime } from '../contract/active-runtime.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import { ConsoleOrigins } from './console-origins.ts';
 import { NodeEvents } from './node-events.ts';
 import { RequestLoad } from './request-load.ts';
 
-/** How often the core is examined for incidents. A busy loop has thousands of turns a second. */
+/** How often the runtime is examined for incidents. A busy loop has thousands of turns a second. */
 const SAMPLE_MS = 100;
 
 export class RecentEvents {
@@ -53,8 +53,8 @@ export class RecentEvents {
     this.log.info({ event: 'link-up', peer }, 'link up');
   }
 
-  logReady(core: Pick<RunningCore, 'loop'> | null): void {
-    const { leader = null, term } = core?.loop.view ?? {};
+  logReady(runtime: Pick<ActiveRuntime, 'loop'> | null): void {
+    const { leader = null, term } = runtime?.loop.view ?? {};
     this.log.info({ event: 'ready', leader: leader === null ? null : nodeNameOf(leader), term }, 'ready');
   }
 
@@ -63,8 +63,8 @@ export class RecentEvents {
   }
 
   /** Samples the load and logs leader changes. Called after every event-loop turn. */
-  turn(core: Pick<RunningCore, 'loop' | 'meters' | 'raft'>): void {
-    const { loop, meters } = core;
+  turn(runtime: Pick<ActiveRuntime, 'loop' | 'meters' | 'raft'>): void {
+    const { loop, meters } = runtime;
     const now = this.#clock.now();
     this.#load.sampleIfDue(meters, now - this.#startedAt);
     this.leaders.logLeaderChange(loop.view, this.log, now);
@@ -72,10 +72,13 @@ export class RecentEvents {
       if (this.#ledTerm !== null) this.incidents.record('leader-change', now);
       this.#ledTerm = loop.view.term;
     }
-    if (now - this.#sampled.at >= SAMPLE_MS) this.#sampleIncidents(core, now);
+    if (now - this.#sampled.at >= SAMPLE_MS) this.#sampleIncidents(runtime, now);
   }
 
-  #sampleIncidents({ loop, meters, raft }: Pick<RunningCore, 'loop' | 'meters' | 'raft'>, now: Millis): void {
+  #sampleIncidents(
+    { loop, meters, raft }: Pick<ActiveRuntime, 'loop' | 'meters' | 'raft'>,
+    now: Millis,
+  ): void {
     const { incidents } = this;
     const overloads = meters.rejections.get('OVERLOADED') ?? 0;
     const corruptions = this.problems.get('CORRUPT') ?? 0;

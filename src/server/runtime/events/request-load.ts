@@ -26,7 +26,7 @@ export class RequestLoad {
   sampleIfDue(meters: NodeMetrics, uptimeMs: Millis): void {
     const forMs = uptimeMs - this.#sampledAt;
     if (forMs < SAMPLE_MS) return;
-    // A restarted consensus core has new meters that count from 0, so reset the previous totals.
+    // A restarted runtime has new meters that count from 0, so reset the previous totals.
     if (this.#meters !== meters) this.#reads = this.#writes = [];
     const reads = cumulativeCounts(meters.reads);
     const writes = cumulativeCounts(meters.writes);

@@ -65,7 +65,7 @@ export type CredentialKind = 'none' | 'certificate' | 'token' | 'password';
 export interface Authentication {
   readonly access: {
     readonly state: AccessState | null;
-    readonly source: 'none' | 'corrupt file' | 'file' | 'core';
+    readonly source: 'none' | 'corrupt file' | 'file' | 'runtime';
     readonly needsLogin: boolean;
     subscribe(listener: () => void): Cancel;
   };

@@ -16,7 +16,7 @@ import type { VersionRange } from '../../../wire/versions.ts';
 import type { NodeSettings } from '../../config/settings.ts';
 import type { RequestDiagnosticsChannel } from '../metrics/node-metrics.ts';
 import type { AuditSink } from './audit.ts';
-import type { CoreTuning } from '../../config/core-tuning.ts';
+import type { RuntimeTuning } from '../../config/runtime-tuning.ts';
 import type { FaultInjector } from './faults.ts';
 import type { Authentication, BoundListeners, NodeHandlers } from './listening.ts';
 
@@ -73,8 +73,8 @@ export interface NodeHost {
   readonly audit?: AuditSink;
   /** Injects the faults of drills. Present only if drills are allowed. */
   readonly faults?: FaultInjector;
-  /** Overrides internal limits and delays of the consensus core (core-tuning.ts). */
-  readonly coreTuning?: Partial<CoreTuning>;
+  /** Overrides internal limits and delays of the runtime (runtime-tuning.ts). */
+  readonly runtimeTuning?: Partial<RuntimeTuning>;
   /** Overrides the limits of the state machine. They must be the same on every node of a cluster. */
   readonly stateLimits?: StateLimits;
   /**
@@ -86,7 +86,7 @@ export interface NodeHost {
   readonly scrubPace?: ScrubSchedule;
   /** A channel on which each answered request is published, as long as the channel has subscribers. */
   readonly requests?: RequestDiagnosticsChannel;
-  /** Observes the core, for tests and the simulator. */
+  /** Observes the runtime, for tests and the simulator. */
   readonly tap?: LoopObserver;
 }
 

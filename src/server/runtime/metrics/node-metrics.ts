@@ -17,8 +17,8 @@ export type RequestEvent =
   | { readonly code: ErrorCode };
 
 /**
- * The counters and histograms of one `NodeCore`. They restart at 0 when the node installs a snapshot from a peer,
- * because that creates a new `NodeCore`.
+ * The counters and histograms of one `NodeRuntime`. They restart at 0 when the node installs a snapshot from a peer,
+ * because that creates a new `NodeRuntime`.
  */
 export class NodeMetrics {
   readonly writes = new Histogram();

@@ -81,9 +81,9 @@ export class Liveness {
   }
 
   /** Reports that the nodes in `core` have no faults from now on. The liveness checks apply only to these nodes. */
-  onHealed(core: readonly MemberId[], nowMs: number): void {
+  onHealed(runtime: readonly MemberId[], nowMs: number): void {
     this.#healedAtMs = nowMs;
-    this.#healthyNodes = core;
+    this.#healthyNodes = runtime;
     this.#loadStoppedAtMs = null;
     this.#progressed = false;
     this.#stable = null;

@@ -6,7 +6,7 @@
  * the clock must answer what has expired.
  */
 import type { ApiResponse } from '../../../api/connection.ts';
-import type { ConnectionId } from '../../../server/runtime/core/loop-types.ts';
+import type { ConnectionId } from '../../../server/runtime/contract/loop-types.ts';
 import type { ReceivedMessage, RequestId } from '../../../wire/messages/client-protocol.ts';
 
 const ANSWERED_ONCE = 'a node answers a request once';

@@ -73,7 +73,7 @@ export function runFinalChecks(
   });
   if (verdict !== 'legal') throw new InvariantViolation(`linearizability (${verdict})`, null, nowMs, report);
   const replicas = nodes.flatMap(({ id, running }): ReplicaState[] => {
-    const machine = running?.core?.machine;
+    const machine = running?.runtime?.machine;
     return machine === undefined ? [] : [{ node: id, machine }];
   });
   checkReplicas(log, replicas, nowMs, { stateLimits });
@@ -102,10 +102,10 @@ function overlapMs(faultFree: FaultFreePeriod, fromMs: number, toMs: number): nu
  */
 export function checkAllLeasesEnded(nodes: readonly SimulatedNode[], nowMs: number): void {
   for (const { id, running } of nodes) {
-    const left = running?.core?.machine.leaseCount ?? 0;
+    const left = running?.runtime?.machine.leaseCount ?? 0;
     if (left > 0)
       throw new InvariantViolation('a lease expires on time', id, nowMs, `${left} leases have not ended`);
-    const keys = running?.core?.machine.expiringKeyCount ?? 0;
+    const keys = running?.runtime?.machine.expiringKeyCount ?? 0;
     if (keys > 0)
       throw new InvariantViolation(KEY_EXPIRES_ON_TIME, id, nowMs, `${keys} keys have not expired`);
   }
@@ -117,7 +117,7 @@ export function checkAllLeasesEnded(nodes: readonly SimulatedNode[], nowMs: numb
  */
 export function checkNothingPending(nodes: readonly SimulatedNode[], sinceMs: number, nowMs: number): void {
   for (const { id, running, idleAtMs, readIndexAgeMs } of nodes) {
-    const loop = running?.core?.loop;
+    const loop = running?.runtime?.loop;
     if (loop === undefined) continue;
     if (idleAtMs >= sinceMs && readIndexAgeMs < nowMs - sinceMs) continue;
     const detail = `${loop.openRequests} requests are open, ${loop.pendingCount} proposals or reads are in progress, and a read index is awaited for ${readIndexAgeMs} ms`;
@@ -142,7 +142,7 @@ const WAIT_QUEUE_SCAN: ScanQuery = {
  */
 export function checkLocksReleased(nodes: readonly SimulatedNode[], checker: LockChecker): void {
   for (const { running } of nodes) {
-    const machine = running?.core?.machine;
+    const machine = running?.runtime?.machine;
     if (machine === undefined) continue;
     const read = (query: Parameters<typeof machine.query>[0]): readonly (KvRecord | null)[] => {
       const result = machine.query(query, PAGE);

@@ -86,7 +86,7 @@ export class ForkAudit {
   /** Call it at least every 500 ms while there are no faults. @throws InvariantViolation */
   check(nowMs: number): void {
     const serving = this.#nodes.flatMap((node): ServingNode[] => {
-      const [status, past] = [node.running?.core?.raft.status(), this.#lastCommittedOf(node.id)];
+      const [status, past] = [node.running?.runtime?.raft.status(), this.#lastCommittedOf(node.id)];
       return status === undefined || past === null ? [] : [{ node, status, lastCommitted: past }];
     });
     const leaders = serving.filter(({ status }) => status.role === 'leader');
@@ -131,7 +131,7 @@ export class ForkAudit {
   #findLaggingMembers(leader: ServingNode): readonly ForkProblem[] {
     const due = this.#due.get(leader.node) ?? leader.lastCommitted;
     return this.#membersOf(leader).flatMap((node): ForkProblem[] => {
-      const applied = node.running?.core?.raft.status().applied ?? 0;
+      const applied = node.running?.runtime?.raft.status().applied ?? 0;
       const isSettled = settledMembersOf(leader.status.membership).includes(node.member);
       if (!isInSameCluster(node, leader) || (isSettled && applied >= due.index)) return [];
       const { phase = 'down', waitingFor = '' } = node.running?.status() ?? {};

@@ -16,7 +16,7 @@ export class ForkTolerantChecks {
   constructor(nodes: readonly SimulatedNode[], facts: ClusterCreationFacts) {
     this.creation = new ClusterCreation(facts);
     this.committedEntries = new CommittedEntriesKept((name) => {
-      const machine = nodes.find(({ id }) => id === name)?.running?.core?.machine;
+      const machine = nodes.find(({ id }) => id === name)?.running?.runtime?.machine;
       return `${machine?.revision} ${machine?.clusterTimeMs}`;
     });
     this.#invariants = [this.creation, new SamePredecessor(), this.committedEntries];

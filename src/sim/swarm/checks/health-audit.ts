@@ -74,7 +74,7 @@ export class HealthAudit {
    */
   check(nowMs: number, calmSinceMs: number): void {
     const { nodes } = this.#cluster;
-    const committed = Math.max(...nodes.map(({ running }) => running?.core?.raft.committed ?? 0));
+    const committed = Math.max(...nodes.map(({ running }) => running?.runtime?.raft.committed ?? 0));
     if (committed > this.#committed || nodes.some((node) => this.#isIdleLeader(node))) this.#ableAtMs = nowMs;
     this.#committed = Math.max(this.#committed, committed);
     if (!this.#cluster.members().every(this.#cluster.isIntact)) this.#repairedAtMs = nowMs;
@@ -116,7 +116,7 @@ export class HealthAudit {
   /** Whether the node leads, has nothing to commit, and reaches a majority. A hanging disk counts from its first write. */
   #isIdleLeader(leader: SimulatedNode): boolean {
     const { nodes, conditions } = this.#cluster;
-    const status = leader.isLeader && isAwake(leader) ? leader.running?.core?.raft.status() : undefined;
+    const status = leader.isLeader && isAwake(leader) ? leader.running?.runtime?.raft.status() : undefined;
     if (status === undefined || status.committed < status.last.index) return false;
     const reached = nodes.filter(
       (node) =>

@@ -17,7 +17,7 @@ const POLL_MS = 1_000;
 /** Returns the age of each node's state as the response to a bounded read, for which it must hold as well. */
 export function reportedAges(nodes: readonly SimulatedNode[]): readonly Observation[] {
   return nodes.flatMap(({ member, running }): Observation[] => {
-    if (running?.core?.raft.membership.placement === undefined) return [];
+    if (running?.runtime?.raft.membership.placement === undefined) return [];
     const { appliedIndex: applied, stateAgeMs: ageMs } = running.status();
     return ageMs === null ? [] : [{ type: 'answered', node: member, applied, ageMs }];
   });

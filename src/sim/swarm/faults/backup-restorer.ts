@@ -92,7 +92,7 @@ export class BackupRestorer {
         `the operator restores the backup as cluster ${genesis.clusterId} of ${formatNodeIds(members)}, ` +
         `from revision ${start.revision} on, and starts it on ${formatNodeIds(hosts)}`,
     );
-    for (const { running } of nodes) this.#invariant.onRevision(running?.core?.machine.revision ?? 0);
+    for (const { running } of nodes) this.#invariant.onRevision(running?.runtime?.machine.revision ?? 0);
     this.#invariant.onRestore(start.revision);
     for (const node of hosts) node.crash('kill');
     this.#world.restored(restored, hosts);

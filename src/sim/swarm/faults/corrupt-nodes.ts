@@ -69,7 +69,7 @@ export class CorruptNodes {
   /** Whether the cluster keeps an intact majority if this node loses its data now. */
   keepsMajorityWithout(node: SimulatedNode): boolean {
     const { requiredVoterSets } = this.#cluster;
-    if (requiredVoterSets.length === 0 || node.running?.core === null) return false;
+    if (requiredVoterSets.length === 0 || node.running?.runtime === null) return false;
     return requiredVoterSets.every((voters) => this.#isMajorityIntact(voters, node.member));
   }
 
@@ -113,7 +113,7 @@ export class CorruptNodes {
   checkRepaired(members: readonly SimulatedNode[], nowMs: number): void {
     for (const { member, running } of members) {
       const isSettled = this.#cluster.settledMembers.includes(member);
-      if (running !== null && running.core !== null && isSettled) continue;
+      if (running !== null && running.runtime !== null && isSettled) continue;
       const state =
         running === null ? 'down' : `${running.status().phase} and ${running.status().waitingFor}`;
       const detail = `it is ${state}${isSettled ? '' : ', and has no vote'}`;

@@ -238,7 +238,7 @@ export class SimulatedFaultInjector {
   #waitUntilBehind(active: ActiveFault, last: LogIndex, then: () => void): void {
     this.#scheduleWhileActive(active, POLL_MS, () => {
       const isBehind = this.#targets.nodes.some(
-        (node) => (node.running?.core?.raft.status().base.index ?? 0) > last,
+        (node) => (node.running?.runtime?.raft.status().base.index ?? 0) > last,
       );
       if (isBehind) then();
       else this.#waitUntilBehind(active, last, then);
@@ -335,7 +335,7 @@ export class SimulatedFaultInjector {
 }
 
 function lastIndexOf(node: SimulatedNode): LogIndex {
-  return node.running?.core?.raft.status().last.index ?? 0;
+  return node.running?.runtime?.raft.status().last.index ?? 0;
 }
 
 /**

@@ -120,7 +120,7 @@ export function keepRequestingMemberChange(
     if (isOver) return;
     kernel.schedule(RETRY_MS, request);
     const leader = nodes.find((each) => each.isLeader && !each.isPaused);
-    const membership = leader?.running?.core?.raft.status().membership;
+    const membership = leader?.running?.runtime?.raft.status().membership;
     if (leader === undefined || membership === undefined) return;
     change ??= chooseMemberChange(node, membership, { draw, onlyAdds: only === 'add' });
     attempts += 1;
@@ -163,7 +163,7 @@ export function keepRequestingPlacement(
     if (isOver) return;
     kernel.schedule(RETRY_MS, request);
     const leader = nodes.find((each) => each.isLeader && !each.isPaused);
-    const membership = leader?.running?.core?.raft.membership;
+    const membership = leader?.running?.runtime?.raft.membership;
     const change = { type: 'place', placement: placementOf(spec, nodes, members()) } as const;
     isOver = membership !== undefined && isChangeApplied(change, membership);
     if (!isOver) leader?.changeMembers(change);

@@ -3,7 +3,7 @@
  * extra kind has its own random stream, so it does not change the other faults that a seed produces. The older
  * regression seeds run with the extra kinds turned off.
  */
-import type { CoreTuning } from '../../../server/config/core-tuning.ts';
+import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import { drawFaultSpec } from './draw-fault.ts';
 import type { ScheduledFault, FaultKind } from './faults.ts';
@@ -49,7 +49,7 @@ export function drawExtraFaults(
  * request limit among its clients. These limits leave at least one request for each client, so a client that sends few
  * requests must still be served.
  */
-const LOW_LIMITS: readonly Partial<CoreTuning>[] = [
+const LOW_LIMITS: readonly Partial<RuntimeTuning>[] = [
   { minOpenLimit: 8, initialOpenLimit: 8, maxProposedBytes: 300 },
   { minOpenLimit: 8, initialOpenLimit: 16 },
   { minOpenLimit: 10, initialOpenLimit: 12, maxProposedBytes: 2_000 },
@@ -62,10 +62,13 @@ const LOW_LIMITS: readonly Partial<CoreTuning>[] = [
 export function drawFloodSettings(
   draws: RandomStream,
   faults: readonly ScheduledFault[],
-  coreTuning: RunPlan['coreTuning'],
-): Pick<RunPlan, 'floodMachines' | 'coreTuning'> {
-  if (faults.every(({ spec }) => spec.kind !== 'flood')) return { floodMachines: 0, coreTuning };
-  return { floodMachines: draws.between(1, 2), coreTuning: { ...coreTuning, ...draws.pick(LOW_LIMITS) } };
+  runtimeTuning: RunPlan['runtimeTuning'],
+): Pick<RunPlan, 'floodMachines' | 'runtimeTuning'> {
+  if (faults.every(({ spec }) => spec.kind !== 'flood')) return { floodMachines: 0, runtimeTuning };
+  return {
+    floodMachines: draws.between(1, 2),
+    runtimeTuning: { ...runtimeTuning, ...draws.pick(LOW_LIMITS) },
+  };
 }
 
 function drawRoundFaults(

@@ -4,7 +4,7 @@
  */
 import { STATE_LIMITS } from '../../../kv/cost/limits.ts';
 import type { StateLimits } from '../../../kv/cost/limits.ts';
-import type { CoreTuning } from '../../../server/config/core-tuning.ts';
+import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { NodeLimits } from '../../../server/config/settings.ts';
 import { RandomSource } from '../../kernel/random.ts';
 import type { RandomStream } from '../../kernel/random.ts';
@@ -100,7 +100,7 @@ const LIGHT_LOAD_FACTOR = 8;
  * The Raft tunings from which each run picks one at random. `checkInvariants: 'all'` scans all log entries in memory
  * after every step, so it is used only with a small in-memory log (`maxTailBytes`).
  */
-const TUNINGS: readonly Partial<CoreTuning>[] = [
+const TUNINGS: readonly Partial<RuntimeTuning>[] = [
   {},
   { maxTailBytes: 2_048, budgets: { apply: { maxUs: 2 }, longReads: { maxUs: 2 } }, checkInvariants: 'all' },
   { windowMessages: 1, maxAppendBytes: 256, maxEntryBytes: 256, maxTailBytes: 1_024, checkInvariants: 'all' },

@@ -2,7 +2,7 @@
  * Generates the zones of a run and their faults. They have their own random streams, so a seed without zones is as it
  * was before the simulator had them.
  */
-import type { CoreTuning } from '../../../server/config/core-tuning.ts';
+import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
 import { drawFaultSpec } from './draw-fault.ts';
 import type { FaultKind, ScheduledFault } from './faults.ts';
@@ -56,7 +56,7 @@ export function zoningOf({ count, delayShare }: DrawnZones, { timing }: Pick<Run
  * trip, and writes do not wait for a minority. With a window below the load, a distant member would fall behind for
  * ever without any fault.
  */
-export function withWindowFor(zoning: Zoning | null, tuning: Partial<CoreTuning>): Partial<CoreTuning> {
+export function withWindowFor(zoning: Zoning | null, tuning: Partial<RuntimeTuning>): Partial<RuntimeTuning> {
   const factor = Math.max(1, Math.ceil((2 * (zoning?.delayMs ?? 0)) / CARRIED_ROUND_TRIP_MS));
   const { windowMessages, windowBytes } = tuning;
   return {

@@ -1,7 +1,7 @@
 /** A plan is the complete configuration of one simulation run, generated from a seed: cluster, load and faults. */
 import type { StateLimits } from '../../../kv/cost/limits.ts';
 import type { NodeLimits } from '../../../server/config/settings.ts';
-import type { CoreTuning } from '../../../server/config/core-tuning.ts';
+import type { RuntimeTuning } from '../../../server/config/runtime-tuning.ts';
 import type { RequestedReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { LinkQuality } from '../../network/network-conditions.ts';
 import type { ScheduledFault } from './faults.ts';
@@ -46,7 +46,7 @@ export interface RunPlan extends HeavyLoad {
   readonly maxThinkMs: number;
   readonly linkQuality: LinkQuality;
   /** Limits of the Raft core. Small replication windows fill quickly, and a small log cache forces reads from disk. */
-  readonly coreTuning: Partial<CoreTuning>;
+  readonly runtimeTuning: Partial<RuntimeTuning>;
   /** Size limits for pages of scans and for watch messages. Small limits force clients to reassemble split results. */
   readonly pages: Partial<NodeLimits>;
   /** Whether `stateLimits` are scaled down, and bulk clients use data that comes near them. */

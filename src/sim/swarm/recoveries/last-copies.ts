@@ -108,7 +108,7 @@ export class LastCopies {
 
   /** Checks the end of a run. Returns the number of writes that are only in a `lost/`. @throws InvariantViolation */
   checkServedOrReported(leader: SimulatedNode): number {
-    const machine = leader.running?.core?.machine;
+    const machine = leader.running?.runtime?.machine;
     const served = machine === undefined ? new Set() : keysOfState(machine);
     const reported = new Set(
       [...this.#copies].flatMap(([node, { lost }]) =>

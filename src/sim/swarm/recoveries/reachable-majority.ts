@@ -38,14 +38,14 @@ export class ReachableMajority {
   update(): void {
     this.#reaches = this.#reaches.flatMap((reach) => {
       const { host, leader, member, term } = reach;
-      const membership = leader.running?.core?.raft.membership;
+      const membership = leader.running?.runtime?.raft.membership;
       const isHostWell = this.#world.nodes.every((node) => node.id !== host || this.#isWell(node));
       if (membership === undefined || !leader.isLeader || leader.term !== term || !isHostWell) return [];
       const reached = reach.reached.filter(
         (node) =>
           this.#isWell(node) &&
-          node.running?.core?.loop.view.leader === member &&
-          node.running.core.loop.view.hasReachableLeader &&
+          node.running?.runtime?.loop.view.leader === member &&
+          node.running.runtime.loop.view.hasReachableLeader &&
           this.#areConnected(node.id, leader.id) &&
           this.#areConnected(node.id, host),
       );

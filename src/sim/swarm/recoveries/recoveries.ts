@@ -101,7 +101,7 @@ export class Recoveries {
       if (this.#wayBack.members.length === 0) this.#wayBack.members = world.members();
       world.onRetired(node);
     }
-    const machine = node.running?.core?.machine;
+    const machine = node.running?.runtime?.machine;
     if (history.revisions === null && machine !== undefined) this.#onFirstState(history, machine);
     if (world.isJudged()) this.#invariants.observe(seen, node, history);
   }

@@ -81,7 +81,7 @@ export class RecoveryInvariants {
 
   #onApplied(entry: Entry, node: SimulatedNode, history: ClusterHistory): void {
     const { index, term } = entry;
-    const machine = node.running?.core?.machine;
+    const machine = node.running?.runtime?.machine;
     if (machine === undefined || history.revisions === null) return;
     for (const key of keysOfEntry(entry))
       if (!history.keys.has(key) && hasKey(machine, key)) history.keys.set(key, index);
@@ -196,7 +196,7 @@ export class RecoveryInvariants {
 
   /** Checks the state of a leader that has applied everything. */
   checkFinalState({ member, running }: SimulatedNode): void {
-    const machine = running?.core?.machine;
+    const machine = running?.runtime?.machine;
     for (const key of this.#histories.of(member)?.acknowledged.keys() ?? [])
       if (machine === undefined || !hasKey(machine, key)) this.fail(WRITES_KEPT, `${key} is missing`);
   }

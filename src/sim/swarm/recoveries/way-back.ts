@@ -42,7 +42,7 @@ export class WayBack {
   /** Runs `member add` at each leader, for one node that its cluster lacks. */
   addMissingNodes(): void {
     for (const leader of this.#world.nodes.filter(({ isLeader }) => isLeader)) {
-      const names = [...namesKnownTo(leader), ...(leader.running?.core?.raft.membership.invited ?? [])];
+      const names = [...namesKnownTo(leader), ...(leader.running?.runtime?.raft.membership.invited ?? [])];
       const missing = this.members.find(({ id }) => !names.includes(id));
       if (missing !== undefined) leader.changeMembers({ type: 'add', id: missing.id, isReplica: false });
     }
@@ -155,7 +155,7 @@ export class WayBack {
 }
 
 function namesKnownTo({ disk, running }: SimulatedNode): readonly string[] {
-  const membership = running?.core?.raft.membership ?? disk.identity?.membership?.membership;
+  const membership = running?.runtime?.raft.membership ?? disk.identity?.membership?.membership;
   if (membership !== undefined) return membersOf(membership).map(nodeNameOf);
   return disk.identity?.genesis?.voters.map(({ id }) => id) ?? [];
 }

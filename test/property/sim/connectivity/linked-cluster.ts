@@ -59,7 +59,7 @@ export interface Premises {
   readonly lifeSize?: { readonly snapshotLogBytes: number };
 }
 
-const LIFE_SIZE = { coreTuning: {}, snapshotChunkBytes: SNAPSHOT_CHUNK_BYTES };
+const LIFE_SIZE = { runtimeTuning: {}, snapshotChunkBytes: SNAPSHOT_CHUNK_BYTES };
 
 export interface Put {
   readonly key: string;

@@ -13,7 +13,7 @@ const VALUES = Array.from({ length: 40 }, (_, i) => ({ key: `${i}`, value: new U
 const LEAST_MS = (VALUES.length * 64 * 1_024) / BYTES_PER_MS;
 
 function applied(node: SimulatedNode | undefined): number {
-  return node?.running?.core?.machine.appliedIndex ?? 0;
+  return node?.running?.runtime?.machine.appliedIndex ?? 0;
 }
 
 test.each([
@@ -42,10 +42,10 @@ test.each([
     while (applied(away) < goal && cluster.nowMs < fromMs + 10 * LEAST_MS) {
       await cluster.run(10);
       // Begins with the node's first heartbeat.
-      if (away.term > 0) roles.add(away.running?.core?.raft.status().role);
+      if (away.term > 0) roles.add(away.running?.runtime?.raft.status().role);
     }
     expect(cluster.nowMs - fromMs, cluster.story).toBeLessThan(2.5 * LEAST_MS);
-    expect((away.running?.core?.snapshotIndex ?? 0) > 0).toBe(way === 'a snapshot');
+    expect((away.running?.runtime?.snapshotIndex ?? 0) > 0).toBe(way === 'a snapshot');
     expect(cluster.lostLinks).toEqual([]);
     expect([...roles], 'it hears its leader in time').toEqual(['follower']);
     expect(cluster.leadership, cluster.story).toEqual(before);

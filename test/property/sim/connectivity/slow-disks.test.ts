@@ -19,7 +19,7 @@ const eMs = ({ maxMs }: LatencyRange): number =>
 const STABLE_MS = 10_000;
 
 function isUp(cluster: LinkedCluster): boolean {
-  return cluster.nodes.every((node) => (node.running?.core ?? null) !== null);
+  return cluster.nodes.every((node) => (node.running?.runtime ?? null) !== null);
 }
 
 async function runUntil(cluster: LinkedCluster, done: () => boolean, withinMs: number): Promise<void> {

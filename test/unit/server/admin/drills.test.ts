@@ -98,7 +98,7 @@ class Leader {
       faults: isAllowed ? faults : undefined,
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
       status: () => ({ ...LEADER, term: 7 }) as ReturnType<DrillTarget['status']>,
-      core: () => ({
+      runtime: () => ({
         raft: { status: () => ({ peers: ['n2', 'n3'].map((id) => follower(id, { contactAt: this.now })) }) },
         machine: this.store.machine,
       }),

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import { leaderTasksOf } from '../../../../src/server/admin/call-route.ts';
 import type { NodeAdmin } from '../../../../src/server/admin/node-admin.ts';
-import type { LoopEvent } from '../../../../src/server/runtime/core/loop-types.ts';
+import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import type { NodeStatus } from '../../../../src/admin/status.ts';
 import { nodeAdmin } from '../../../support/node-admin.ts';
@@ -29,7 +29,7 @@ function requests(
   const status = { phase, waitingFor: 'opening the log' };
   const admin = nodeAdmin(
     {
-      core: () => ({
+      runtime: () => ({
         post,
         readLog: () => expect.unreachable(),
         clientUsage: () => [],

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import type { MemberRecord, Membership, MembershipAt } from '../../../../src/raft/contract/membership.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import {
-  type MembershipCore,
+  type MembershipRuntime,
   ClusterMembers,
 } from '../../../../src/server/cluster/members/cluster-members.ts';
-import type { LoopEvent } from '../../../../src/server/runtime/core/loop-types.ts';
+import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
 import type { IdentityRecord } from '../../../../src/storage/index.ts';
 import type { KnownMembers } from '../../../../src/transport/index.ts';
@@ -154,12 +154,12 @@ test.each([
   n1.becomes(membership, 10);
   const posted: LoopEvent[] = [];
   const status = { id: idOf('n1'), leader: idOf('n1'), role: 'leader', mayReconfigure: true } as const;
-  const core: MembershipCore = {
+  const runtime: MembershipRuntime = {
     raft: { status: () => ({ ...status, membership }) },
     loop: { view: { isLeader: true, linkIdOf: () => 1 } },
     post: (event) => void posted.push(event),
   };
-  n1.members.handleForwardedJoin({ ...QUESTION, address: '10.0.0.9:7401', memberSince }, core);
+  n1.members.handleForwardedJoin({ ...QUESTION, address: '10.0.0.9:7401', memberSince }, runtime);
   const addresses = posted.flatMap((event) =>
     event.type === 'reconfigure' ? (event.membership.roster ?? []) : [],
   );

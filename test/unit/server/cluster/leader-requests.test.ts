@@ -8,7 +8,7 @@ import {
   type LeaderRequestNode,
   LeaderRequests,
 } from '../../../../src/server/cluster/members/leader-requests.ts';
-import { LeaderView } from '../../../../src/server/runtime/core/leader-view.ts';
+import { LeaderView } from '../../../../src/server/runtime/contract/leader-view.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
@@ -25,11 +25,11 @@ function unused(): never {
 /** Returns the node n3, which is connected to n1 and n2. */
 function createNode(leader: MemberId, authorize: LeaderRequestNode['authorize'] = () => Promise.resolve()) {
   const view = new LeaderView(n3, 0);
-  const core = { raft: { status: unused, membershipAt: unused }, loop: { view } };
+  const runtime = { raft: { status: unused, membershipAt: unused }, loop: { view } };
   const sent: (readonly [MemberId, PeerMessage])[] = [];
   const requests = new LeaderRequests({
     clock: { now: () => 0 },
-    core: () => core,
+    runtime: () => runtime,
     authorize,
     begin: unused,
     handle: unused,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Deferred } from '../../../../src/server/runtime/host/deferred.ts';
 import { RollbackDetector } from '../../../../src/server/cluster/divergence/rollback-detector.ts';
-import type { LoopEvent } from '../../../../src/server/runtime/core/loop-types.ts';
+import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 import { turn } from '../../storage/memory-disk.ts';

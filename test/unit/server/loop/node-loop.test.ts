@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
-import type { LoopEvent } from '../../../../src/server/runtime/core/loop-types.ts';
+import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { nodeId } from '../../storage/log-calls.ts';
 import { Bench, get, heartbeat, HEARTBEAT_MS, increment, N1, N2, renew, write } from './loop-bench.ts';
-import { isCoreReady } from '../../../../src/server/node/describe-node.ts';
+import { isRuntimeReady } from '../../../../src/server/node/describe-node.ts';
 
 /** Delivers an append of n2, the leader of the term, with entries that follow the log of n1. */
 function told(bench: Bench, now: number, term: number, entries: readonly Entry[], commit: number): void {
@@ -22,7 +22,7 @@ function survivor(): Bench {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.follow(10);
   told(bench, 20, 1, [noop(1, 1), noop(2, 1), noop(3, 1)], 2);
-  expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(true);
+  expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(true);
   return bench;
 }
 
@@ -37,19 +37,19 @@ describe('entries that the last leader committed without informing anyone', () =
       now,
     );
     expect(bench.raft.status()).toMatchObject({ role: 'leader', applied: 2 });
-    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(false);
+    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(false);
     const response = { type: 'appendResponse', from: N2, to: N1, term: 2, readSeq: 0, sentAt: now } as const;
     bench.hearRaft({ ...response, result: { accepted: true, match: 4 } }, now);
     expect(bench.raft.status().applied).toBe(4);
-    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(true);
+    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(true);
   });
 
   it('must be applied by the followers of the next leader before they are ready', () => {
     const bench = survivor();
     told(bench, 2_000, 2, [noop(4, 2)], 2);
-    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(false);
+    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(false);
     told(bench, 2_010, 2, [], 4);
-    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(true);
+    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(true);
   });
 });
 
@@ -78,7 +78,7 @@ describe('a follower', () => {
       (membership, at): Entry => ({ kind: 'membership', index: at + 2, term: 1, membership }),
     );
     told(bench, 20, 1, [noop(1, 1), ...changes], committed);
-    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(isReady);
+    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(isReady);
   });
 
   it('is not ready while it lacks entries that its leader has committed', () => {
@@ -93,10 +93,10 @@ describe('a follower', () => {
     append([], 20);
     append(entries.slice(0, 3), 30);
     expect(bench.raft.status()).toMatchObject({ committed: 3, applied: 3, leaderCommitted: 5 });
-    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(false);
+    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(false);
     append(entries.slice(3), 40);
     expect(bench.raft.status()).toMatchObject({ committed: 5, applied: 5, leaderCommitted: 5 });
-    expect(isCoreReady({ isBehind: false, raft: bench.raft })).toBe(true);
+    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(true);
   });
 });
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LeaderView } from '../../../../src/server/runtime/core/leader-view.ts';
+import { LeaderView } from '../../../../src/server/runtime/contract/leader-view.ts';
 import { memberId } from '../../../../src/wire/names/member-id.ts';
 
 const [SELF, LEADER] = [memberId('n4', '4'.repeat(32)), memberId('n1', '1'.repeat(32))];

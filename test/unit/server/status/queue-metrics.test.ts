@@ -17,7 +17,7 @@ function push(name: string, delayMs = 0): Operation {
 
 /** Returns the page of metrics that the user `board` gets. */
 function scrape({ machine }: Store, rules = 'auth off'): string {
-  const core = {
+  const runtime = {
     post: () => {},
     readLog: () => expect.unreachable(),
     takeSnapshot: () => expect.unreachable(),
@@ -32,7 +32,7 @@ function scrape({ machine }: Store, rules = 'auth off'): string {
   };
   const traffic = { methods: new Map(), sentBytes: 0, receivedBytes: 0 };
   const ports = { descriptors: null, peers: null, etcd: { traffic } };
-  const admin = nodeAdmin({ core: () => core, ports: () => ports }, rules);
+  const admin = nodeAdmin({ runtime: () => runtime, ports: () => ports }, rules);
   return admin.metrics({ principal: 'user:board', credential: 'certificate:1F' });
 }
 

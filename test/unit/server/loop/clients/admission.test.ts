@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { AdmissionControl } from '../../../../../src/server/loop/clients/admission.ts';
-import { CORE_LIMITS } from '../../../../../src/server/config/core-tuning.ts';
+import { CORE_LIMITS } from '../../../../../src/server/config/runtime-tuning.ts';
 import { toReadRequest, RequestTable } from '../../../../../src/server/loop/requests/request-table.ts';
 import { DEFAULT_MAX_LEASES } from '../../../../../src/ops/leases.ts';
 import type { ReadTxn } from '../../../../../src/kv/contract/operation-and-query-types.ts';

@@ -7,7 +7,7 @@ import {
   AutoCompactor,
   type CompactionPolicy,
 } from '../../../../../src/server/loop/leader/auto-compactor.ts';
-import { LeaderView } from '../../../../../src/server/runtime/core/leader-view.ts';
+import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import { toInternalRequest } from '../../../../../src/server/loop/writes/write-batches.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { Bench, HEARTBEAT_MS, increment, N1, N2 } from '../loop-bench.ts';
-import type { TransferOutcome } from '../../../../../src/server/runtime/core/loop-types.ts';
+import type { TransferOutcome } from '../../../../../src/server/runtime/contract/loop-types.ts';
 
 const N3 = asMemberId('n3');
 

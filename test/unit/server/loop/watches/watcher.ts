@@ -1,6 +1,6 @@
 import { createStateMachine } from '../../../../../src/kv/index.ts';
 import type { Operation } from '../../../../../src/kv/index.ts';
-import { LeaderView } from '../../../../../src/server/runtime/core/leader-view.ts';
+import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import type { NodeLimits } from '../../../../../src/server/config/settings.ts';
 import { Watches } from '../../../../../src/server/loop/watches/watches.ts';

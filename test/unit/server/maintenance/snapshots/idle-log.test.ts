@@ -6,10 +6,10 @@ test('an idle leader learns which log entries were compacted, and offers a snaps
   const { snapshots } = node.directory;
   for (const count of [1, 2]) {
     await node.put('value');
-    const taking = node.core.takeSnapshot('node');
+    const taking = node.runtime.takeSnapshot('node');
     await node.until(() => snapshots.manifests.length === count);
     (await taking).release();
   }
   await node.run(3_000);
-  expect(node.core.raft.status().base).toEqual(snapshots.manifests[1]?.last);
+  expect(node.runtime.raft.status().base).toEqual(snapshots.manifests[1]?.last);
 });

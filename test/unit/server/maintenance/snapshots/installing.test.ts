@@ -6,19 +6,19 @@ import type { MemoryDisk } from '../../../storage/memory-disk.ts';
 import { nodeFarBehind, tellUntil } from './far-behind.ts';
 import { memberNamed } from './lone-node.ts';
 import { instantDisk } from './snapshot-nodes.ts';
-import { isCoreReady } from '../../../../../src/server/node/describe-node.ts';
+import { isRuntimeReady } from '../../../../../src/server/node/describe-node.ts';
 
 test('a node that was far behind continues from the snapshot, and its clients are disconnected', async () => {
   const behind = await nodeFarBehind();
   const { node, leader } = behind;
-  const before = node.core;
+  const before = node.runtime;
   behind.tell();
   await node.run(1);
   expect(before.isBehind).toBe(true);
-  await tellUntil(behind, () => node.life.core !== null && node.life.core !== before);
-  expect(node.core.machine.digest()).toBe(leader.machine.digest());
-  expect(node.core.raft.status()).toMatchObject({ base: { index: 20, term: 1 }, applied: 20 });
-  expect([node.interruptions, node.failures, node.core.isBehind]).toEqual([1, [], false]);
+  await tellUntil(behind, () => node.life.runtime !== null && node.life.runtime !== before);
+  expect(node.runtime.machine.digest()).toBe(leader.machine.digest());
+  expect(node.runtime.raft.status()).toMatchObject({ base: { index: 20, term: 1 }, applied: 20 });
+  expect([node.interruptions, node.failures, node.runtime.isBehind]).toEqual([1, [], false]);
 });
 
 test('a node has released its old state when it builds the fetched one', async () => {
@@ -30,7 +30,7 @@ test('a node has released its old state when it builds the fetched one', async (
   const disk = instantDisk();
   const behind = await nodeFarBehind(disk);
   const { node } = behind;
-  const old = new WeakRef(node.core.machine);
+  const old = new WeakRef(node.runtime.machine);
   const kept: boolean[] = [];
   const replace = disk.fileEngine.replace.bind(disk.fileEngine);
   disk.fileEngine.replace = (name, content) => {
@@ -46,7 +46,7 @@ test('a node has released its old state when it builds the fetched one', async (
 test('a fetched snapshot with a wrong digest leaves the node with its own snapshot, and is retried after a pause', async () => {
   const behind = await nodeFarBehind();
   const { node, leader } = behind;
-  await tellUntil(behind, () => node.life.core?.machine.appliedIndex === 20);
+  await tellUntil(behind, () => node.life.runtime?.machine.appliedIndex === 20);
   const [own, digest] = [node.directory.snapshots.manifests, leader.machine.digest()];
   leader.write(20);
   await node.until(() => leader.made.length === 2);
@@ -55,30 +55,30 @@ test('a fetched snapshot with a wrong digest leaves the node with its own snapsh
   const failedAt = node.clock.now();
   await tellUntil(behind, () => node.clock.now() > failedAt + 1_000);
   expect(node.directory.snapshots.manifests).toEqual(own);
-  expect(node.core.machine.digest()).toBe(digest);
+  expect(node.runtime.machine.digest()).toBe(digest);
   expect([node.interruptions, node.failures, node.losses]).toEqual([2, [], []]);
 });
 
 test('a node that has installed a snapshot is not ready before it knows the current commit index of the leader', async () => {
   const behind = await nodeFarBehind();
   const { node } = behind;
-  const before = node.core;
-  await tellUntil(behind, () => node.life.core !== null && node.life.core !== before);
+  const before = node.runtime;
+  await tellUntil(behind, () => node.life.runtime !== null && node.life.runtime !== before);
   behind.tell();
   await node.run(1);
-  expect(node.core.raft.status()).toMatchObject({ leader: memberNamed('n2'), applied: 20, committed: 20 });
-  expect(isCoreReady(node.core)).toBe(false);
+  expect(node.runtime.raft.status()).toMatchObject({ leader: memberNamed('n2'), applied: 20, committed: 20 });
+  expect(isRuntimeReady(node.runtime)).toBe(false);
   const [from, to] = [memberNamed('n2'), memberNamed('n1')];
   const message = { type: 'append', from, to, term: 1, prev: { index: 20, term: 1 }, entries: [] } as const;
   const said = { ...message, commit: 20, readSeq: 0, sentAt: node.clock.now(), clusterTimeMs: 0 };
   node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message: said }] });
-  expect(isCoreReady(node.core)).toBe(true);
+  expect(isRuntimeReady(node.runtime)).toBe(true);
 });
 
 test('if the disk has corrupted a snapshot, it is fetched again, and the node keeps its old state until then', async () => {
   const behind = await nodeFarBehind(corruptingDisk());
   const { node, leader } = behind;
-  await tellUntil(behind, () => node.life.core?.machine.digest() === leader.machine.digest());
+  await tellUntil(behind, () => node.life.runtime?.machine.digest() === leader.machine.digest());
   expect(node.failures).toEqual([]);
   expect(node.said.filter((line) => line.endsWith('is corrupt'))).toHaveLength(1);
   expect(node.interruptions).toBe(2);
@@ -104,15 +104,19 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
     commit: 0,
     clusterTimeMs: 0,
   });
-  const before = node.core;
+  const before = node.runtime;
   const tell = (): void => {
     behind.tell();
     say({ type: 'installSnapshot', ...head, term: 3, base: { index: 20, term: 1 } });
   };
-  await tellUntil({ ...behind, tell }, () => node.life.core !== null && node.life.core !== before);
-  expect(node.core.raft.status()).toMatchObject({ last: { index: 25, term: 2 }, committed: 0, applied: 0 });
-  await tellUntil({ ...behind, tell }, () => node.life.core?.machine.appliedIndex === 20);
-  expect(node.core.raft.status()).toMatchObject({
+  await tellUntil({ ...behind, tell }, () => node.life.runtime !== null && node.life.runtime !== before);
+  expect(node.runtime.raft.status()).toMatchObject({
+    last: { index: 25, term: 2 },
+    committed: 0,
+    applied: 0,
+  });
+  await tellUntil({ ...behind, tell }, () => node.life.runtime?.machine.appliedIndex === 20);
+  expect(node.runtime.raft.status()).toMatchObject({
     base: { index: 20, term: 1 },
     last: { index: 20, term: 1 },
   });
@@ -137,9 +141,9 @@ test('a node that continues from a snapshot deletes the one before it', async ()
   const disk = instantDisk();
   const behind = await nodeFarBehind(disk);
   const { node, leader } = behind;
-  await tellUntil(behind, () => node.life.core?.machine.appliedIndex === 20);
+  await tellUntil(behind, () => node.life.runtime?.machine.appliedIndex === 20);
   leader.write(20);
-  await tellUntil(behind, () => node.life.core?.machine.appliedIndex === 40);
+  await tellUntil(behind, () => node.life.runtime?.machine.appliedIndex === 40);
   await node.run(1);
   const files = [...disk.files.keys()].filter((name) => name.startsWith('snapshots/'));
   expect(files.map((name) => name.slice(0, 13))).toEqual(['snapshots/40-', 'snapshots/40-']);

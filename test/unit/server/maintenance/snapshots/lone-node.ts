@@ -2,9 +2,9 @@
 import { machineHost } from '../../../../../src/server/node/machine-host.ts';
 import { memberId } from '../../../../../src/wire/names/member-id.ts';
 import type { MemberId } from '../../../../../src/raft/contract/types.ts';
-import { CoreLifecycle } from '../../../../../src/server/node/core-lifecycle.ts';
+import { RuntimeLifecycle } from '../../../../../src/server/node/runtime-lifecycle.ts';
 import { type HostClock, type NodeHost } from '../../../../../src/server/runtime/host/node-host.ts';
-import type { NodeCore } from '../../../../../src/server/node/node-core.ts';
+import type { NodeRuntime } from '../../../../../src/server/node/node-runtime.ts';
 import { resolveSettings } from '../../../../../src/server/config/resolve.ts';
 import {
   type DataDirectory,
@@ -45,7 +45,7 @@ const SNAPSHOT_LOG_BYTES = 64 * 1_024;
 export class LoneNode {
   readonly clock: ManualClock;
   readonly directory: DataDirectory;
-  readonly life: CoreLifecycle;
+  readonly life: RuntimeLifecycle;
   readonly said: string[] = [];
   readonly failures: unknown[] = [];
   readonly losses: Error[] = [];
@@ -72,10 +72,10 @@ export class LoneNode {
     const host: NodeHost = {
       ...machineHost,
       clock: hostClock(clock),
-      coreTuning: { checkInvariants: 'cheap' },
+      runtimeTuning: { checkInvariants: 'cheap' },
     };
     const log = { error: say, warn: say, info: say, debug: say };
-    this.life = new CoreLifecycle({
+    this.life = new RuntimeLifecycle({
       settings,
       genesis,
       directory,
@@ -111,7 +111,7 @@ export class LoneNode {
   /** Returns a one-node cluster whose node is already the leader. */
   static async leading(disk: MemoryDisk = instantDisk()): Promise<LoneNode> {
     const node = await LoneNode.open(['n1'], disk);
-    await node.until(() => node.life.core?.loop.view.isLeader === true);
+    await node.until(() => node.life.runtime?.loop.view.isLeader === true);
     return node;
   }
 
@@ -132,14 +132,14 @@ export class LoneNode {
     await directory.saveGenesis(genesis);
     const node = new LoneNode(directory, genesis, clock);
     node.life.open();
-    await node.until(() => node.life.core !== null);
+    await node.until(() => node.life.runtime !== null);
     return node;
   }
 
-  get core(): NodeCore {
-    const { core } = this.life;
-    if (core === null) throw new Error('there is no core right now');
-    return core;
+  get runtime(): NodeRuntime {
+    const { runtime } = this.life;
+    if (runtime === null) throw new Error('there is no core right now');
+    return runtime;
   }
 
   /** Rejects if the condition is still false after a simulated minute. */
@@ -164,15 +164,15 @@ export class LoneNode {
   }
 
   async put(value: string): Promise<void> {
-    const { core } = this;
+    const { runtime } = this;
     this.#requests += 1;
     const id = this.#requests;
     const connection = id;
     const operation = encodeOperation(put('key', value));
-    core.post({ type: 'clientOpened', connection, principal: 'user:ci' });
+    runtime.post({ type: 'clientOpened', connection, principal: 'user:ci' });
     const hello = { type: 'hello', minProtocol: 1, maxProtocol: 1, client: 'test', clusterId: null } as const;
     const write = { type: 'write', id, session: 0n, sequence: 0, timeoutMs: 5_000, operation } as const;
-    core.post({ type: 'clientMessages', connection, messages: [hello, write] });
+    runtime.post({ type: 'clientMessages', connection, messages: [hello, write] });
     await this.until(() => this.toClient.some((each) => each.type === 'writeResponse' && each.id === id));
   }
 }

@@ -6,12 +6,12 @@ test('a snapshot found corrupt at startup is replaced by one new snapshot that c
   const disk = instantDisk();
   const before = await LoneNode.leading(disk);
   await before.put('in the snapshot');
-  const taking = before.core.takeSnapshot('node');
+  const taking = before.runtime.takeSnapshot('node');
   await before.until(() => before.directory.snapshots.manifests.length === 1);
   const held = await taking;
   held.release();
   for (let puts = 0; puts < 20; puts += 1) await before.put('behind it');
-  const committed = before.core.machine.appliedIndex - 1;
+  const committed = before.runtime.machine.appliedIndex - 1;
   await before.life.close();
   await before.directory.close();
   disk.overwriteNow(`snapshots/${held.manifest.id}`, 9, Uint8Array.of(0xff));

@@ -118,7 +118,7 @@ export class SnapshotNode {
       state: { stateLimits: undefined, newMemory: () => memoryIn(this.memories) },
       warn: (message) => void this.said.push(message),
     });
-    // As `CoreLifecycle` does, this halts the snapshots for an installation, and opens them again if it fails.
+    // As `RuntimeLifecycle` does, this halts the snapshots for an installation, and opens them again if it fails.
     const install = async (manifest: SnapshotManifest): Promise<void> => {
       this.snapshots.halt();
       const restored = await installer.install(manifest);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { LoopEvent } from '../../../../../src/server/runtime/core/loop-types.ts';
+import type { LoopEvent } from '../../../../../src/server/runtime/contract/loop-types.ts';
 import { HeapMonitor, POLL_INTERVAL_MS } from '../../../../../src/server/maintenance/space/heap-monitor.ts';
 import { ManualClock } from '../../../transport/manual-clock.ts';
 import type { HeapMeter, FullGcStats } from '../../../../../src/server/runtime/host/node-host.ts';

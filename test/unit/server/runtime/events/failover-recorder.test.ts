@@ -3,9 +3,9 @@ import { MAX_EVENT_LOG_RECORDS } from '../../../../../src/kv/event-log/event-log
 import { detailsOf } from '../../../../../src/server/runtime/events/event-log.ts';
 import {
   FailoverRecorder,
-  type ObservedCore,
+  type ObservedRuntime,
 } from '../../../../../src/server/runtime/events/failover-recorder.ts';
-import { LeaderView } from '../../../../../src/server/runtime/core/leader-view.ts';
+import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { Store } from '../../../kv/store.ts';
 import { machineClient } from '../../../../support/machine-client.ts';
@@ -36,7 +36,7 @@ class Node {
       clock: { now: () => this.#now, schedule, endOfTurn: () => () => {} },
       wallNow: () => this.#now,
       log: { error: say, warn: say, info: say, debug: () => {} },
-      core: () => this.#core,
+      runtime: () => this.#runtime,
       client: machineClient({
         term: 1,
         revision: () => store.machine.revision,
@@ -53,7 +53,7 @@ class Node {
     });
   }
 
-  get #core(): ObservedCore {
+  get #runtime(): ObservedRuntime {
     const raft = {
       clusterTimeMs: this.#clusterTimeMs,
       committed: 1,
@@ -81,7 +81,7 @@ class Node {
     if (known !== null && this.failing !== 'reads') this.#terms = [...this.#terms.slice(-1), term];
     const role = known === this.#view.self ? 'leader' : 'follower';
     this.#view.update({ leader: known, term, role, isTransfer: mark === 'transfer' }, now);
-    for (this.#recorder.turn(this.#core); this.#tasks.length > 0; this.#recorder.turn(this.#core)) {
+    for (this.#recorder.turn(this.#runtime); this.#tasks.length > 0; this.#recorder.turn(this.#runtime)) {
       this.#tasks.pop()?.();
       await new Promise(setImmediate);
     }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Role } from '../../../../../src/raft/contract/io.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import { LeaderChangeLog } from '../../../../../src/server/runtime/events/leader-change-log.ts';
-import { LeaderView } from '../../../../../src/server/runtime/core/leader-view.ts';
+import { LeaderView } from '../../../../../src/server/runtime/contract/leader-view.ts';
 
 it('a node logs the loss of a leader and each later leader, but not the first leader that it sees', () => {
   const lines: string[] = [];

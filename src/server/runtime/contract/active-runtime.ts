@@ -1,4 +1,4 @@
-/** The interface through which other modules use a node's running consensus core. `node/node-core.ts` implements it. */
+/** The interface through which other modules use a node's runtime. `node/node-runtime.ts` implements it. */
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { LogIndex, MemberId, Millis } from '../../../raft/contract/types.ts';
@@ -6,7 +6,7 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { LeaderView } from './leader-view.ts';
 import type { LoopEvent } from './loop-types.ts';
 
-export interface RunningCore {
+export interface ActiveRuntime {
   readonly raft: Raft;
   readonly machine: StateMachine;
   readonly meters: NodeMetrics;

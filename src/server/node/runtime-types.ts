@@ -1,16 +1,16 @@
-/** What a `NodeCore` is given by the node and by its `CoreLifecycle`. */
+/** What a `NodeRuntime` is given by the node and by its `RuntimeLifecycle`. */
 import type { LogIndex, LogPosition, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
-import type { ClientEffects, PeerEffects } from '../runtime/core/loop-types.ts';
+import type { ClientEffects, PeerEffects } from '../runtime/contract/loop-types.ts';
 import type { SnapshotInstaller } from '../maintenance/snapshots/installer.ts';
 import type { RestoredState } from '../maintenance/snapshots/restore.ts';
 import type { IncidentLog } from '../runtime/metrics/incident-log.ts';
 import type { Scheduler } from '../scheduling/scheduler.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 
-/** The node as its cores and their `CoreLifecycle` see it. It outlasts each core. */
-export interface CoreNode {
+/** The node as its runtimes and their `RuntimeLifecycle` see it. It outlasts each runtime. */
+export interface RuntimeNode {
   readonly peers: PeerEffects;
   readonly clients: ClientEffects;
   readonly incidents: IncidentLog;
@@ -31,8 +31,8 @@ export interface CoreNode {
    */
   dataLost(reason: QuorateError): void;
   /**
-   * Called when the `NodeCore` stops serving. The node must disconnect all clients, because their open requests will
-   * never be answered. A graceful shutdown in progress must stop waiting for the core.
+   * Called when the `NodeRuntime` stops serving. The node must disconnect all clients, because their open requests will
+   * never be answered. A graceful shutdown in progress must stop waiting for the runtime.
    */
   interrupted(): void;
   /** Called when the loop has finished its graceful shutdown. */
@@ -40,14 +40,14 @@ export interface CoreNode {
   failed(error: unknown): void;
 }
 
-/** The `CoreLifecycle` as its current core sees it. */
-export interface CoreOwner {
+/** The `RuntimeLifecycle` as its current runtime sees it. */
+export interface RuntimeOwner {
   /**
    * Called when all chunks of a peer's snapshot are on disk, and the snapshot is newer than this node's state. The node
-   * must then replace its `NodeCore` with one that starts from the snapshot.
+   * must then replace its `NodeRuntime` with one that starts from the snapshot.
    */
   snapshotFetched(manifest: SnapshotManifest): void;
-  /** Called when `NodeCore.stalledMs` has changed to or from null. */
+  /** Called when `NodeRuntime.stalledMs` has changed to or from null. */
   stallChanged(isStalled: boolean): void;
   /** Called when the leader `by` has proof that this node has lost log entries that it had acknowledged. */
   logRegressed(by: MemberId): void;
@@ -59,8 +59,8 @@ export interface CoreOwner {
   readonly reportDigest: (at: LogPosition, digest: string) => void;
 }
 
-/** The log, the snapshots and the restored state with which a core starts, read from the data directory. */
-export interface CoreStores {
+/** The log, the snapshots and the restored state with which a runtime starts, read from the data directory. */
+export interface RuntimeStores {
   /** This node's member id: its name plus the random id of its data directory (the incarnation). */
   readonly self: MemberId;
   readonly log: LogStore;

@@ -14,15 +14,15 @@ import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { messageOf } from '../../wire/thrown.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { BackgroundRateLimiter } from '../maintenance/snapshots/background-rate-limiter.ts';
-import { coreTuning, stallTimeoutMs } from '../config/core-tuning.ts';
+import { runtimeTuning, stallTimeoutMs } from '../config/runtime-tuning.ts';
 import type { ClientUsage } from '../../admin/activity.ts';
 import type { RevisionAge } from '../admin/node-admin.ts';
-import type { RunningCore } from '../runtime/core/running-core.ts';
+import type { ActiveRuntime } from '../runtime/contract/active-runtime.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
 import { toLoopError, createBugLogger } from './node-errors.ts';
 import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
 import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
-import type { LoopEvent, LoopPorts } from '../runtime/core/loop-types.ts';
+import type { LoopEvent, LoopPorts } from '../runtime/contract/loop-types.ts';
 import { SCRUB_SCHEDULE, Scrubber } from '../maintenance/integrity/scrubber.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { RecentLoad } from '../runtime/metrics/recent-load.ts';
@@ -32,7 +32,7 @@ import { Snapshots } from '../maintenance/snapshots/snapshots.ts';
 import { isDiskLow, maxSnapshotBytes } from '../maintenance/space/disk-thresholds.ts';
 import type { CommittedEntries } from '../admin/node-admin.ts';
 import { readCommittedEntries } from './committed-log.ts';
-import type { CoreNode, CoreOwner, CoreStores } from './core-types.ts';
+import type { RuntimeNode, RuntimeOwner, RuntimeStores } from './runtime-types.ts';
 import { EventDriver } from '../loop/event-driver.ts';
 import { LogFetcher } from './log-fetcher.ts';
 import { buildLoopOptions } from './loop-options.ts';
@@ -43,17 +43,17 @@ import { TransferPacer } from '../scheduling/transfer-pacer.ts';
 /** With more open client requests than this, the scrubber (the background check for corrupt files) slows down. */
 const BUSY_REQUESTS = 64;
 
-interface NodeCoreParts {
+interface NodeRuntimeParts {
   readonly settings: NodeSettings;
   readonly genesis: Genesis;
-  readonly stores: CoreStores;
-  readonly node: CoreNode;
-  readonly owner: CoreOwner;
+  readonly stores: RuntimeStores;
+  readonly node: RuntimeNode;
+  readonly owner: RuntimeOwner;
   readonly host: NodeHost;
   readonly logger: Logger;
 }
 
-export class NodeCore implements RunningCore {
+export class NodeRuntime implements ActiveRuntime {
   readonly raft: Raft;
   readonly machine: StateMachine;
   readonly loop: NodeLoop;
@@ -68,8 +68,8 @@ export class NodeCore implements RunningCore {
   readonly #fetches: LogFetcher;
   readonly #snapshots: Snapshots;
   readonly scrubber: Scrubber;
-  readonly #node: CoreNode;
-  readonly #owner: CoreOwner;
+  readonly #node: RuntimeNode;
+  readonly #owner: RuntimeOwner;
   readonly #tap: LoopObserver | undefined;
   readonly #audit: LoopPorts['audit'];
   readonly #logRequestBug: LoopPorts['logRequestBug'];
@@ -85,7 +85,7 @@ export class NodeCore implements RunningCore {
   /** The leader's count of ReadIndex rounds. It tells a follower that reads depend on its answers. */
   #leaderReadSeq = 0;
 
-  constructor({ settings, genesis, stores, node, owner, host, logger }: NodeCoreParts) {
+  constructor({ settings, genesis, stores, node, owner, host, logger }: NodeRuntimeParts) {
     const now = host.clock.now();
     const { log, restored } = stores;
     this.meters = new NodeMetrics(host.preciseNow, host.requests);
@@ -109,7 +109,7 @@ export class NodeCore implements RunningCore {
         heartbeatMs: settings.heartbeatMs,
         minElectionTimeoutMs: settings.minElectionTimeoutMs,
         maxElectionTimeoutMs: settings.maxElectionTimeoutMs,
-        ...coreTuning(settings.memoryBytes, host.coreTuning),
+        ...runtimeTuning(settings.memoryBytes, host.runtimeTuning),
         random: () => randomUint32(host),
         termId: randomUint32(host),
         explain: this.#explain,
@@ -280,7 +280,7 @@ export class NodeCore implements RunningCore {
   #openSnapshots(
     settings: NodeSettings,
     { clusterId }: Genesis,
-    { snapshots: store, installer }: CoreStores,
+    { snapshots: store, installer }: RuntimeStores,
     host: NodeHost,
     logger: Logger,
   ): Snapshots {
@@ -386,7 +386,7 @@ export class NodeCore implements RunningCore {
     await this.#writing;
   }
 
-  /** Closes the log, so that another core can open it. */
+  /** Closes the log, so that another runtime can open it. */
   async close(): Promise<void> {
     await this.waitUntilIdle();
     this.machine.close();
@@ -421,7 +421,7 @@ export class NodeCore implements RunningCore {
   }
 
   /**
-   * Halts the core and fails the node after a disk error. A failed sync is never retried, because the kernel may have
+   * Halts the runtime and fails the node after a disk error. A failed sync is never retried, because the kernel may have
    * dropped the data that it could not write.
    */
   #diskFailed(cause: unknown): void {

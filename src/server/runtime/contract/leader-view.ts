@@ -18,7 +18,7 @@ export class LeaderView {
   #lastLinkId = 0;
 
   /**
-   * The first sequence number for the batches of requests that this node forwards to the leader. The consensus core can
+   * The first sequence number for the batches of requests that this node forwards to the leader. The runtime can
    * restart within one process and then receive answers to older batches, so numbers must never be reused. Starting at
    * 1000 times the clock's milliseconds ensures that, because a node sends fewer than 1000 batches per millisecond.
    */

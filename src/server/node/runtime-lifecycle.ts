@@ -1,9 +1,9 @@
 /**
- * Starts and replaces the `NodeCore` (Raft, state machine and event loop) of a node that has joined its cluster. A core
- * cannot replace its own state. So when a snapshot arrives from a peer, the core is stopped, and a new core opens the
+ * Starts and replaces the `NodeRuntime` (Raft, state machine and event loop) of a node that has joined its cluster. A runtime
+ * cannot replace its own state. So when a snapshot arrives from a peer, the runtime is stopped, and a new runtime opens the
  * data directory as after a restart. The old state is released before the new one is built, because two may not fit:
  *
- *   open log and newest snapshot ──► run the core ──► a snapshot was fetched ──► close ──► install ──► open …
+ *   open log and newest snapshot ──► run the runtime ──► a snapshot was fetched ──► close ──► install ──► open …
  *
  * If the node has lost data that it had acknowledged, node.ts replaces the data directory.
  */
@@ -15,10 +15,10 @@ import { memberId, nodeNameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { NodeDirectory, NodeHost } from '../runtime/host/node-host.ts';
 import type { Logger } from '../runtime/host/logger.ts';
-import type { LoopEvent } from '../runtime/core/loop-types.ts';
+import type { LoopEvent } from '../runtime/contract/loop-types.ts';
 import { genesisMembership } from '../cluster/members/genesis-members.ts';
-import type { CoreNode } from './core-types.ts';
-import { NodeCore } from './node-core.ts';
+import type { RuntimeNode } from './runtime-types.ts';
+import { NodeRuntime } from './node-runtime.ts';
 import { rejectForwardedWrites } from '../loop/peer-messages.ts';
 import { type ComparisonStatus, StateGuard } from '../maintenance/integrity/state-guard.ts';
 import { RollbackDetector } from '../cluster/divergence/rollback-detector.ts';
@@ -31,35 +31,35 @@ import { logStartProgress } from './start-progress.ts';
 /** The work of one turn while keys are sorted. The node answers probes and peers in between. */
 const SORT_TURN_US = 10_000;
 
-interface CoreLifecycleParts {
+interface RuntimeLifecycleParts {
   readonly settings: NodeSettings;
   readonly genesis: Genesis;
   readonly directory: NodeDirectory;
   readonly host: NodeHost;
   readonly log: Logger;
-  readonly node: CoreNode;
+  readonly node: RuntimeNode;
 }
 
-export class CoreLifecycle {
+export class RuntimeLifecycle {
   readonly #self: MemberId;
   readonly #settings: NodeSettings;
   readonly #genesis: Genesis;
   readonly #directory: NodeDirectory;
   readonly #host: NodeHost;
   readonly #log: Logger;
-  readonly #node: CoreNode;
+  readonly #node: RuntimeNode;
   readonly #writeCounts: RollbackDetector;
   readonly #guard: StateGuard;
   readonly #installer: SnapshotInstaller;
-  #core: NodeCore | null = null;
+  #runtime: NodeRuntime | null = null;
   #opening: Promise<void> = Promise.resolve();
   #closed = false;
   #warningsLogged = 0;
-  /** What is being done to open the next core. */
+  /** What is being done to open the next runtime. */
   #openingStep = 'opening the log';
   #stopProgressLog: () => void = () => {};
 
-  constructor({ settings, genesis, directory, host, log, node }: CoreLifecycleParts) {
+  constructor({ settings, genesis, directory, host, log, node }: RuntimeLifecycleParts) {
     this.#self = memberId(settings.id, directory.identity.incarnation);
     this.#settings = settings;
     this.#genesis = genesis;
@@ -94,28 +94,28 @@ export class CoreLifecycle {
   }
 
   /**
-   * The `NodeCore` that serves requests. null at startup, while the core is being replaced, while this node's state is
+   * The `NodeRuntime` that serves requests. null at startup, while the runtime is being replaced, while this node's state is
    * known to differ from the majority's, and while its disk is stalled.
    */
-  get core(): NodeCore | null {
-    return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#core;
+  get runtime(): NodeRuntime | null {
+    return this.#guard.isQuarantined || this.stallReason !== null ? null : this.#runtime;
   }
 
   /** While this node's disk does not finish a write: a sentence that says so. Otherwise null. */
   get stallReason(): string | null {
-    const stalledMs = this.#core?.stalledMs ?? null;
+    const stalledMs = this.#runtime?.stalledMs ?? null;
     if (stalledMs === null) return null;
     return `a write to the disk of ${this.#settings.dataDir} has not finished for ${Math.floor(stalledMs / 1_000)} s`;
   }
 
   /** The Raft core, which also runs while this node's state is being repaired; null while the log is not open. */
-  get raft(): NodeCore['raft'] | null {
-    return this.#core?.raft ?? null;
+  get raft(): NodeRuntime['raft'] | null {
+    return this.#runtime?.raft ?? null;
   }
 
-  /** The `NodeCore`, even if it serves no requests; null while the log is not open. */
-  get running(): NodeCore | null {
-    return this.#core;
+  /** The `NodeRuntime`, even if it serves no requests; null while the log is not open. */
+  get running(): NodeRuntime | null {
+    return this.#runtime;
   }
 
   /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
@@ -127,13 +127,13 @@ export class CoreLifecycle {
     return { ...stateOptions(this.#settings, this.#host), progress: (line) => (this.#openingStep = line) };
   }
 
-  /** Logs the progress until the next core has replayed its log. */
+  /** Logs the progress until the next runtime has replayed its log. */
   #logProgress(): void {
     this.#stopProgressLog();
     this.#openingStep = 'opening the log';
     this.#stopProgressLog = logStartProgress(this.#host.clock, this.#log, () => {
-      if (this.#core === null) return this.#openingStep;
-      const { loop, machine, raft } = this.#core;
+      if (this.#runtime === null) return this.#openingStep;
+      const { loop, machine, raft } = this.#runtime;
       return loop.isReplaying
         ? `replaying the log, entry ${machine.appliedIndex} of ${raft.committed}`
         : null;
@@ -147,9 +147,9 @@ export class CoreLifecycle {
   post(event: LoopEvent): void {
     const admitted = this.#writeCounts.filterEvent(event);
     this.#guard.handleEvent(admitted);
-    if (this.#core === null && admitted.type === 'peerMessages')
+    if (this.#runtime === null && admitted.type === 'peerMessages')
       rejectForwardedWrites(admitted.messages, (message) => this.#send(admitted.peer, message));
-    this.#core?.post(admitted);
+    this.#runtime?.post(admitted);
   }
 
   open(): void {
@@ -160,7 +160,7 @@ export class CoreLifecycle {
 
   halt(): void {
     this.#stopProgressLog();
-    this.#core?.halt();
+    this.#runtime?.halt();
     this.#guard.halt();
   }
 
@@ -169,21 +169,21 @@ export class CoreLifecycle {
     this.#opening = this.#opening.then(work).catch((error: unknown) => this.#node.failed(error));
   };
 
-  /** Stops the core and closes its state machine. Resolves when no disk operation is in progress. */
+  /** Stops the runtime and closes its state machine. Resolves when no disk operation is in progress. */
   async close(): Promise<void> {
     this.#closed = true;
     this.halt();
     await this.#writeCounts.close();
     await this.#opening;
-    await this.#core?.waitUntilIdle();
-    this.#core?.machine.close();
+    await this.#runtime?.waitUntilIdle();
+    this.#runtime?.machine.close();
   }
 
   /** Stores the commit index, which is otherwise stored only with the next entry. Only `close` may follow. */
   async storeCommitIndex(): Promise<void> {
     this.#closed = true;
     this.halt();
-    await this.#core?.storeCommitIndex();
+    await this.#runtime?.storeCommitIndex();
   }
 
   async #openOrReportDataLoss(fetched: RestoredState | null): Promise<void> {
@@ -212,16 +212,16 @@ export class CoreLifecycle {
     this.#node.flush();
   }
 
-  /** Drops the halted `NodeCore`, and tells the two integrity checks (`#writeCounts`, `#guard`) to stop using it. */
-  #releaseCore(): void {
-    this.#core = null;
+  /** Drops the halted `NodeRuntime`, and tells the two integrity checks (`#writeCounts`, `#guard`) to stop using it. */
+  #releaseRuntime(): void {
+    this.#runtime = null;
     this.#writeCounts.onLogClosed();
-    this.#guard.onCoreClosed();
+    this.#guard.onRuntimeClosed();
   }
 
-  /** Halts the core and reports lost data: a peer has proof that this node's log was once longer than it is now. */
+  /** Halts the runtime and reports lost data: a peer has proof that this node's log was once longer than it is now. */
   #onLogRegression(reason: string): void {
-    if (this.#core === null || this.#closed) return;
+    if (this.#runtime === null || this.#closed) return;
     this.halt();
     const { dataDir } = this.#settings;
     try {
@@ -232,7 +232,7 @@ export class CoreLifecycle {
   }
 
   /**
-   * Disconnects the clients and records on disk that the state machine's data is wrong. The log is intact, so the core
+   * Disconnects the clients and records on disk that the state machine's data is wrong. The log is intact, so the runtime
    * keeps running, but it serves no requests until it has fetched the right state.
    */
   #onStateDiverged(reason: string): void {
@@ -266,7 +266,7 @@ export class CoreLifecycle {
     else this.#enqueue(() => snapshots.deleteAllExcept(new Set(snapshots.manifests.map(({ id }) => id))));
     await this.#prepareReplay(restored.machine, log.recovered.commitHint);
     if (this.#closed) return restored.machine.close();
-    const core = new NodeCore({
+    const runtime = new NodeRuntime({
       settings: this.#settings,
       genesis: this.#genesis,
       stores: { self: this.#self, log, snapshots, installer: this.#installer, restored },
@@ -283,9 +283,9 @@ export class CoreLifecycle {
       host: this.#host,
       logger: this.#log,
     });
-    this.#core = core;
+    this.#runtime = runtime;
     this.#writeCounts.onLogOpened(log);
-    this.#guard.onCoreOpened(core, this.#directory.identity.distrusted);
+    this.#guard.onRuntimeOpened(runtime, this.#directory.identity.distrusted);
     this.#log.info(
       {
         clusterId: this.#genesis.clusterId,
@@ -295,7 +295,7 @@ export class CoreLifecycle {
       'joined the cluster',
     );
     for (const [peer, client] of this.#node.linked) this.post({ type: 'peerUp', peer, client });
-    core.start();
+    runtime.start();
   }
 
   /** Has the keys sorted at the end of the replay, or now if there is nothing to replay. */
@@ -307,10 +307,10 @@ export class CoreLifecycle {
   }
 
   #restartFromSnapshot(manifest: SnapshotManifest): void {
-    if (this.#core === null || this.#closed) return;
+    if (this.#runtime === null || this.#closed) return;
     this.#log.info({ id: manifest.id }, 'installing a snapshot');
     this.#logProgress();
-    this.#closeCore(this.#core);
+    this.#closeRuntime(this.#runtime);
     this.#enqueue(() => this.#installSnapshotAndOpen(manifest));
   }
 
@@ -318,14 +318,14 @@ export class CoreLifecycle {
    * This is a method of its own so that no closure of the installation refers to `old`. Such a reference would keep the
    * old state in memory while the new one is built.
    */
-  #closeCore(old: NodeCore): void {
+  #closeRuntime(old: NodeRuntime): void {
     old.halt();
-    this.#releaseCore();
+    this.#releaseRuntime();
     this.#node.interrupted();
     this.#enqueue(() => old.close());
   }
 
-  /** Opens a core with the fetched snapshot or, if that cannot be installed, with the node's own data again. */
+  /** Opens a runtime with the fetched snapshot or, if that cannot be installed, with the node's own data again. */
   async #installSnapshotAndOpen(manifest: SnapshotManifest): Promise<void> {
     if (this.#closed) return;
     const fetched = await this.#installer.install(manifest);

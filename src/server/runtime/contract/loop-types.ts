@@ -87,7 +87,7 @@ export interface ResponseMemory {
   reserve(bytes: number): void;
 }
 
-/** How a core acts on the other nodes. The node creates it, and each layer hands it down unchanged. */
+/** How a runtime acts on the other nodes. The node creates it, and each layer hands it down unchanged. */
 export interface PeerEffects {
   send(peer: MemberId, message: PeerMessage): void;
   /** Reports a change of membership. The node updates its peer connections, and stores a committed membership. */
@@ -96,7 +96,7 @@ export interface PeerEffects {
   featureLevel(): number;
 }
 
-/** How a core acts on its clients. The node creates it, and each layer hands it down unchanged. */
+/** How a runtime acts on its clients. The node creates it, and each layer hands it down unchanged. */
 export interface ClientEffects {
   send(connection: ConnectionId, message: ApiResponse): void;
   /** Closes a connection after its queued messages have been sent. */
@@ -179,7 +179,7 @@ export interface TransferRequest {
   /** The name of the new leader. null selects the best of the voters that can take over. */
   readonly to: string | null;
   /**
-   * Called once, from inside the node's event loop, with the outcome of the transfer. Not called if the consensus core
+   * Called once, from inside the node's event loop, with the outcome of the transfer. Not called if the runtime
    * stops first.
    */
   readonly respond: (outcome: TransferOutcome) => void;
@@ -196,7 +196,7 @@ export type TransferOutcome =
   /** After TIMEOUT the target may still take over, because a `timeoutNow` message cannot be canceled. */
   | { readonly ok: false; readonly code: 'TRANSFER_REJECTED' | 'TIMEOUT'; readonly reason: string };
 
-/** The identity of this node and its cluster, which is known when the consensus core starts. */
+/** The identity of this node and its cluster, which is known when the runtime starts. */
 export interface NodeIdentity {
   readonly self: MemberId;
   readonly clusterId: string;

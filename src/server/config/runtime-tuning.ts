@@ -2,7 +2,7 @@
 import { divideMemory } from './memory-shares.ts';
 import type { SchedulerOptions } from '../scheduling/scheduler.ts';
 
-export interface CoreTuning {
+export interface RuntimeTuning {
   readonly commitDelayMs: number;
   readonly readHedgeMs: number;
   readonly windowMessages: number;
@@ -20,7 +20,7 @@ export interface CoreTuning {
   readonly maxOpenRequestBytes: number;
 }
 
-type AllTuning = CoreTuning & { readonly maxWritesInFlight: number };
+type AllTuning = RuntimeTuning & { readonly maxWritesInFlight: number };
 
 export const CORE_LIMITS: AllTuning = {
   /**
@@ -86,7 +86,7 @@ export const CORE_LIMITS: AllTuning = {
 };
 
 /** Returns the tuning for a process with this much memory. `changes` override it. */
-export function coreTuning(memoryBytes: number, changes: Partial<CoreTuning> = {}): AllTuning {
+export function runtimeTuning(memoryBytes: number, changes: Partial<RuntimeTuning> = {}): AllTuning {
   const { requests, logTail } = divideMemory(memoryBytes);
   const shares = { maxOpenRequestBytes: requests, maxTailBytes: logTail };
   return { ...CORE_LIMITS, ...shares, ...changes };
