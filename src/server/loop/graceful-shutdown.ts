@@ -7,7 +7,7 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { ClientConnections } from './clients/connections.ts';
 import type { TransferRequests } from './leader/transfer-requests.ts';
 import type { LeaderView } from '../runtime/contract/leader-view.ts';
-import type { LoopPorts } from '../runtime/contract/loop-types.ts';
+import type { LoopDeps } from '../runtime/contract/loop-types.ts';
 import type { Timer, TimerQueue } from '../scheduling/timer-queue.ts';
 
 /** The longest duration of an orderly stop. Clients that are still connected after it are disconnected. */
@@ -35,7 +35,7 @@ interface GracefulShutdownParts {
   readonly transfers: TransferRequests;
   readonly view: LeaderView;
   readonly clients: ClientConnections;
-  readonly ports: LoopPorts;
+  readonly deps: LoopDeps;
   readonly timers: TimerQueue;
 }
 
@@ -97,6 +97,6 @@ export class GracefulShutdown {
       return;
     }
     this.#phase = 'stopped';
-    this.#parts.ports.stopped();
+    this.#parts.deps.stopped();
   }
 }

@@ -6,7 +6,7 @@
  *
  * One call of `turn` (an event-loop turn) handles all events since the last call, so proposals, messages and syncs are
  * batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk write, through
- * `LoopPorts`, and the result arrives as an event.
+ * `LoopDeps`, and the result arrives as an event.
  *
  * Every turn advances cluster time and passes waiting writes and reads to the Raft core. All other components run only
  * for the events that concern them. They set a timer (scheduling/timer-queue.ts) or queue a task
@@ -35,7 +35,7 @@ import type { LoopObserver } from '../runtime/host/node-host.ts';
 import { LeaderView } from '../runtime/contract/leader-view.ts';
 import { NoLeaderTimeout } from './clients/no-leader-timeout.ts';
 import { OutageTracker } from './leader/outage-tracker.ts';
-import type { LoopEvent, LoopPorts, NodeLoopOptions } from '../runtime/contract/loop-types.ts';
+import type { LoopEvent, LoopDeps, NodeLoopOptions } from '../runtime/contract/loop-types.ts';
 import { MemberDirectory } from './clients/member-directory.ts';
 import { describeMembers } from './debug-log.ts';
 import { type PeerMessageHandlers, receivePeerMessages } from './peer-messages.ts';
@@ -57,7 +57,7 @@ const MAX_ROUNDS = 8;
 interface NodeLoopParts {
   readonly raft: Raft;
   readonly machine: StateMachine;
-  readonly ports: LoopPorts;
+  readonly deps: LoopDeps;
   readonly options: NodeLoopOptions;
   readonly now: Millis;
 }
@@ -68,7 +68,7 @@ export class NodeLoop {
   readonly #raft: Raft;
   readonly #raftTimer: Timer;
   readonly #machine: StateMachine;
-  readonly #ports: LoopPorts;
+  readonly #deps: LoopDeps;
   readonly #meters: NodeMetrics;
   readonly #view: LeaderView;
   readonly #clock: ClusterClock;
@@ -96,15 +96,15 @@ export class NodeLoop {
   /** The sum of the pauses of this process since the last turn. */
   #pausedMs: Millis = 0;
 
-  constructor({ raft, machine, ports, options, now }: NodeLoopParts) {
+  constructor({ raft, machine, deps, options, now }: NodeLoopParts) {
     const { timers } = this;
     this.#raft = raft;
     this.#raftTimer = timers.add((at) => raft.step({ type: 'wake' }, at));
     this.#raftTimer.runBy(AT_ONCE);
     this.#machine = machine;
-    this.#ports = ports;
+    this.#deps = deps;
     // An earlier loop of this node may have queued tasks in the turn in which it halted.
-    ports.scheduler.dropLoopTasks();
+    deps.scheduler.dropLoopTasks();
     this.#meters = options.meters;
     this.#tap = options.tap;
     this.#view = new LeaderView(options.identity.self, now);
@@ -124,7 +124,7 @@ export class NodeLoop {
       machine,
       view: this.#view,
       limits: options.limits,
-      ports,
+      deps,
       timers,
       transfers: () => this.#transfers,
     });
@@ -132,7 +132,7 @@ export class NodeLoop {
       raft,
       view: this.#view,
       clock: this.#clock,
-      ports,
+      deps,
       responses,
       timers,
       options: {
@@ -144,12 +144,12 @@ export class NodeLoop {
         weights: options.limits.principalWeights,
       },
     });
-    this.#applier = new Applier({ machine, writes: this.#writes.appended, ports, options });
+    this.#applier = new Applier({ machine, writes: this.#writes.appended, deps, options });
     // Before the clients, whose timers then run later: a bounded read fails as too stale, and not with a timeout.
     this.#reads = new ReadPath({
       raft,
       view: this.#view,
-      ports,
+      deps,
       machine,
       responses: createReadResponses(() => this.clients, machine, raft, options),
       timers,
@@ -157,7 +157,7 @@ export class NodeLoop {
     });
     this.#peerHandlers = {
       raft,
-      ports,
+      deps,
       limits: options.limits,
       writes: this.#writes,
       reads: this.#reads,
@@ -167,7 +167,7 @@ export class NodeLoop {
     this.clients = new ClientConnections({
       view: this.#view,
       machine,
-      ports,
+      deps,
       writes: this.#writes,
       reads: this.#reads,
       newestAccess: this.#newestAccess,
@@ -196,7 +196,7 @@ export class NodeLoop {
       ...peers,
       transfers: this.#transfers,
       timers,
-      explain: ports.explain,
+      explain: deps.explain,
     });
     this.#compactor = new AutoCompactor(
       {
@@ -205,7 +205,7 @@ export class NodeLoop {
         policy: {
           ...options.history,
           isFull: () => this.space.rejection !== null,
-          usableDiskBytes: () => ports.usableDiskBytes(),
+          usableDiskBytes: () => deps.usableDiskBytes(),
         },
         timers,
         propose: (operation) => this.#writes.proposeInternal(operation),
@@ -316,7 +316,7 @@ export class NodeLoop {
       case 'clientSlow':
         return this.clients.setSlow(event.connection, event.isSlow, now);
       case 'responseMemoryFreed':
-        return this.#ports.scheduler.memoryFreed();
+        return this.#deps.scheduler.memoryFreed();
       case 'peerUp':
         this.#view.linkUp(event.peer);
         this.#steadiness.linkUp(event.peer, now);
@@ -345,7 +345,7 @@ export class NodeLoop {
             transfers: this.#transfers,
             view: this.#view,
             clients: this.clients,
-            ports: this.#ports,
+            deps: this.#deps,
             timers: this.timers,
           },
           now,
@@ -360,7 +360,7 @@ export class NodeLoop {
 
   /** Called when the loop has stopped permanently. Writes the audit records of writes that are still unanswered. */
   onHalted(): void {
-    this.#ports.scheduler.dropLoopTasks();
+    this.#deps.scheduler.dropLoopTasks();
     this.clients.onHalted();
   }
 
@@ -369,7 +369,7 @@ export class NodeLoop {
    * be called again.
    */
   turn(now: Millis): Millis {
-    const { scheduler } = this.#ports;
+    const { scheduler } = this.#deps;
     const longReads = this.#reads.long;
     const pausedMs = this.#pausedMs;
     this.#pausedMs = 0;
@@ -414,22 +414,22 @@ export class NodeLoop {
     this.#tap?.drained(output);
     if (output.members !== null) this.#membersChanged(output.members, now);
     // The leader sends its entries before its own sync, so that the network and the disk work at the same time.
-    for (const message of output.messages) this.#ports.peers.send(message.to, { type: 'raft', message });
+    for (const message of output.messages) this.#deps.peers.send(message.to, { type: 'raft', message });
     if (output.persist !== null) {
       this.#clock.recordLogWrite(output.persist);
-      this.#ports.persist(output.persist);
+      this.#deps.persist(output.persist);
     }
-    for (const fetch of output.fetches) this.#ports.fetch(fetch);
-    if (output.snapshotFrom !== null) this.#ports.needsSnapshot(output.snapshotFrom);
-    for (const peer of output.regressedPeers) this.#ports.peers.send(peer, { type: 'logRegression' });
+    for (const fetch of output.fetches) this.#deps.fetch(fetch);
+    if (output.snapshotFrom !== null) this.#deps.needsSnapshot(output.snapshotFrom);
+    for (const peer of output.regressedPeers) this.#deps.peers.send(peer, { type: 'logRegression' });
     if (output.leadership !== null) this.#leadershipChanged(output.leadership, now);
     for (const settled of output.results) this.#onRaftResult(settled, now);
     if (output.apply.length > 0) this.#apply(output.apply, now);
   }
 
   #membersChanged(members: EffectiveMembership, now: Millis): void {
-    this.#ports.explain?.({ about: 'members' }, describeMembers(members));
-    this.#ports.peers.membersChanged(members);
+    this.#deps.explain?.({ about: 'members' }, describeMembers(members));
+    this.#deps.peers.membersChanged(members);
     this.#steadiness.onMembersChanged(members.membership, now);
     this.#placement.onMembersChanged(now);
     this.#reads.bounded.measureAge({ isOn: mayHaveReplicas(members.membership) });
@@ -480,7 +480,7 @@ export class NodeLoop {
   #serveReadsAndWatches(now: Millis, { hasApplied }: { readonly hasApplied: boolean }): void {
     const { watches } = this.clients;
     if (hasApplied) this.clients.onApplied();
-    if (this.#ports.scheduler.runStateTasks()) watches.resetSendBudget();
+    if (this.#deps.scheduler.runStateTasks()) watches.resetSendBudget();
     if (hasApplied) this.#compactor.onApplied(now, this.#applier.bytes);
   }
 

@@ -3,7 +3,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import type { LoopPorts } from '../runtime/contract/loop-types.ts';
+import type { LoopDeps } from '../runtime/contract/loop-types.ts';
 import { checkWriteRequest } from '../access/authorization/request-checks.ts';
 import type { ReadPath } from './reads/read-path.ts';
 import type { NodeLimits } from '../config/settings.ts';
@@ -14,7 +14,7 @@ import type { WritePath } from './writes/write-path.ts';
 /** The parts of the loop that handle messages of other nodes. */
 export interface PeerMessageHandlers {
   readonly raft: Raft;
-  readonly ports: Pick<LoopPorts, 'peers'>;
+  readonly deps: Pick<LoopDeps, 'peers'>;
   readonly limits: NodeLimits;
   readonly writes: WritePath;
   readonly reads: ReadPath;
@@ -108,9 +108,9 @@ export function rejectForwardedWrites(
 /** Checks every forwarded request before it enters the log. An entry that cannot be decoded would stop every node. */
 function checkForwardedWrites(
   requests: readonly EncodedRequest[],
-  { limits, ports, newestAccess }: PeerMessageHandlers,
+  { limits, deps, newestAccess }: PeerMessageHandlers,
 ): (EncodedRequest | ForwardResult)[] {
-  const [level, access] = [ports.peers.featureLevel(), newestAccess()];
+  const [level, access] = [deps.peers.featureLevel(), newestAccess()];
   return requests.map((request) => {
     const rejection = checkWriteRequest(request, limits, level, access && { access, sender: request });
     if (rejection === null) return request;

@@ -22,7 +22,7 @@ import { Deferred } from '../runtime/host/deferred.ts';
 import { toLoopError, createBugLogger } from './node-errors.ts';
 import { type HostClock, type LoopObserver, type NodeHost, randomUint32 } from '../runtime/host/node-host.ts';
 import { createDecisionLogger, type Logger } from '../runtime/host/logger.ts';
-import type { LoopEvent, LoopPorts } from '../runtime/contract/loop-types.ts';
+import type { LoopEvent, LoopDeps } from '../runtime/contract/loop-types.ts';
 import { SCRUB_SCHEDULE, Scrubber } from '../maintenance/integrity/scrubber.ts';
 import { NodeMetrics } from '../runtime/metrics/node-metrics.ts';
 import { RecentLoad } from '../runtime/metrics/recent-load.ts';
@@ -71,8 +71,8 @@ export class NodeRuntime implements ActiveRuntime {
   readonly #node: RuntimeNode;
   readonly #owner: RuntimeOwner;
   readonly #tap: LoopObserver | undefined;
-  readonly #audit: LoopPorts['audit'];
-  readonly #logRequestBug: LoopPorts['logRequestBug'];
+  readonly #audit: LoopDeps['audit'];
+  readonly #logRequestBug: LoopDeps['logRequestBug'];
   readonly #explain: DecisionLogger | undefined;
   readonly #trace: DecisionLogger | undefined;
   #writing: Promise<void> = Promise.resolve();
@@ -122,7 +122,7 @@ export class NodeRuntime implements ActiveRuntime {
     this.loop = new NodeLoop({
       raft: this.raft,
       machine: this.machine,
-      ports: this.#createPorts(settings),
+      deps: this.#createDeps(settings),
       options: buildLoopOptions(settings, genesis, stores, host, this.meters),
       now,
     });
@@ -340,7 +340,7 @@ export class NodeRuntime implements ActiveRuntime {
     return { last, term: this.raft.status().term, membership, membershipIndex, terms };
   }
 
-  #createPorts({ diskReserveBytes }: NodeSettings): LoopPorts {
+  #createDeps({ diskReserveBytes }: NodeSettings): LoopDeps {
     const { peers, clients, scheduler } = this.#node;
     return {
       peers,

@@ -179,7 +179,7 @@ export const SERVER = [
     file: 'src/server/loop/reads/read-path.ts',
     find: "this.#requestReadIndex( { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now }, now, );",
     replace: `const index = this.#raft.status().committed;
-    this.#ports.peers.send(peer, { type: 'readIndexResponse', batch, index });`,
+    this.#deps.peers.send(peer, { type: 'readIndexResponse', batch, index });`,
     finder: { test: 'test/unit/server/loop/node-loop-leading.test.ts' },
   },
   {

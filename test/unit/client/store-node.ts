@@ -30,7 +30,7 @@ export class StoreNode implements AsyncDisposable {
     timers: this.#timers,
     view: new LeaderView(asMemberId('n1'), 0),
     machine: this.#machine,
-    ports: {
+    deps: {
       clients: {
         memory: NEVER_FULL,
         send: (connection, message) => {

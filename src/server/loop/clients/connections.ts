@@ -31,7 +31,7 @@ import type {
   NodeIdentity,
   ConnectionId,
   LoopEvent,
-  LoopPorts,
+  LoopDeps,
   NodeLoopOptions,
 } from '../../runtime/contract/loop-types.ts';
 import type { NodeMetrics } from '../../runtime/metrics/node-metrics.ts';
@@ -85,7 +85,7 @@ interface ClientConnectionsOptions
 interface ClientConnectionsParts {
   readonly view: LeaderView;
   readonly machine: StateMachine;
-  readonly ports: LoopPorts;
+  readonly deps: LoopDeps;
   readonly writes: WritePath;
   readonly reads: ReadPath;
   /** Returns the access rules if this node knows that there are no newer ones; otherwise null. */
@@ -113,7 +113,7 @@ export class ClientConnections {
   readonly members: MemberDirectory;
   readonly #view: LeaderView;
   readonly #machine: StateMachine;
-  readonly #ports: LoopPorts;
+  readonly #deps: LoopDeps;
   readonly #writes: WritePath;
   readonly #reads: ReadPath;
   readonly #identity: NodeIdentity;
@@ -134,7 +134,7 @@ export class ClientConnections {
   constructor({
     view,
     machine,
-    ports,
+    deps,
     writes,
     reads,
     newestAccess,
@@ -146,7 +146,7 @@ export class ClientConnections {
     this.#idleTimer = timers.add((now) => this.#closeIdle(now));
     this.#view = view;
     this.#machine = machine;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#writes = writes;
     this.#reads = reads;
     this.#identity = options.identity;
@@ -159,7 +159,7 @@ export class ClientConnections {
     this.#admission = new AdmissionControl(this.#requests, options.limits.maxInFlightPerConnection, options);
     this.#newestAccess = newestAccess;
     this.#watchAccess = machine.access;
-    const { audit } = ports;
+    const { audit } = deps;
     this.#audit =
       audit === undefined
         ? null
@@ -167,7 +167,7 @@ export class ClientConnections {
     this.watches = new Watches({
       view,
       machine,
-      ports,
+      deps,
       timers,
       limits: options.limits,
       clusterTimeMs,
@@ -330,7 +330,7 @@ export class ClientConnections {
           this.watches.requestProgress(connection, message.id);
           break;
         case 'ping':
-          this.#ports.clients.send(connection, {
+          this.#deps.clients.send(connection, {
             type: 'pong',
             nonce: message.nonce,
             revision: this.#machine.revision,
@@ -346,14 +346,14 @@ export class ClientConnections {
       this.#closeWithError(connection, ...response);
       return false;
     }
-    this.#ports.clients.send(connection, { ...response, revision: this.#machine.revision });
-    if (this.#isDraining) this.#ports.clients.send(connection, { type: 'goodbye' });
+    this.#deps.clients.send(connection, { ...response, revision: this.#machine.revision });
+    if (this.#isDraining) this.#deps.clients.send(connection, { type: 'goodbye' });
     return true;
   }
 
   #closeWithError(connection: ConnectionId, code: ErrorCode, message: string, more?: ErrorDetails): void {
     this.#sendFailure(connection, 0, code, message, 'not-applied', more);
-    this.#ports.clients.close(connection);
+    this.#deps.clients.close(connection);
   }
 
   #handleWrite(sender: ConnectedClient, message: WriteMessage, leaderless: string | null, now: Millis): void {
@@ -366,12 +366,7 @@ export class ClientConnections {
     const isJudgedHere = leaderless !== null || peekOperationSpec(message.operation)?.permission === 'admin';
     const access = isJudgedHere ? this.#machine.access : this.#newestAccess();
     const rejection = this.#runCheckCatchingBugs(() =>
-      checkWriteRequest(
-        message,
-        this.#limits,
-        this.#ports.peers.featureLevel(),
-        access && { access, sender },
-      ),
+      checkWriteRequest(message, this.#limits, this.#deps.peers.featureLevel(), access && { access, sender }),
     );
     if (rejection !== null)
       return this.#reject(sender, message.id, nameOfOperation(message.operation), rejection);
@@ -411,7 +406,7 @@ export class ClientConnections {
     try {
       return check();
     } catch (error) {
-      this.#ports.logRequestBug?.(error);
+      this.#deps.logRequestBug?.(error);
       const [code, message] = bugFailure(error);
       return { code, message };
     }
@@ -419,7 +414,7 @@ export class ClientConnections {
 
   /** Fails a read whose query has thrown an exception. */
   failReadWithBug(request: ReadRequest, error: unknown): void {
-    this.#ports.logRequestBug?.(error);
+    this.#deps.logRequestBug?.(error);
     this.fail(request, ...bugFailure(error));
   }
 
@@ -444,7 +439,7 @@ export class ClientConnections {
     const { term } = this.#view;
     const { revision } = this.#machine;
     const response = { type: 'readResponse', id, term, revision, level, ageMs, result } as const;
-    this.#ports.clients.send(connection, response);
+    this.#deps.clients.send(connection, response);
     return this.#reads.throttle.charge(request.principal, responseBytes(result));
   }
 
@@ -472,7 +467,7 @@ export class ClientConnections {
     this.#admission.recordLatency(request);
     this.#audit?.recordResponse(request, this.#clients.get(request.connection) ?? request, response);
     if (response.type === 'failure') this.#meters.recordFailure(response.failure);
-    this.#ports.clients.send(request.connection, { type: 'writeResponse', id: request.id, term, response });
+    this.#deps.clients.send(request.connection, { type: 'writeResponse', id: request.id, term, response });
   }
 
   fail(request: ClientRequest, ...failure: RequestFailure): void {
@@ -496,7 +491,7 @@ export class ClientConnections {
 
   #sendFailure(connection: ConnectionId, id: number, ...failure: RequestFailure): void {
     this.#meters.recordRejection(failure[0]);
-    this.#ports.clients.send(connection, toFailedMessage(this.#view, id, ...failure));
+    this.#deps.clients.send(connection, toFailedMessage(this.#view, id, ...failure));
   }
 
   /** Fails the requests whose deadline has passed. */
@@ -518,7 +513,7 @@ export class ClientConnections {
   #closeIdle(now: Millis): void {
     if (this.#clients.size > 0) this.#idleTimer.runBy(now + IDLE_TIMEOUT_MS / 2);
     for (const [connection, { lastReceivedAt, isLocal }] of this.#clients) {
-      if (!isLocal && now - lastReceivedAt >= IDLE_TIMEOUT_MS) this.#ports.clients.close(connection);
+      if (!isLocal && now - lastReceivedAt >= IDLE_TIMEOUT_MS) this.#deps.clients.close(connection);
     }
   }
 
@@ -541,7 +536,7 @@ export class ClientConnections {
 
   #broadcast(message: ServerMessage): void {
     for (const [connection, client] of this.#clients) {
-      if (client.isHandshakeDone) this.#ports.clients.send(connection, message);
+      if (client.isHandshakeDone) this.#deps.clients.send(connection, message);
     }
   }
 }

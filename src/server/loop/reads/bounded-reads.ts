@@ -19,7 +19,7 @@ import { AT_ONCE, NEVER, type Timer, type TimerQueue } from '../../scheduling/ti
 /** How often a node that measures the age of its state asks for a proof. */
 const MEASURE_EVERY_MS: Millis = 250;
 
-export interface BoundedReadPorts {
+export interface BoundedReadDeps {
   respond(request: ReadRequest, ageMs: Millis): void;
   rejectTooStale(request: ReadRequest, ageMs: Millis | null): void;
   /** Returns the time after which the leader counts as unreachable, so that waiting reads are rejected. */
@@ -42,7 +42,7 @@ interface WaitingRead {
 }
 
 export class BoundedReads {
-  readonly #ports: BoundedReadPorts;
+  readonly #deps: BoundedReadDeps;
   readonly #timer: Timer;
   /** Set while the node measures the age of its state. */
   readonly #measureTimer: Timer;
@@ -60,13 +60,13 @@ export class BoundedReads {
   #requestedAt = Number.NEGATIVE_INFINITY;
   #needsReadIndex = false;
 
-  constructor(ports: BoundedReadPorts, timers: TimerQueue) {
+  constructor(deps: BoundedReadDeps, timers: TimerQueue) {
     this.#timer = timers.add((now, pausedMs) => this.#rejectOverdueReads(now, pausedMs));
     this.#measureTimer = timers.add((now) => {
       this.#needsReadIndex = true;
       this.#measureTimer.at = now + MEASURE_EVERY_MS;
     });
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   /** Begins or ends the regular requests for proofs. */
@@ -88,13 +88,13 @@ export class BoundedReads {
   /** When the first waiting read must be rejected. */
   get #rejectAt(): Millis {
     if (this.#waiting.length === 0) return NEVER;
-    return this.#waiting.reduce((at, { until }) => Math.min(at, until), this.#ports.leaderTimeoutAt());
+    return this.#waiting.reduce((at, { until }) => Math.min(at, until), this.#deps.leaderTimeoutAt());
   }
 
   admit(request: ReadRequest, boundMs: Millis, now: Millis): void {
     if (now - this.#requestedAt > boundMs / 2) this.#needsReadIndex = true;
     const ageMs = this.#stalenessMs(now);
-    if (ageMs !== null && ageMs <= boundMs) return this.#ports.respond(request, ageMs);
+    if (ageMs !== null && ageMs <= boundMs) return this.#deps.respond(request, ageMs);
     this.#waiting.push({ request, boundMs, until: Math.min(now + boundMs, request.deadline) });
     this.#timer.runBy(AT_ONCE);
   }
@@ -149,14 +149,14 @@ export class BoundedReads {
 
   #serveWaiting(now: Millis): void {
     const ageMs = this.#stalenessMs(now);
-    const isLeaderUnreachable = now >= this.#ports.leaderTimeoutAt();
+    const isLeaderUnreachable = now >= this.#deps.leaderTimeoutAt();
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const each of waiting) {
       const { request, boundMs, until } = each;
       if (request.settled) continue;
-      if (ageMs !== null && ageMs <= boundMs) this.#ports.respond(request, ageMs);
-      else if (isLeaderUnreachable || now >= until) this.#ports.rejectTooStale(request, ageMs);
+      if (ageMs !== null && ageMs <= boundMs) this.#deps.respond(request, ageMs);
+      else if (isLeaderUnreachable || now >= until) this.#deps.rejectTooStale(request, ageMs);
       else this.#waiting.push(each);
     }
   }

@@ -19,7 +19,7 @@ import type { ResponseThrottle } from './response-throttle.ts';
 import { BoundedReads } from './bounded-reads.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import type { LongReads } from './long-reads.ts';
-import type { LoopPorts, NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
+import type { LoopDeps, NodeLoopOptions } from '../../runtime/contract/loop-types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { type ReadResponses, type ReadMachine, StateReads } from './state-reads.ts';
 import { MIN_SWEEP_LENGTH, RequestQueue } from '../requests/request-queue.ts';
@@ -46,7 +46,7 @@ const LEADER_TIMEOUT_HEARTBEATS = 2;
 interface ReadPathParts {
   readonly raft: Raft;
   readonly view: LeaderView;
-  readonly ports: LoopPorts;
+  readonly deps: LoopDeps;
   readonly machine: ReadMachine;
   readonly responses: ReadResponses;
   readonly timers: TimerQueue;
@@ -59,7 +59,7 @@ export class ReadPath {
   readonly bounded: BoundedReads;
   readonly #raft: Raft;
   readonly #view: LeaderView;
-  readonly #ports: LoopPorts;
+  readonly #deps: LoopDeps;
   readonly #machine: ReadMachine;
   readonly #state: StateReads;
   readonly #heartbeatMs: Millis;
@@ -80,17 +80,17 @@ export class ReadPath {
   /** Set after a request for a read index was rejected. No new request is made until it is due. */
   readonly #backoffTimer: Timer;
 
-  constructor({ raft, view, ports, machine, responses, timers, options }: ReadPathParts) {
+  constructor({ raft, view, deps, machine, responses, timers, options }: ReadPathParts) {
     this.#backoffTimer = timers.add((now) => this.flush(now));
     this.#raft = raft;
     this.#view = view;
     this.#nextBatch = view.firstBatch;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#machine = machine;
     this.#state = new StateReads({
       machine,
       responses,
-      ports,
+      deps,
       resubmitRead: (...late) => this.#resubmitQueuedRead(...late),
     });
     this.throttle = this.#state.throttle;
@@ -138,7 +138,7 @@ export class ReadPath {
   /** Handles a follower's request for a read index. */
   onReadIndexRequest(peer: MemberId, batch: number, now: Millis): void {
     if (!this.#view.isLeader)
-      return this.#ports.peers.send(peer, { type: 'readIndexResponse', batch, index: null });
+      return this.#deps.peers.send(peer, { type: 'readIndexResponse', batch, index: null });
     this.#requestReadIndex(
       { type: 'peer', peer, link: this.#view.linkIdOf(peer), batch, requestedAt: now },
       now,
@@ -162,7 +162,7 @@ export class ReadPath {
     const batch = this.#nextBatch++;
     this.#pending = { peer: leader, batch, requestedAt: now, requests };
     this.bounded.onReadIndexRequested(now);
-    this.#ports.peers.send(leader, { type: 'readIndex', batch });
+    this.#deps.peers.send(leader, { type: 'readIndex', batch });
   }
 
   #requestReadIndex(requester: ReadIndexRequester, now: Millis): void {
@@ -183,7 +183,7 @@ export class ReadPath {
     this.#updateBoundedReads(requester.requestedAt, index, now);
     if (requester.type === 'peer') {
       if (requester.link !== this.#view.linkIdOf(requester.peer)) return;
-      this.#ports.peers.send(requester.peer, { type: 'readIndexResponse', batch: requester.batch, index });
+      this.#deps.peers.send(requester.peer, { type: 'readIndexResponse', batch: requester.batch, index });
     } else {
       this.#respondOrRequeue(requester.requests, index, now);
     }

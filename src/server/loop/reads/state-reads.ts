@@ -9,7 +9,7 @@ import type { Millis } from '../../../raft/contract/types.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import { ResponseThrottle } from './response-throttle.ts';
 import { LongReads } from './long-reads.ts';
-import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
+import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import type { ReadRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
 import type { Micros } from '../../scheduling/lane.ts';
@@ -31,7 +31,7 @@ export interface ReadResponses {
 interface StateReadsParts {
   readonly machine: ReadMachine;
   readonly responses: ReadResponses;
-  readonly ports: Pick<LoopPorts, 'clients' | 'scheduler'>;
+  readonly deps: Pick<LoopDeps, 'clients' | 'scheduler'>;
   readonly resubmitRead: (request: ReadRequest, now: Millis) => void;
 }
 
@@ -47,7 +47,7 @@ export class StateReads {
   /** Reads of a revision that is not applied yet. */
   readonly #behind = new RequestQueue<ReadRequest>();
 
-  constructor({ machine, responses, ports: { clients, scheduler }, resubmitRead }: StateReadsParts) {
+  constructor({ machine, responses, deps: { clients, scheduler }, resubmitRead }: StateReadsParts) {
     this.#machine = machine;
     this.#responses = responses;
     const resubmit = (request: ReadRequest): void => resubmitRead(request, scheduler.now);

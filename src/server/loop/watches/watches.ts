@@ -16,7 +16,7 @@ import type { Millis } from '../../../raft/contract/types.ts';
 import type { RequestId } from '../../../wire/messages/client-protocol.ts';
 import type { ErrorCode } from '../../../wire/errors.ts';
 import { toFailedMessage } from '../requests/client-failure.ts';
-import type { ConnectionId, LoopPorts } from '../../runtime/contract/loop-types.ts';
+import type { ConnectionId, LoopDeps } from '../../runtime/contract/loop-types.ts';
 import type { RequestOrigin } from '../requests/request-table.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import type { RequestRejection } from '../../access/authorization/rejections.ts';
@@ -58,7 +58,7 @@ function canShareRecipients(
 interface WatchesParts {
   readonly view: LeaderView;
   readonly machine: StateMachine;
-  readonly ports: Pick<LoopPorts, 'clients' | 'scheduler'>;
+  readonly deps: Pick<LoopDeps, 'clients' | 'scheduler'>;
   readonly timers: TimerQueue;
   readonly limits: NodeLimits;
   /** Returns the cluster time that this node has last heard. @default that of the last entry */
@@ -71,7 +71,7 @@ export class Watches {
   readonly #parts: WatchesParts;
   readonly #limits: NodeLimits;
   readonly #machine: StateMachine;
-  readonly #ports: Pick<LoopPorts, 'clients' | 'scheduler'>;
+  readonly #deps: Pick<LoopDeps, 'clients' | 'scheduler'>;
   readonly #groups = new WatchGroups();
   readonly #table = new WatchTable();
   readonly #memory: WatchMemory;
@@ -104,12 +104,12 @@ export class Watches {
   };
 
   constructor(parts: WatchesParts) {
-    const { machine, ports, timers, limits } = parts;
-    this.#progressTimers = new ProgressTimers(timers.add(() => ports.scheduler.notify.add(this.#notifier)));
+    const { machine, deps, timers, limits } = parts;
+    this.#progressTimers = new ProgressTimers(timers.add(() => deps.scheduler.notify.add(this.#notifier)));
     this.#parts = parts;
     this.#limits = limits;
     this.#machine = machine;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#memory = new WatchMemory(limits);
     this.#unsent = new UnsentChanges(machine.changes);
   }
@@ -167,7 +167,7 @@ export class Watches {
     };
     this.#table.add(watch);
     this.#memory.add(sender, message.range);
-    this.#ports.clients.send(connection, { type: 'progress', id, revision: from - 1 });
+    this.#deps.clients.send(connection, { type: 'progress', id, revision: from - 1 });
     this.#scheduleDelivery(watch);
   }
 
@@ -193,11 +193,11 @@ export class Watches {
       this.#progressTimers.schedule(watch);
       if (!watch.isProgressRequested || !this.#canReceive(watch)) return;
       this.#progressRequests.add(watch);
-      this.#ports.scheduler.notify.add(this.#notifier);
+      this.#deps.scheduler.notify.add(this.#notifier);
     } else if (this.#canReceive(watch) && !this.#catchUpTasks.has(watch)) {
       const task: LaneTask = { principal: watch.principal, run: () => this.#catchUp(watch) };
       this.#catchUpTasks.set(watch, task);
-      this.#ports.scheduler.catchUp.add(task);
+      this.#deps.scheduler.catchUp.add(task);
     }
   }
 
@@ -222,12 +222,12 @@ export class Watches {
   closeConnection(connection: ConnectionId): void {
     this.#slow.add(connection);
     this.#closed.add(connection);
-    if (!this.#removeClosedWatches()) this.#ports.scheduler.background.add(this.#maintenance);
+    if (!this.#removeClosedWatches()) this.#deps.scheduler.background.add(this.#maintenance);
   }
 
   /** Charges the lane `background` for removing or checking one watch. Returns false if its budget is used up. */
   #tryChargeMaintenance(): boolean {
-    const { background } = this.#ports.scheduler;
+    const { background } = this.#deps.scheduler;
     if (background.remainingUs('node') === 0) return false;
     background.charge('node', costs.MAINTENANCE_US);
     return true;
@@ -251,7 +251,7 @@ export class Watches {
     this.#memory.remove(watch.connection, watch.rangeBytes);
     this.#groups.leave(watch);
     const task = this.#catchUpTasks.get(watch);
-    if (task !== undefined) this.#ports.scheduler.catchUp.delete(task);
+    if (task !== undefined) this.#deps.scheduler.catchUp.delete(task);
     this.#catchUpTasks.delete(watch);
     this.#progressTimers.cancel(watch);
     this.#progressRequests.delete(watch);
@@ -272,7 +272,7 @@ export class Watches {
   /** Schedules a new check of every watch against the access rules and the last import. No event is sent until all are checked. */
   recheckPermissions(): void {
     this.#unchecked = this.#table.all();
-    this.#ports.scheduler.background.add(this.#maintenance);
+    this.#deps.scheduler.background.add(this.#maintenance);
   }
 
   /** Rechecks the access permissions of watches. Returns false if some remain for a later turn. */
@@ -296,7 +296,7 @@ export class Watches {
   }
 
   #sendFailure(connection: ConnectionId, id: RequestId, { code, message, details }: RequestRejection): void {
-    this.#ports.clients.send(
+    this.#deps.clients.send(
       connection,
       toFailedMessage(this.#parts.view, id, code, message, 'not-applied', details),
     );
@@ -310,7 +310,7 @@ export class Watches {
       this.#notifyJob = null;
       this.#unsent.skipAll();
     } else if (this.#unsent.hasAny) {
-      this.#ports.scheduler.notify.add(this.#notifier);
+      this.#deps.scheduler.notify.add(this.#notifier);
     }
   }
 
@@ -336,9 +336,9 @@ export class Watches {
       if (done === true) this.#notifyJob = null;
       else spentUs += Math.max(value, this.#machine.workUs - workUs);
     }
-    this.#ports.scheduler.notify.charge('node', spentUs);
+    this.#deps.scheduler.notify.charge('node', spentUs);
     if (this.#notifyJob !== null) return 'more';
-    this.#sendDueProgress(this.#ports.scheduler.now);
+    this.#sendDueProgress(this.#deps.scheduler.now);
     return 'done';
   }
 
@@ -420,7 +420,7 @@ export class Watches {
   }
 
   #hasMemoryFor({ principal }: ServerWatch): boolean {
-    return this.#ports.clients.memory.hasBudgetFor(principal);
+    return this.#deps.clients.memory.hasBudgetFor(principal);
   }
 
   #markUnsynced(watch: ServerWatch, at: ChangePosition): void {
@@ -435,13 +435,13 @@ export class Watches {
     const bytes = message.type === 'events' ? message.events.length : message.bytes;
     for (const watch of watches) {
       watch.credit -= bytes;
-      watch.lastSentAt = this.#ports.scheduler.now;
+      watch.lastSentAt = this.#deps.scheduler.now;
     }
-    this.#ports.clients.memory.reserve(bytes);
+    this.#deps.clients.memory.reserve(bytes);
     const countedBytes = costs.BYTES_PER_MESSAGE + bytes;
     this.#sentBytes += countedBytes;
     this.#sentBytesTo.set(connection, (this.#sentBytesTo.get(connection) ?? 0) + countedBytes);
-    this.#ports.clients.send(connection, message);
+    this.#deps.clients.send(connection, message);
     return bytes;
   }
 
@@ -450,7 +450,7 @@ export class Watches {
     if (this.#unchecked !== null || !this.#hasSendBudget(watch.connection) || this.#mustWaitForUnsent(watch))
       return 'nextTurn';
     this.#history ??= new EventBatchCache(this.#clusterTimeMs);
-    this.#ports.scheduler.catchUp.charge(
+    this.#deps.scheduler.catchUp.charge(
       watch.principal,
       costs.CHUNK_US + this.#sendHistory(watch, this.#history),
     );
@@ -529,6 +529,6 @@ export class Watches {
     watch.lastSentAt = now;
     watch.isProgressRequested = false;
     const revision = Math.max(this.#machine.revision, from - 1);
-    this.#ports.clients.send(connection, { type: 'progress', id, revision });
+    this.#deps.clients.send(connection, { type: 'progress', id, revision });
   }
 }

@@ -4,7 +4,7 @@ import type { Millis, LogPosition } from '../../../raft/contract/types.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import type { LoopObserver } from '../../runtime/host/node-host.ts';
-import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
+import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import type { Micros } from '../../scheduling/lane.ts';
 import type { AppendedWrites } from './appended-writes.ts';
 
@@ -48,7 +48,7 @@ interface EntryInProgress {
 interface ApplierParts {
   readonly machine: StateMachine;
   readonly writes: AppendedWrites;
-  readonly ports: Pick<LoopPorts, 'applied' | 'reportDigest' | 'scheduler'>;
+  readonly deps: Pick<LoopDeps, 'applied' | 'reportDigest' | 'scheduler'>;
   readonly options: ApplierOptions;
 }
 
@@ -60,13 +60,13 @@ interface ApplierParts {
 export class Applier {
   readonly #machine: StateMachine;
   readonly #writes: AppendedWrites;
-  readonly #ports: Pick<LoopPorts, 'applied' | 'reportDigest' | 'scheduler'>;
+  readonly #deps: Pick<LoopDeps, 'applied' | 'reportDigest' | 'scheduler'>;
   readonly #options: ApplierOptions;
   #waiting: readonly Entry[] = [];
   #applied: LogPosition;
   /** The entry that is being applied; null once all of its responses are delivered. */
   #inProgress: EntryInProgress | null = null;
-  /** True from when an entry begins to be applied until `ports.applied` has reported it as complete. */
+  /** True from when an entry begins to be applied until `deps.applied` has reported it as complete. */
   #isEntryOpen = false;
   #bytes = 0;
   #replayMs = 0;
@@ -79,11 +79,11 @@ export class Applier {
    */
   #entrySecond = 0;
 
-  constructor({ machine, writes, ports, options }: ApplierParts) {
+  constructor({ machine, writes, deps, options }: ApplierParts) {
     this.#machine = machine;
     this.#writes = writes;
     this.#applied = options.restored;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#options = options;
     this.#lastDigestSecond = digestIntervalOf(machine.clusterTimeMs);
   }
@@ -127,7 +127,7 @@ export class Applier {
     const isResuming = this.#isEntryOpen;
     const waiting = this.#waiting.length === 0 ? entries : [...this.#waiting, ...entries];
     let digest: { readonly at: LogPosition; readonly digest: string } | null = null;
-    const lane = this.#ports.scheduler.apply;
+    const lane = this.#deps.scheduler.apply;
     const maxUs = lane.remainingUs('node');
     let spentUs = 0;
     let { workUs } = this.#machine;
@@ -151,7 +151,7 @@ export class Applier {
     this.#waiting = waiting.slice(taken);
     // Report only the newest state hash for comparison with other nodes. One hash is taken per second of log
     // timestamps, so a node that is catching up may take many in one call.
-    if (digest !== null) this.#ports.reportDigest(digest.at, digest.digest);
+    if (digest !== null) this.#deps.reportDigest(digest.at, digest.digest);
   }
 
   #beginEntry(entry: Entry): void {
@@ -197,7 +197,7 @@ export class Applier {
       REPLAY_MS_PER_ENTRY +
       REPLAY_MS_PER_WRITE * Math.max(start.requestCount, writes - start.writes) +
       REPLAY_MS_PER_READ_BYTE * (readBytes - start.readBytes);
-    this.#ports.applied();
+    this.#deps.applied();
     const isFirst = this.#entrySecond > this.#lastDigestSecond;
     this.#lastDigestSecond = Math.max(this.#lastDigestSecond, this.#entrySecond);
     return isFirst;

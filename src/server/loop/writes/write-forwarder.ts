@@ -7,7 +7,7 @@ import { SequenceMap } from '../../../kv/tables/sequence-map.ts';
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { isSheddable } from '../../../wire/operations/write-priority.ts';
 import { FairQueue } from '../../scheduling/fair-queue.ts';
-import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
+import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import {
   groupIntoForwardBatches,
@@ -31,7 +31,7 @@ interface ForwardedBatch {
 type WriteForwarderOptions = Pick<WritePathOptions, 'machine' | 'maxEntryBytes' | 'weights'>;
 
 export class WriteForwarder {
-  readonly #ports: Pick<LoopPorts, 'peers' | 'explain'>;
+  readonly #deps: Pick<LoopDeps, 'peers' | 'explain'>;
   readonly #options: WriteForwarderOptions;
   readonly #waiting = new FairQueue<WriteRequest>({
     principalOf: queuePrincipalOf,
@@ -54,13 +54,9 @@ export class WriteForwarder {
    * `firstBatch` is the number of the first forwarded batch. It must exceed all numbers that this process has used
    * before, because answers to earlier batches may still arrive (`LeaderView.firstBatch`).
    */
-  constructor(
-    ports: Pick<LoopPorts, 'peers' | 'explain'>,
-    options: WriteForwarderOptions,
-    firstBatch: number,
-  ) {
+  constructor(deps: Pick<LoopDeps, 'peers' | 'explain'>, options: WriteForwarderOptions, firstBatch: number) {
     this.#nextBatch = firstBatch;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#options = options;
   }
 
@@ -92,11 +88,11 @@ export class WriteForwarder {
       for (const request of group) request.mayApply = true;
       this.#batches.set(batch, { peer: leader, requests: group, bytes });
       this.#addInFlightBytes(leader, bytes);
-      this.#ports.explain?.(
+      this.#deps.explain?.(
         { about: 'writes', peer: leader },
         `writes forwarded to the leader: ${group.length} (batch ${batch})`,
       );
-      this.#ports.peers.send(leader, { type: 'forward', batch, requests: group });
+      this.#deps.peers.send(leader, { type: 'forward', batch, requests: group });
     }
   }
 

@@ -25,7 +25,7 @@ import { FairQueue } from '../../scheduling/fair-queue.ts';
 import { WriteForwarder } from './write-forwarder.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
 import { LongWrites, mayAffectManyKeys } from './long-writes.ts';
-import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
+import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import { AppendedWrites } from './appended-writes.ts';
 import type { WriteRequest } from '../requests/request-table.ts';
 import { RequestQueue } from '../requests/request-queue.ts';
@@ -42,7 +42,7 @@ interface WritePathParts {
   readonly raft: Raft;
   readonly view: LeaderView;
   readonly clock: ClusterClock;
-  readonly ports: LoopPorts;
+  readonly deps: LoopDeps;
   readonly responses: WriteResponses;
   readonly timers: TimerQueue;
   readonly options: WritePathOptions;
@@ -52,7 +52,7 @@ export class WritePath {
   readonly #raft: Raft;
   readonly #view: LeaderView;
   readonly #clock: ClusterClock;
-  readonly #ports: LoopPorts;
+  readonly #deps: LoopDeps;
   readonly #responses: WriteResponses;
   readonly #options: WritePathOptions;
 
@@ -75,17 +75,17 @@ export class WritePath {
   /** Writes with a position in the log, until they are applied. */
   readonly appended: AppendedWrites;
 
-  constructor({ raft, view, clock, ports, responses, timers, options }: WritePathParts) {
+  constructor({ raft, view, clock, deps, responses, timers, options }: WritePathParts) {
     this.#retryTimer = timers.add(() => this.routeWaiting());
     this.#renewals = new RenewalBatcher(timers, (renewals) => this.#proposals.pushAll(renewals));
     this.#raft = raft;
     this.#view = view;
     this.#clock = clock;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#responses = responses;
     this.#options = options;
     this.#longWrites = new LongWrites(options.machine, view);
-    this.#forwarding = new WriteForwarder(ports, options, view.firstBatch);
+    this.#forwarding = new WriteForwarder(deps, options, view.firstBatch);
     this.appended = new AppendedWrites({
       respond: (request, term, response) => responses.respond(request, term, response),
       lost: (requests) => this.#retryLost(requests),
@@ -93,7 +93,7 @@ export class WritePath {
       missingFromEntry: (requests, by) => {
         for (const request of requests) this.#failWithUnknownOutcome(request, 'INTERNAL', POSITION_WRONG);
         // Close the connection to the faulty leader, as after any invalid frame.
-        ports.peers.send(by, { type: 'reject', code: 'FRAME_INVALID', message: POSITION_WRONG });
+        deps.peers.send(by, { type: 'reject', code: 'FRAME_INVALID', message: POSITION_WRONG });
       },
     });
   }
@@ -127,7 +127,7 @@ export class WritePath {
   }
 
   #holdWrite(request: WriteRequest, reason: string): void {
-    if (this.#waiting.length === 0) this.#ports.explain?.({ about: 'writes' }, `writes wait: ${reason}`);
+    if (this.#waiting.length === 0) this.#deps.explain?.({ about: 'writes' }, `writes wait: ${reason}`);
     this.#waiting.push(request);
   }
 
@@ -178,7 +178,7 @@ export class WritePath {
     const inbound = batches.createInboundBatch(peer, this.#view.linkIdOf(peer), batch, requests);
     if (!this.#view.isLeader) {
       const count = `${requests.length} writes of the peer rejected`;
-      this.#ports.explain?.({ about: 'writes', peer }, `${count}: this node does not lead (batch ${batch})`);
+      this.#deps.explain?.({ about: 'writes', peer }, `${count}: this node does not lead (batch ${batch})`);
     }
     const proposals: Proposal[] = [];
     requests.forEach((request, slot) => {
@@ -284,7 +284,7 @@ export class WritePath {
   #retryLost(requests: readonly WriteRequest[]): void {
     if (requests.length > 0) {
       const text = `${requests.length} writes are retried: another leader overwrote their log entries`;
-      this.#ports.explain?.({ about: 'writes' }, text);
+      this.#deps.explain?.({ about: 'writes' }, text);
     }
     const waiting = this.#waiting.takeAll();
     for (const request of requests) request.mayApply = false;
@@ -326,7 +326,7 @@ export class WritePath {
   }
 
   #reject(proposal: Proposal, code: ErrorCode, message: string): void {
-    this.#ports.explain?.({ about: 'writes' }, `write rejected with ${code}: ${message}`);
+    this.#deps.explain?.({ about: 'writes' }, `write rejected with ${code}: ${message}`);
     if (proposal.origin.type === 'client') {
       this.#responses.failed(proposal.origin.request, code, message, 'not-applied');
     } else if (proposal.origin.type === 'peer') {
@@ -367,7 +367,7 @@ export class WritePath {
     const { peer, link, batch } = inbound;
     const results = batches.recordResult(inbound, slot, result);
     if (results === null || link !== this.#view.linkIdOf(peer)) return;
-    this.#ports.peers.send(peer, { type: 'forwarded', batch, results });
+    this.#deps.peers.send(peer, { type: 'forwarded', batch, results });
   }
 }
 

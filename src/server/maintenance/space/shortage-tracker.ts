@@ -26,7 +26,7 @@ import type { EncodedRequest } from '../../../wire/log/envelope.ts';
 import { nodeNameOf } from '../../../wire/names/member-id.ts';
 import { RESOURCES, type StorageResourceKind } from '../../../wire/messages/peer-protocol.ts';
 import type { LeaderView } from '../../runtime/contract/leader-view.ts';
-import type { LoopPorts } from '../../runtime/contract/loop-types.ts';
+import type { LoopDeps } from '../../runtime/contract/loop-types.ts';
 import type { NodeLimits } from '../../config/settings.ts';
 import { AT_ONCE, type Timer, type TimerQueue } from '../../scheduling/timer-queue.ts';
 
@@ -73,7 +73,7 @@ interface ShortageTrackerParts {
   readonly machine: StateMachine;
   readonly view: LeaderView;
   readonly limits: NodeLimits;
-  readonly ports: Pick<LoopPorts, 'peers'>;
+  readonly deps: Pick<LoopDeps, 'peers'>;
   readonly timers: TimerQueue;
 }
 
@@ -83,7 +83,7 @@ export class ShortageTracker {
   readonly #view: LeaderView;
   readonly #limits: NodeLimits;
   readonly #transfers: () => Transfers;
-  readonly #ports: Pick<LoopPorts, 'peers'>;
+  readonly #deps: Pick<LoopDeps, 'peers'>;
   /** The resources (disk, memory) that this node is short of. */
   readonly #own = new Set<StorageResourceKind>();
   /**
@@ -99,14 +99,14 @@ export class ShortageTracker {
   readonly #reviewTimer: Timer;
   #nextTransferAt: Millis = 0;
 
-  constructor({ raft, machine, view, limits, ports, timers, transfers }: ShortageTrackerParts) {
+  constructor({ raft, machine, view, limits, deps, timers, transfers }: ShortageTrackerParts) {
     this.#reviewTimer = timers.add((now) => this.#reactToShortages(now));
     this.#raft = raft;
     this.#machine = machine;
     this.#view = view;
     this.#limits = limits;
     this.#transfers = transfers;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   /** The members that are known to be short of disk space or memory, including this node; sorted. */
@@ -155,7 +155,7 @@ export class ShortageTracker {
     if (isShort) this.#own.add(of);
     else this.#own.delete(of);
     for (const peer of membersOf(this.#raft.membership)) {
-      if (peer !== this.#view.self) this.#ports.peers.send(peer, { type: 'space', of, isShort });
+      if (peer !== this.#view.self) this.#deps.peers.send(peer, { type: 'space', of, isShort });
     }
     this.#reviewTimer.runBy(AT_ONCE);
   }

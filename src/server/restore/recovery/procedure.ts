@@ -40,7 +40,7 @@ export interface RecoveryOptions {
   readonly timeoutMs: Millis;
 }
 
-export interface RecoveryPorts {
+export interface RecoveryDeps {
   /** Sends a request to the node at a client address. Resolves with null if none answers; rejects with its error. */
   ask(client: string, request: RecoveryRequest, timeoutMs: Millis): Promise<SurvivorReport | null>;
   sleep(ms: Millis): Promise<void>;
@@ -65,8 +65,8 @@ export type RecoveryResult =
     };
 
 /** Rejects with RECOVERY_REJECTED, WRONG_CLUSTER, UNAVAILABLE, TIMEOUT, or the error of a node. */
-export async function recover(options: RecoveryOptions, ports: RecoveryPorts): Promise<RecoveryResult> {
-  const recovery = new Recovery(options, ports);
+export async function recover(options: RecoveryOptions, deps: RecoveryDeps): Promise<RecoveryResult> {
+  const recovery = new Recovery(options, deps);
   return await recovery.run().catch((error: unknown) => {
     throw recovery.changes.errorFor(error);
   });
@@ -75,7 +75,7 @@ export async function recover(options: RecoveryOptions, ports: RecoveryPorts): P
 class Recovery {
   readonly changes = new ChangeTracker();
   readonly #options: RecoveryOptions;
-  readonly #ports: RecoveryPorts;
+  readonly #deps: RecoveryDeps;
   readonly #deadline: Millis;
   /** The nodes that have answered a search. If one falls silent, the procedure waits, since its log may be the best. */
   #participants: readonly Answer[] = [];
@@ -86,19 +86,19 @@ class Recovery {
   #hasDroppedInitialMember = false;
   #activity = '';
 
-  constructor(options: RecoveryOptions, ports: RecoveryPorts) {
+  constructor(options: RecoveryOptions, deps: RecoveryDeps) {
     this.#options = options;
-    this.#ports = ports;
-    this.#deadline = ports.now() + options.timeoutMs;
+    this.#deps = deps;
+    this.#deadline = deps.now() + options.timeoutMs;
   }
 
   async run(): Promise<RecoveryResult> {
     let assessment = await this.#search();
-    const patientUntil = this.#ports.now() + STALE_LEADER_MS;
+    const patientUntil = this.#deps.now() + STALE_LEADER_MS;
     for (;;) {
       const result = await this.#advance(assessment, patientUntil);
       if (result !== null) return result;
-      if (this.#ports.now() >= this.#deadline) {
+      if (this.#deps.now() >= this.#deadline) {
         const details = { hint: 'repeat quorate recover: it finishes what has begun' };
         throw new QuorateError('TIMEOUT', `the recovery has not finished in time: ${this.#activity}`, {
           details,
@@ -146,7 +146,7 @@ class Recovery {
     if (silent !== undefined) return await this.#wait(`waiting for ${silent.id}, which no longer answers`);
     for (const { id, state } of answers)
       if (state.kind === 'busy') return await this.#wait(`waiting for ${id}: ${state.reason}`);
-    if (obstacle !== null && !hasMajority && this.#ports.now() < patientUntil)
+    if (obstacle !== null && !hasMajority && this.#deps.now() < patientUntil)
       return await this.#wait(`checking whether the cluster still works: ${obstacle}`);
     if (this.#searchState === 'fresh' || (this.#isAssessed && isChoosing(assessment)))
       return await this.#decide(assessment);
@@ -155,17 +155,17 @@ class Recovery {
   }
 
   async #decide(assessment: Assessment): Promise<RecoveryResult | null> {
-    if (!this.#isAssessed) await this.#ports.assessed(assessment);
+    if (!this.#isAssessed) await this.#deps.assessed(assessment);
     this.#isAssessed = true;
     const chosen = requireRecoverable(assessment, this.#options);
     const bumpRevision = this.#options.bumpRevision ?? undefined;
-    firstRevision(chosen.state.log.revision, { timeOfDayMs: this.#ports.timeOfDayMs(), bumpRevision });
+    firstRevision(chosen.state.log.revision, { timeOfDayMs: this.#deps.timeOfDayMs(), bumpRevision });
     if (this.#options.isDryRun) return { kind: 'possible' };
     if (!assessment.isLossless && !this.#options.acceptsLoss) throw lossError(assessment);
     requireOtherHalfOff(assessment, this.#options);
     this.#hasDroppedInitialMember ||= assessment.missingInitialMembers.length > 0;
     const isTaken = await this.#takeStep(assessment, chosen, assessment.clusterId ?? '');
-    if (!isTaken) await this.#ports.sleep(POLL_MS);
+    if (!isTaken) await this.#deps.sleep(POLL_MS);
     return null;
   }
 
@@ -262,9 +262,9 @@ class Recovery {
     const answerMs = isQuick ? ANSWER_MS : PEER_POLL_MS;
     // Bootstrapping takes as long as the state is large, and only its response says why it has failed.
     const timeoutMs =
-      step.step === 'found' ? Math.max(answerMs, this.#deadline - this.#ports.now()) : answerMs;
+      step.step === 'found' ? Math.max(answerMs, this.#deadline - this.#deps.now()) : answerMs;
     try {
-      return await this.#ports.ask(client, { ...step, timeOfDayMs: this.#ports.timeOfDayMs() }, timeoutMs);
+      return await this.#deps.ask(client, { ...step, timeOfDayMs: this.#deps.timeOfDayMs() }, timeoutMs);
     } catch (error) {
       if (QuorateError.is(error) && step.step !== 'survey' && PASSING_CODES.has(error.code)) return null;
       throw error;
@@ -273,12 +273,12 @@ class Recovery {
 
   async #wait(activity: string): Promise<null> {
     this.#report(activity);
-    await this.#ports.sleep(POLL_MS);
+    await this.#deps.sleep(POLL_MS);
     return null;
   }
 
   #report(activity: string): void {
-    if (activity !== this.#activity) this.#ports.progress(activity);
+    if (activity !== this.#activity) this.#deps.progress(activity);
     this.#activity = activity;
   }
 }

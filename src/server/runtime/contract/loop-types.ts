@@ -108,7 +108,7 @@ export interface ClientEffects {
  * The effects of the node's event loop. They return no results; results arrive later as events. Outgoing messages are
  * queued until the end of the event-loop turn.
  */
-export interface LoopPorts {
+export interface LoopDeps {
   readonly peers: PeerEffects;
   readonly clients: ClientEffects;
   readonly scheduler: Scheduler;

@@ -1,6 +1,6 @@
 /** One run of the procedure of `quorate recover` against simulated nodes. A request outlives a command that is killed. */
 import type { Assessment } from '../../../server/restore/recovery/assessment.ts';
-import { recover, type RecoveryPorts } from '../../../server/restore/recovery/procedure.ts';
+import { recover, type RecoveryDeps } from '../../../server/restore/recovery/procedure.ts';
 import { parseRecoveryRequest, type RecoveryRequest } from '../../../server/restore/recovery/steps.ts';
 import type { SurvivorReport } from '../../../admin/survivor-report.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -71,7 +71,7 @@ export class RecoverCommand {
     const { host, acceptsLoss, without } = this.#line;
     const note = (text: string): void => this.#world.note(() => `recover on ${host}: ${text}`);
     let assessment: Assessment | null = null;
-    const ports: RecoveryPorts = {
+    const deps: RecoveryDeps = {
       ask: (client, request, timeoutMs) => this.#ask(client, request, timeoutMs),
       sleep: (ms) => sleep(kernel, ms),
       now: () => kernel.now(),
@@ -84,7 +84,7 @@ export class RecoverCommand {
     note(`begins with ${JSON.stringify(options)}`);
     for (const name of without) this.#world.invariants.givenUp.add(name);
     try {
-      await recover({ ...options, isDryRun: false, bumpRevision: null, timeoutMs: COMMAND_MS }, ports);
+      await recover({ ...options, isDryRun: false, bumpRevision: null, timeoutMs: COMMAND_MS }, deps);
       note('has finished');
       return { error: null, assessment };
     } catch (error) {

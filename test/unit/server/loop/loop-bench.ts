@@ -10,7 +10,7 @@ import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import type { KeyRangeSet } from '../../../../src/kv/access/key-ranges.ts';
 import type { AuditRecord } from '../../../../src/server/runtime/host/audit.ts';
 import { CORE_LIMITS } from '../../../../src/server/config/runtime-tuning.ts';
-import type { ConnectionId, LoopPorts } from '../../../../src/server/runtime/contract/loop-types.ts';
+import type { ConnectionId, LoopDeps } from '../../../../src/server/runtime/contract/loop-types.ts';
 import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { NodeMetrics } from '../../../../src/server/runtime/metrics/node-metrics.ts';
 import { NodeLoop } from '../../../../src/server/loop/node-loop.ts';
@@ -120,7 +120,7 @@ export class Bench {
       },
       0,
     );
-    const ports: LoopPorts = {
+    const deps: LoopDeps = {
       peers: {
         membersChanged: () => {},
         featureLevel: () => this.featureLevel,
@@ -149,7 +149,7 @@ export class Bench {
     this.loop = new NodeLoop({
       raft: this.raft,
       machine: this.machine,
-      ports,
+      deps,
       options: {
         identity: { self: N1, clusterId: 'c', client: '' },
         meters: this.meters,

@@ -30,7 +30,7 @@ export class WatchBench {
 
   constructor(limits: Partial<NodeLimits> = {}, budgets: SchedulerOptions['budgets'] = {}) {
     this.#scheduler = newScheduler({ budgets });
-    const ports = {
+    const deps = {
       scheduler: this.#scheduler,
       clients: {
         memory: NEVER_FULL,
@@ -42,7 +42,7 @@ export class WatchBench {
     this.watches = new Watches({
       view,
       machine: this.store.machine,
-      ports,
+      deps,
       timers: this.#timers,
       limits: { ...DEFAULT_LIMITS, ...limits },
     });

@@ -29,7 +29,7 @@ test.each([
         missed: vi.fn(),
         missingFromEntry: vi.fn(),
       }),
-      ports: { applied: vi.fn(), reportDigest: vi.fn(), scheduler },
+      deps: { applied: vi.fn(), reportDigest: vi.fn(), scheduler },
       options: { restored: { index: 1, term: 1 } },
     });
     scheduler.beginTurn(0);
