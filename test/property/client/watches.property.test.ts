@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import type { WatchUpdate } from '../../../src/client/engine/state/open-watch.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
-import { EngineBench, nodeAt } from '../../unit/client/engine-bench.ts';
+import { EngineBench, nodeAt } from '../../unit/client/engine-fixture.ts';
 import { runs } from '../../support/runs.ts';
 import { WatchingNode, type History } from './watching-node.ts';
 

@@ -16,7 +16,7 @@ import { keyToLatin1 } from '../../../src/kv/tables/key-text.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { waitQueuePrefix, toSequentialKey } from '../../../src/wire/keys/wait-queue-keys.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { Bench } from '../../unit/server/loop/loop-bench.ts';
+import { Fixture } from '../../unit/server/loop/loop-fixture.ts';
 import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -130,23 +130,23 @@ const anyAsk: fc.Arbitrary<Ask> = fc.oneof(
 );
 
 class Node {
-  readonly #bench: Bench;
+  readonly #fixture: Fixture;
   #id = 0;
 
   constructor({ permissions }: Form) {
-    this.#bench = new Bench(['n1'], { stepsPerTurn: 10_000 });
-    this.#bench.settle(NOW);
-    this.#bench.setRules(`user ${APP} ${permissions}\nuser ${OPS} all`, NOW);
-    this.#bench.connect(OPS);
+    this.#fixture = new Fixture(['n1'], { stepsPerTurn: 10_000 });
+    this.#fixture.settle(NOW);
+    this.#fixture.setRules(`user ${APP} ${permissions}\nuser ${OPS} all`, NOW);
+    this.#fixture.connect(OPS);
     this.send(OPS, (id) => write(id, { type: 'leaseGrant', id: LEASE_OF_OPS, ttlMs: 10_000 }));
   }
 
   /** Returns all that the node sends because of the message. */
   send(connection: number, message: (id: number) => ClientMessage): readonly ServerMessage[] {
     this.#id += 1;
-    this.#bench.say(message(this.#id), NOW, connection);
-    for (let turns = 0; turns < 3; turns += 1) this.#bench.settle(NOW);
-    return this.#bench.toClient.splice(0);
+    this.#fixture.say(message(this.#id), NOW, connection);
+    for (let turns = 0; turns < 3; turns += 1) this.#fixture.settle(NOW);
+    return this.#fixture.toClient.splice(0);
   }
 
   /** Returns the id of a new session of the other principal. */
@@ -160,7 +160,7 @@ class Node {
   }
 
   records(): readonly KvRecord[] {
-    const result = this.#bench.machine.query(ALL, { maxPageRecords: 1_000, maxPageBytes: 1 << 20 });
+    const result = this.#fixture.machine.query(ALL, { maxPageRecords: 1_000, maxPageBytes: 1 << 20 });
     return result.type === 'scan' ? result.records : expect.unreachable('a scan returns records');
   }
 }

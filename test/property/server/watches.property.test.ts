@@ -7,7 +7,7 @@ import type { WatchFilter } from '../../../src/wire/messages/client-protocol.ts'
 import { decodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import type { WireWatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
-import { WatchBench } from '../../unit/server/loop/watches/watcher.ts';
+import { WatchFixture } from '../../unit/server/loop/watches/watcher.ts';
 import { anyKey, anyOperation, anyRange } from '../kv/arbitraries.ts';
 import { textBytes } from '../../../src/sim/model/state.ts';
 import type { KeyChange } from '../../../src/sim/model/state.ts';
@@ -121,7 +121,7 @@ class Watcher {
     this.from = from;
   }
 
-  hear(message: WatchBench['told'][number]['message']): void {
+  hear(message: WatchFixture['told'][number]['message']): void {
     expect(this.hasEnded).toBe(false);
     if (message.type === 'failed') {
       expect(message.code).toBe('COMPACTED');
@@ -180,32 +180,32 @@ class Watcher {
 
 function play(steps: readonly Step[], budgets: SchedulerOptions['budgets']): void {
   // Small messages, so that revisions with more than one event need several.
-  const bench = new WatchBench({ maxPageBytes: 100 }, budgets);
+  const fixture = new WatchFixture({ maxPageBytes: 100 }, budgets);
   const model = new Reference();
   const watchers: Watcher[] = [];
   const hear = (): void => {
-    for (const { id, message } of bench.told.splice(0)) watchers[id - 1]?.hear(message);
+    for (const { id, message } of fixture.told.splice(0)) watchers[id - 1]?.hear(message);
   };
   for (const step of steps) {
     if (step.do === 'apply') {
       model.apply(0, step.operations);
-      bench.run(...step.operations);
+      fixture.run(...step.operations);
     } else if (step.do === 'watch') {
       const { range, filter, previous, above, progressMs, creditBytes } = step.wanted;
       const from = Math.max(1, model.state.compactRevision) + above;
       watchers.push(new Watcher(step.wanted, from, model));
-      bench.watch(watchers.length, { range, filter, previous, from, progressMs, creditBytes });
-    } else if (step.do === 'credit') bench.watches.credit(1, step.watch + 1, step.bytes);
-    else if (step.do === 'requestProgress') bench.watches.requestProgress(1, step.watch + 1);
+      fixture.watch(watchers.length, { range, filter, previous, from, progressMs, creditBytes });
+    } else if (step.do === 'credit') fixture.watches.credit(1, step.watch + 1, step.bytes);
+    else if (step.do === 'requestProgress') fixture.watches.requestProgress(1, step.watch + 1);
     else {
-      bench.now += step.ms;
-      bench.store.machine.cleanUp(step.cleanUp, bench.watches.firstUnsent);
-      bench.turn();
+      fixture.now += step.ms;
+      fixture.store.machine.cleanUp(step.cleanUp, fixture.watches.firstUnsent);
+      fixture.turn();
     }
     hear();
   }
-  for (const number of watchers.keys()) bench.watches.credit(1, number + 1, 1 << 30);
-  bench.settle();
+  for (const number of watchers.keys()) fixture.watches.credit(1, number + 1, 1 << 30);
+  fixture.settle();
   hear();
   for (const watcher of watchers) watcher.end();
 }

@@ -6,7 +6,7 @@ import { STATE_LIMITS } from '../../../src/kv/cost/limits.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { EngineBench } from './engine-bench.ts';
+import { EngineBench } from './engine-fixture.ts';
 
 const NEVER = { response: { response: { resolution: { type: 'never' } } } };
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 
 import { REVISION_READ_MS, SEED_WAIT_MS } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
-import { answered, EngineBench, LOCAL_READ, READ, RENEWAL, topology, WRITE } from './engine-bench.ts';
+import { answered, EngineBench, LOCAL_READ, READ, RENEWAL, topology, WRITE } from './engine-fixture.ts';
 import { failed, written } from './scripted-node.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'];

@@ -9,7 +9,7 @@ import {
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { answered, EngineBench, newLeader, READ, WRITE } from './engine-bench.ts';
+import { answered, EngineBench, newLeader, READ, WRITE } from './engine-fixture.ts';
 import { failed, written } from './scripted-node.ts';
 
 const OTHERS = ['b:1', 'c:1'];

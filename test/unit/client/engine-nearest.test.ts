@@ -11,7 +11,7 @@ import {
   READ,
   topology,
   WRITE,
-} from './engine-bench.ts';
+} from './engine-fixture.ts';
 import { failed, LIMITS } from './scripted-node.ts';
 
 const BOUNDED_READ: RequestPayload = {

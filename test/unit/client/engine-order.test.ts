@@ -5,7 +5,7 @@ import type { ServerMessage } from '../../../src/wire/messages/client-protocol.t
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { KeyWriteOrder } from '../../../src/client/engine/queues/key-write-order.ts';
-import { EngineBench, newLeader } from './engine-bench.ts';
+import { EngineBench, newLeader } from './engine-fixture.ts';
 import { failed, written } from './scripted-node.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 

@@ -10,7 +10,7 @@ import {
   topology,
   WRITE,
   WRITE_OF_B,
-} from './engine-bench.ts';
+} from './engine-fixture.ts';
 import { failed, written } from './scripted-node.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'] as const;

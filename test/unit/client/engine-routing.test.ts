@@ -12,7 +12,7 @@ import {
   RENEWAL,
   topology,
   WRITE,
-} from './engine-bench.ts';
+} from './engine-fixture.ts';
 import { failed, LIMITS, written } from './scripted-node.ts';
 import { MAX_LINK_BYTES } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { payloadSizeUpperBound } from '../../../src/client/engine/rules/request-payload.ts';

@@ -5,7 +5,7 @@ import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { SESSION_RETRY_MS, MAX_WINDOW } from '../../../src/client/engine/rules/timeouts-and-limits.ts';
 import { resolvePayload } from '../../../src/client/engine/rules/request-payload.ts';
-import { EngineBench, newLeader, READ } from './engine-bench.ts';
+import { EngineBench, newLeader, READ } from './engine-fixture.ts';
 import { LIMITS } from './scripted-node.ts';
 
 function incrementOf(key: number) {

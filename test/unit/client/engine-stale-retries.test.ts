@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation-and-query-types.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { prefixRange } from '../../../src/wire/keys/ranges.ts';
-import { EngineBench, newLeader } from './engine-bench.ts';
+import { EngineBench, newLeader } from './engine-fixture.ts';
 import { failed, written } from './scripted-node.ts';
 import type { RequestPayload } from '../../../src/client/engine/rules/request-payload.ts';
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { WatchUpdate } from '../../../src/client/engine/state/open-watch.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
-import { EngineBench, newLeader, topology } from './engine-bench.ts';
+import { EngineBench, newLeader, topology } from './engine-fixture.ts';
 import { failed, record } from './scripted-node.ts';
 
 type WatchMessage = Extract<ClientMessage, { type: 'watch' }>;

@@ -1,7 +1,7 @@
 /** Counts how often a request is checked: the cost of a turn must not depend on the number of waiting requests. */
 import { expect, test, vi } from 'vitest';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { EngineBench, READ } from './engine-bench.ts';
+import { EngineBench, READ } from './engine-fixture.ts';
 import { failed, LIMITS } from './scripted-node.ts';
 
 const NODES = ['a:1', 'b:1', 'c:1'];

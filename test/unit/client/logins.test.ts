@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 
 import { connect, QuorateError } from '../../../src/client/index.ts';
-import { EngineBench, READ } from './engine-bench.ts';
+import { EngineBench, READ } from './engine-fixture.ts';
 import { failed, found, ScriptedNode, written } from './scripted-node.ts';
 
 test('a read that is rejected with UNAUTHENTICATED is repeated on a new connection', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
-import { answered, EngineBench, LARGE_VALUE, MAX_LARGE_WRITES, READ, WRITE } from './engine-bench.ts';
+import { answered, EngineBench, LARGE_VALUE, MAX_LARGE_WRITES, READ, WRITE } from './engine-fixture.ts';
 import { failed, ScriptedNode, written } from './scripted-node.ts';
 
 const PATIENCE_MS = 1_000;

@@ -10,7 +10,7 @@ import { NodeMetrics } from '../../../src/server/runtime/metrics/node-metrics.ts
 import { readText } from '../../tidy/repository.ts';
 import { ScriptedNode } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
-import { LARGE_VALUE, MAX_LARGE_WRITES } from './engine-bench.ts';
+import { LARGE_VALUE, MAX_LARGE_WRITES } from './engine-fixture.ts';
 
 /** The part of `@opentelemetry/api` that the example uses. It records into a global array. */
 const API = `

@@ -14,9 +14,9 @@ import type { RaftState } from '../../../src/raft/state/raft-state.ts';
 import { storeEntries, truncateFrom } from '../../../src/raft/state/store-entries.ts';
 import { Disk } from '../../property/raft/disk.ts';
 import { nodeId } from '../../property/raft/ids.ts';
-import { benchOptions } from './bench-node.ts';
+import { fixtureOptions } from './fixture-node.ts';
 
-const OPTIONS = { ...benchOptions('A'), checkInvariants: 'none' } as const;
+const OPTIONS = { ...fixtureOptions('A'), checkInvariants: 'none' } as const;
 const emptyDisk = () =>
   new Disk({ voters: ['A', 'B', 'C'].map(nodeId), outgoing: [], learners: [] }).recover();
 const entry = (index: number, term: number): Entry => ({ kind: 'noop', index, term, termId: 0 });

@@ -9,7 +9,7 @@ import {
 } from '../../../src/raft/index.ts';
 import type { Disk, Snapshot } from '../../property/raft/disk.ts';
 import { nodeId } from '../../property/raft/ids.ts';
-import { type Bench, BenchNode } from './bench-node.ts';
+import { type Fixture, FixtureNode } from './fixture-node.ts';
 
 /**
  * A few nodes with manual time. Disks and messages only make progress on command, and every event is recorded as text.
@@ -18,8 +18,8 @@ import { type Bench, BenchNode } from './bench-node.ts';
  * `settle` lets disks and the network work until nothing changes, without advancing the time. `run` advances the time
  * and settles at each wake-up.
  */
-export class Cluster implements Bench {
-  readonly #nodes = new Map<string, BenchNode>();
+export class Cluster implements Fixture {
+  readonly #nodes = new Map<string, FixtureNode>();
   readonly #cut = new Set<string>();
   readonly #said = new Map<string, string>();
   #flying: Message[] = [];
@@ -30,7 +30,7 @@ export class Cluster implements Bench {
   constructor(names: Iterable<string>, options: Partial<RaftOptions> = {}, membership?: Membership) {
     const everybody: Membership = { voters: [...names].map(nodeId), outgoing: [], learners: [] };
     for (const name of names) {
-      this.#nodes.set(name, new BenchNode(this, name, membership ?? everybody, options));
+      this.#nodes.set(name, new FixtureNode(this, name, membership ?? everybody, options));
     }
   }
 
@@ -228,8 +228,8 @@ export class Cluster implements Bench {
     this.now = end;
   }
 
-  #nextToWake(): BenchNode | null {
-    let next: BenchNode | null = null;
+  #nextToWake(): FixtureNode | null {
+    let next: FixtureNode | null = null;
     for (const node of this.#nodes.values()) {
       if (node.up && !node.stopped && node.wakeAt < (next?.wakeAt ?? Infinity)) next = node;
     }
@@ -265,7 +265,7 @@ export class Cluster implements Bench {
     return String(this.now).padStart(5);
   }
 
-  #node(name: string): BenchNode {
+  #node(name: string): FixtureNode {
     const node = this.#nodes.get(name);
     if (node === undefined) throw new Error(`no node ${name}`);
     return node;

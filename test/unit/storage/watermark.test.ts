@@ -6,7 +6,7 @@ import { append, commands } from './log-calls.ts';
 import { type MemoryDisk, turn } from './memory-disk.ts';
 import { freshDisk, openOn } from './memory-log.ts';
 
-interface Bench {
+interface Fixture {
   readonly disk: MemoryDisk;
   readonly log: LogStore;
   /** The acknowledgements in their order, as `written 3`. */
@@ -16,10 +16,10 @@ interface Bench {
   readonly inFlight: () => readonly string[];
 }
 
-async function bench(): Promise<Bench> {
+async function fixture(): Promise<Fixture> {
   const disk = freshDisk();
   disk.instant = false;
-  const timers: Bench['timers'] = [];
+  const timers: Fixture['timers'] = [];
   const heard: string[] = [];
   let knownTerm = 0;
   const log = await openOn(disk, { schedule: (delayMs, fn) => timers.push({ delayMs, fn }) });
@@ -47,7 +47,7 @@ function claimed(disk: MemoryDisk): number {
 
 describe('the watermark (a file that records how much of the log is durable)', () => {
   it('is written once for every two large batches, and only after they are durable', async () => {
-    const { disk, heard, start, inFlight } = await bench();
+    const { disk, heard, start, inFlight } = await fixture();
     start(1, 10);
     disk.complete('batch');
     start(11, 20);
@@ -60,7 +60,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('does not delay acknowledgements', async () => {
-    const { disk, heard, start } = await bench();
+    const { disk, heard, start } = await fixture();
     start(1, 10);
     disk.complete('batch');
     start(11, 20);
@@ -70,7 +70,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('is written once for every eight small batches, but a new term or a truncation counts as a large batch', async () => {
-    const { disk, start, inFlight, timers } = await bench();
+    const { disk, start, inFlight, timers } = await fixture();
     start(1, 3);
     disk.complete('batch');
     timers.splice(0)[0]?.fn();
@@ -103,7 +103,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('treats a batch as large by its bytes, because one entry can contain the puts of hundreds of clients', async () => {
-    const { disk, log, heard } = await bench();
+    const { disk, log, heard } = await fixture();
     const write = (index: number, bytes: number): void => {
       const entry = { kind: 'command', index, term: 1, data: new Uint8Array(bytes) } as const;
       log.write(append([entry], index === 1 ? {} : { hardState: null }), () =>
@@ -125,7 +125,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('makes a new batch wait for a second watermark write if the first one does not cover enough batches', async () => {
-    const { disk, start, timers, inFlight } = await bench();
+    const { disk, start, timers, inFlight } = await fixture();
     for (const index of [1, 2]) {
       start(index, index);
       disk.complete('batch');
@@ -146,7 +146,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('makes a new batch wait only while two earlier batches are not yet recorded', async () => {
-    const { disk, heard, start, inFlight } = await bench();
+    const { disk, heard, start, inFlight } = await fixture();
     for (const first of [1, 11]) {
       start(first, first + 9);
       disk.complete('batch');
@@ -160,7 +160,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('records the last batch after 10 ms without writes', async () => {
-    const { disk, start, timers } = await bench();
+    const { disk, start, timers } = await fixture();
     start(1, 10);
     disk.complete('batch');
     expect(timers.map((timer) => timer.delayMs)).toEqual([10]);
@@ -170,7 +170,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('is not written by the idle timer while batches keep arriving', async () => {
-    const { disk, start, timers, inFlight } = await bench();
+    const { disk, start, timers, inFlight } = await fixture();
     start(1, 2);
     disk.complete('batch');
     timers.splice(0)[0]?.fn();
@@ -188,7 +188,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('records the last batch even if the log becomes idle while the previous watermark is being written', async () => {
-    const { disk, start, timers } = await bench();
+    const { disk, start, timers } = await fixture();
     start(1, 10);
     disk.complete('batch');
     for (const timer of timers.splice(0)) timer.fn();
@@ -202,7 +202,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('is lowered durably before entries that it covers are truncated', async () => {
-    const { disk, start, timers, inFlight, heard } = await bench();
+    const { disk, start, timers, inFlight, heard } = await fixture();
     start(1, 10);
     disk.complete('batch');
     start(11, 20);
@@ -225,7 +225,7 @@ describe('the watermark (a file that records how much of the log is durable)', (
   });
 
   it('makes the pending write and all later writes of the log fail once it could not be written', async () => {
-    const { disk, start, heard, log, timers } = await bench();
+    const { disk, start, heard, log, timers } = await fixture();
     start(1, 10);
     disk.complete('batch');
     timers[0]?.fn();

@@ -1,6 +1,6 @@
 import type { KvRecord, Operation } from '../../../../src/kv/index.ts';
 import { ALL, put, SCAN } from '../../../unit/kv/store.ts';
-import { Bench, DEFAULT_STEPS_PER_TURN, write } from '../../../unit/server/loop/loop-bench.ts';
+import { Fixture, DEFAULT_STEPS_PER_TURN, write } from '../../../unit/server/loop/loop-fixture.ts';
 
 const BYSTANDER = 2;
 const PROBE_ID = 1_000_000;
@@ -9,16 +9,16 @@ export const BURST = 1_000;
 
 /** A real node loop with two principals: one sends expensive requests, and a bystander keeps writing. */
 export class SharedNode {
-  readonly #bench = new Bench(['n1'], {
+  readonly #fixture = new Fixture(['n1'], {
     stepsPerTurn: DEFAULT_STEPS_PER_TURN,
     maxUncommittedBytes: 64 << 20,
   });
-  readonly machine = this.#bench.machine;
+  readonly machine = this.#fixture.machine;
   #nowMs = 600;
 
   constructor() {
-    this.#bench.connect(BYSTANDER);
-    this.#bench.settle(this.#nowMs);
+    this.#fixture.connect(BYSTANDER);
+    this.#fixture.settle(this.#nowMs);
   }
 
   get records(): readonly KvRecord[] {
@@ -34,8 +34,8 @@ export class SharedNode {
   }
 
   reportFullHeap(): void {
-    this.#bench.loop.step({ type: 'space', of: 'memory', isShort: true }, this.#nowMs);
-    this.#bench.settle(this.#nowMs);
+    this.#fixture.loop.step({ type: 'space', of: 'memory', isShort: true }, this.#nowMs);
+    this.#fixture.settle(this.#nowMs);
   }
 
   /** Sends the operations in bursts. Returns the most metered work, in microseconds, that the bystander waited for. */
@@ -43,11 +43,11 @@ export class SharedNode {
     let longestUs = 0;
     for (let from = 0; from < operations.length; from += BURST) {
       const burst = operations.slice(from, from + BURST);
-      for (const [at, operation] of burst.entries()) this.#bench.say(write(at + 1, operation), this.#nowMs);
+      for (const [at, operation] of burst.entries()) this.#fixture.say(write(at + 1, operation), this.#nowMs);
       for (
         let open = burst.length;
         open > 0;
-        open -= this.#bench.toClient.splice(0).filter((each) => 'id' in each).length - 1
+        open -= this.#fixture.toClient.splice(0).filter((each) => 'id' in each).length - 1
       ) {
         longestUs = Math.max(longestUs, this.#probe());
         // Renewals wait for a timer.
@@ -62,13 +62,13 @@ export class SharedNode {
     let longestUs = 0;
     for (const untilMs = this.#nowMs + durationMs; this.#nowMs < untilMs; this.#nowMs += 40) {
       longestUs = Math.max(longestUs, this.#probe());
-      this.#bench.toClient.length = 0;
+      this.#fixture.toClient.length = 0;
     }
     return longestUs;
   }
 
   #turn(): void {
-    const { loop, writes } = this.#bench;
+    const { loop, writes } = this.#fixture;
     for (const { seq } of writes.splice(0)) loop.step({ type: 'persisted', through: seq }, this.#nowMs);
     loop.turn(this.#nowMs);
   }
@@ -76,8 +76,8 @@ export class SharedNode {
   #probe(): number {
     const { workUs } = this.machine;
     this.#turn();
-    this.#bench.say(write(PROBE_ID, put('bystander', '')), this.#nowMs, BYSTANDER);
-    while (!this.#bench.toClient.some((each) => 'id' in each && each.id === PROBE_ID)) this.#turn();
+    this.#fixture.say(write(PROBE_ID, put('bystander', '')), this.#nowMs, BYSTANDER);
+    while (!this.#fixture.toClient.some((each) => 'id' in each && each.id === PROBE_ID)) this.#turn();
     return this.machine.workUs - workUs;
   }
 }

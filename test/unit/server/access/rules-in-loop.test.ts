@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { applyRules } from '../../../support/access-rules.ts';
-import { Bench, increment, write } from '../loop/loop-bench.ts';
+import { Fixture, increment, write } from '../loop/loop-fixture.ts';
 
 // The principal of connection 1 is `user:1`.
 const keys = [Uint8Array.of(1)];
@@ -26,57 +26,57 @@ const WATCH: ClientMessage = {
 };
 
 test('a waiting read is rejected when its principal loses the permission', () => {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.lead(610);
-  bench.say(WAITING, 620);
-  bench.settle(620);
-  bench.setRules('user 1 write *\nuser 2 all', 630);
-  bench.connect(2);
-  bench.say(increment(3), 640, 2);
-  bench.settle(640);
-  bench.acknowledge(bench.lastSent, 641);
-  expect(bench.responses()).toMatchObject([
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.lead(610);
+  fixture.say(WAITING, 620);
+  fixture.settle(620);
+  fixture.setRules('user 1 write *\nuser 2 all', 630);
+  fixture.connect(2);
+  fixture.say(increment(3), 640, 2);
+  fixture.settle(640);
+  fixture.acknowledge(fixture.lastSent, 641);
+  expect(fixture.responses()).toMatchObject([
     { type: 'writeResponse', id: 3 },
     { type: 'failed', id: 1, code: 'PERMISSION_DENIED' },
   ]);
 });
 
 test('a watch ends when its principal loses the permission, and others continue', () => {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.lead(610);
-  bench.connect(2);
-  for (const connection of [1, 2]) bench.say(WATCH, 620, connection);
-  bench.settle(620);
-  bench.setRules('user 1 write *\nuser 2 read *', 630);
-  bench.settle(630);
-  expect(bench.responses()).toMatchObject([{ type: 'failed', id: 2, code: 'PERMISSION_DENIED' }]);
-  expect(bench.loop.openRequests).toBe(0);
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.lead(610);
+  fixture.connect(2);
+  for (const connection of [1, 2]) fixture.say(WATCH, 620, connection);
+  fixture.settle(620);
+  fixture.setRules('user 1 write *\nuser 2 read *', 630);
+  fixture.settle(630);
+  expect(fixture.responses()).toMatchObject([{ type: 'failed', id: 2, code: 'PERMISSION_DENIED' }]);
+  expect(fixture.loop.openRequests).toBe(0);
 });
 
 test('a forwarded write tells the leader its principal and its credential', () => {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.follow(10);
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.follow(10);
   const sender = { principal: 'user:2', credential: 'certificate:1F' } as const;
-  bench.loop.step({ type: 'clientOpened', connection: 2, ...sender, isLocal: true }, 20);
-  for (const connection of [1, 2]) bench.say(increment(7), 20, connection);
-  bench.settle(20);
-  const forwarded = bench.sent('forward').flatMap(({ requests }) => requests);
+  fixture.loop.step({ type: 'clientOpened', connection: 2, ...sender, isLocal: true }, 20);
+  for (const connection of [1, 2]) fixture.say(increment(7), 20, connection);
+  fixture.settle(20);
+  const forwarded = fixture.sent('forward').flatMap(({ requests }) => requests);
   expect(forwarded).toMatchObject([{ principal: 'user:1', credential: '' }, sender]);
 });
 
 test('a write that follows the loss of its permission in the log is rejected, although the leader accepted it', () => {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.lead(610);
-  bench.setRules('user 1 readwrite *\nuser 2 all', 620);
-  bench.connect(2);
-  bench.say(write(1, applyRules('user 1 read *\nuser 2 all', bench.machine.access.rules)), 630, 2);
-  bench.settle(630);
-  bench.say(increment(2), 630);
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.lead(610);
+  fixture.setRules('user 1 readwrite *\nuser 2 all', 620);
+  fixture.connect(2);
+  fixture.say(write(1, applyRules('user 1 read *\nuser 2 all', fixture.machine.access.rules)), 630, 2);
+  fixture.settle(630);
+  fixture.say(increment(2), 630);
   for (const now of [631, 632]) {
-    bench.settle(now);
-    bench.acknowledge(bench.lastSent, now);
+    fixture.settle(now);
+    fixture.acknowledge(fixture.lastSent, now);
   }
-  expect(bench.responses()).toMatchObject([
+  expect(fixture.responses()).toMatchObject([
     { id: 1, response: { type: 'accessChange' } },
     { id: 2, response: { failure: { code: 'PERMISSION_DENIED' } } },
   ]);

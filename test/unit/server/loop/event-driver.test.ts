@@ -4,24 +4,24 @@ import { EventDriver } from '../../../../src/server/loop/event-driver.ts';
 import { PauseDetector } from '../../../../src/server/loop/pause-detector.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
-import { Bench, increment, write } from './loop-bench.ts';
+import { Fixture, increment, write } from './loop-fixture.ts';
 
 /** The only node of a cluster, run by a real driver. It has one lease of a second, granted 100 ms ago. */
 function drivenLeader() {
-  const bench = new Bench(['n1']);
+  const fixture = new Fixture(['n1']);
   const clock = new ManualClock();
   const driver: EventDriver = new EventDriver(
-    bench.loop,
+    fixture.loop,
     {
       now: () => clock.now(),
       schedule: (delayMs, task) => clock.schedule(delayMs, task),
       endOfTurn: (task) => clock.schedule(0, task),
     },
     {
-      stages: bench.meters.stages,
+      stages: fixture.meters.stages,
       timerFired: () => {},
       flush: () => {
-        for (const { seq } of bench.writes.splice(0)) driver.post({ type: 'persisted', through: seq });
+        for (const { seq } of fixture.writes.splice(0)) driver.post({ type: 'persisted', through: seq });
       },
       fatal: (error) => expect.unreachable(String(error)),
     },
@@ -32,7 +32,7 @@ function drivenLeader() {
   clock.advance(600);
   send(write(1, { type: 'leaseGrant', id: 1n, ttlMs: 1_000 }));
   clock.advance(100);
-  return { machine: bench.machine, clock, send };
+  return { machine: fixture.machine, clock, send };
 }
 
 test('a lease does not age during a pause that ends with a timer', () => {

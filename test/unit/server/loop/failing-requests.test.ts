@@ -3,25 +3,25 @@ import { expect, test } from 'vitest';
 
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
-import { Bench, get, increment, write } from './loop-bench.ts';
+import { Fixture, get, increment, write } from './loop-fixture.ts';
 import { from } from './sender.ts';
 
 const NOW = 1_000;
 const BUG = { type: 'failed', code: 'INTERNAL', outcome: 'not-applied' };
 
-function leader(rules?: string): Bench {
-  const bench = new Bench(['n1']);
-  bench.settle(NOW);
-  if (rules !== undefined) bench.setRules(rules, NOW);
-  return bench;
+function leader(rules?: string): Fixture {
+  const fixture = new Fixture(['n1']);
+  fixture.settle(NOW);
+  if (rules !== undefined) fixture.setRules(rules, NOW);
+  return fixture;
 }
 
-function responsesTo(bench: Bench, ...messages: readonly ClientMessage[]): readonly unknown[] {
-  bench.toClient.length = 0;
-  for (const message of messages) bench.say(message, NOW);
-  for (let turn = 0; turn < 30; turn += 1) bench.settle(NOW);
-  expect(bench.closed).toEqual([]);
-  return bench.responses();
+function responsesTo(fixture: Fixture, ...messages: readonly ClientMessage[]): readonly unknown[] {
+  fixture.toClient.length = 0;
+  for (const message of messages) fixture.say(message, NOW);
+  for (let turn = 0; turn < 30; turn += 1) fixture.settle(NOW);
+  expect(fixture.closed).toEqual([]);
+  return fixture.responses();
 }
 
 function breaks(): never {
@@ -42,41 +42,41 @@ test.for([
   ['in its first steps', () => breaksAfter(3)],
   ['in a later turn', () => breaksAfter(100)],
 ] as const)('a query that throws %s fails its read, and the node continues', ([, ask]) => {
-  const bench = leader();
-  const own = bench.machine.queryInSteps.bind(bench.machine);
-  Object.assign(bench.machine, { queryInSteps: ask });
-  expect(responsesTo(bench, get(1))).toMatchObject([BUG]);
-  Object.assign(bench.machine, {
+  const fixture = leader();
+  const own = fixture.machine.queryInSteps.bind(fixture.machine);
+  Object.assign(fixture.machine, { queryInSteps: ask });
+  expect(responsesTo(fixture, get(1))).toMatchObject([BUG]);
+  Object.assign(fixture.machine, {
     queryInSteps: own,
   });
-  expect(responsesTo(bench, increment(2))).toMatchObject([{ type: 'writeResponse' }]);
-  expect(responsesTo(bench, get(3))).toMatchObject([{ type: 'readResponse' }]);
+  expect(responsesTo(fixture, increment(2))).toMatchObject([{ type: 'writeResponse' }]);
+  expect(responsesTo(fixture, get(3))).toMatchObject([{ type: 'readResponse' }]);
 });
 
 test('a check that throws rejects its read, write or watch, and nothing enters the log', () => {
-  const bench = leader('user 1 readwrite *');
-  Object.assign(bench.machine.access.permissionsOf(from(1)) ?? expect.unreachable(), { check: breaks });
+  const fixture = leader('user 1 readwrite *');
+  Object.assign(fixture.machine.access.permissionsOf(from(1)) ?? expect.unreachable(), { check: breaks });
   const range = { start: Uint8Array.of(1), end: null };
   const watch = { range, from: 1, filter: 'all', previous: false, progressMs: 0, creditBytes: 1 } as const;
-  const { appliedIndex } = bench.machine;
-  expect(responsesTo(bench, get(1), increment(2), { type: 'watch', id: 3, ...watch })).toMatchObject([
+  const { appliedIndex } = fixture.machine;
+  expect(responsesTo(fixture, get(1), increment(2), { type: 'watch', id: 3, ...watch })).toMatchObject([
     BUG,
     BUG,
     BUG,
   ]);
-  expect(bench.machine.appliedIndex).toBe(appliedIndex);
+  expect(fixture.machine.appliedIndex).toBe(appliedIndex);
 });
 
 test('a failure of the disk during a read is not caught', () => {
-  const bench = leader();
-  Object.assign(bench.machine, { queryInSteps: failsToRead });
-  expect(() => responsesTo(bench, get(1))).toThrow('the disk');
+  const fixture = leader();
+  Object.assign(fixture.machine, { queryInSteps: failsToRead });
+  expect(() => responsesTo(fixture, get(1))).toThrow('the disk');
 });
 
 test('an exception while an entry is applied is not caught', () => {
-  const bench = leader();
-  Object.assign(bench.machine, { begin: breaks });
-  expect(() => responsesTo(bench, increment(1))).toThrow('planted');
+  const fixture = leader();
+  Object.assign(fixture.machine, { begin: breaks });
+  expect(() => responsesTo(fixture, increment(1))).toThrow('planted');
 });
 
 test.for([

@@ -2,36 +2,36 @@
 import { expect, test } from 'vitest';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { INITIAL_FEATURE_LEVEL } from '../../../../src/wire/versions.ts';
-import { Bench, increment } from './loop-bench.ts';
+import { Fixture, increment } from './loop-fixture.ts';
 
 const REJECTED = { code: 'PROTOCOL_MISMATCH', outcome: 'not-applied' };
 
-function leaderBelowTheLevel(): Bench {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.lead(1_000);
-  bench.featureLevel = INITIAL_FEATURE_LEVEL - 1;
-  return bench;
+function leaderBelowTheLevel(): Fixture {
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.lead(1_000);
+  fixture.featureLevel = INITIAL_FEATURE_LEVEL - 1;
+  return fixture;
 }
 
 test('a node rejects an operation until the cluster has its feature level', () => {
-  const bench = leaderBelowTheLevel();
-  bench.say(increment(1), 1_000);
-  bench.settle(1_000);
+  const fixture = leaderBelowTheLevel();
+  fixture.say(increment(1), 1_000);
+  fixture.settle(1_000);
   const message =
     'this increment needs feature level 0.3, and the cluster has 0.2; run Quorate 0.3 or later on all members';
-  expect(bench.responses()).toMatchObject([{ type: 'failed', id: 1, message, ...REJECTED }]);
-  bench.featureLevel = INITIAL_FEATURE_LEVEL;
-  bench.say(increment(2), 1_000);
-  bench.settle(1_000);
-  bench.acknowledge(bench.lastSent, 1_000);
-  expect(bench.responses()[1]).toMatchObject({ type: 'writeResponse', id: 2, response: { value: 1n } });
+  expect(fixture.responses()).toMatchObject([{ type: 'failed', id: 1, message, ...REJECTED }]);
+  fixture.featureLevel = INITIAL_FEATURE_LEVEL;
+  fixture.say(increment(2), 1_000);
+  fixture.settle(1_000);
+  fixture.acknowledge(fixture.lastSent, 1_000);
+  expect(fixture.responses()[1]).toMatchObject({ type: 'writeResponse', id: 2, response: { value: 1n } });
 });
 
 test('a leader rejects a forwarded operation of a feature level that the cluster does not have', () => {
-  const bench = leaderBelowTheLevel();
+  const fixture = leaderBelowTheLevel();
   const operation = encodeOperation({ type: 'compact', revision: 1 });
   const request = { session: 0n, sequence: 0, principal: 'user:ci', credential: '', operation } as const;
-  bench.hear({ type: 'forward', batch: 1, requests: [request] }, 1_000);
-  bench.settle(1_000);
-  expect(bench.sent('forwarded')).toMatchObject([{ results: [{ accepted: false, ...REJECTED }] }]);
+  fixture.hear({ type: 'forward', batch: 1, requests: [request] }, 1_000);
+  fixture.settle(1_000);
+  expect(fixture.sent('forwarded')).toMatchObject([{ results: [{ accepted: false, ...REJECTED }] }]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
-import { Bench, DEFAULT_STEPS_PER_TURN } from './loop-bench.ts';
+import { Fixture, DEFAULT_STEPS_PER_TURN } from './loop-fixture.ts';
 
 const TRANSACTIONS = 4;
 const KEYS_EACH = 100;
@@ -8,14 +8,15 @@ const NOW = 1_000;
 
 /** Commits four transactions at once, and returns the most keys that one event-loop turn has applied. */
 function mostKeysPerTurn(keyBytes: number): number {
-  const bench = new Bench(['n1'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
+  const fixture = new Fixture(['n1'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
   let most = 0;
   const settle = (): void => {
     for (let isBusy = true; isBusy; ) {
-      const before = bench.machine.keyCount;
-      isBusy = bench.loop.turn(NOW) <= NOW || bench.writes.length > 0;
-      most = Math.max(most, bench.machine.keyCount - before);
-      for (const { seq } of bench.writes.splice(0)) bench.loop.step({ type: 'persisted', through: seq }, NOW);
+      const before = fixture.machine.keyCount;
+      isBusy = fixture.loop.turn(NOW) <= NOW || fixture.writes.length > 0;
+      most = Math.max(most, fixture.machine.keyCount - before);
+      for (const { seq } of fixture.writes.splice(0))
+        fixture.loop.step({ type: 'persisted', through: seq }, NOW);
     }
   };
   settle();
@@ -26,10 +27,10 @@ function mostKeysPerTurn(keyBytes: number): number {
       key: Buffer.from(`${id}/${at}/`.padEnd(keyBytes, 'x')),
     }));
     const operation = encodeOperation({ type: 'txn', when: [], do: puts, otherwise: [] });
-    bench.say({ type: 'write', id, timeoutMs: 5_000, session: 0n, sequence: 0, operation }, NOW);
+    fixture.say({ type: 'write', id, timeoutMs: 5_000, session: 0n, sequence: 0, operation }, NOW);
   }
   settle();
-  expect(bench.machine.keyCount).toBe(TRANSACTIONS * KEYS_EACH);
+  expect(fixture.machine.keyCount).toBe(TRANSACTIONS * KEYS_EACH);
   return most;
 }
 

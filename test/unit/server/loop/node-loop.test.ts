@@ -4,52 +4,52 @@ import type { LoopEvent } from '../../../../src/server/runtime/contract/loop-typ
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { nodeId } from '../../storage/log-calls.ts';
-import { Bench, get, heartbeat, HEARTBEAT_MS, increment, N1, N2, renew, write } from './loop-bench.ts';
+import { Fixture, get, heartbeat, HEARTBEAT_MS, increment, N1, N2, renew, write } from './loop-fixture.ts';
 import { isRuntimeReady } from '../../../../src/server/node/describe-node.ts';
 
 /** Delivers an append of n2, the leader of the term, with entries that follow the log of n1. */
-function told(bench: Bench, now: number, term: number, entries: readonly Entry[], commit: number): void {
-  const { last } = bench.raft.status();
+function told(fixture: Fixture, now: number, term: number, entries: readonly Entry[], commit: number): void {
+  const { last } = fixture.raft.status();
   const message = { type: 'append', from: N2, to: N1, term, prev: last, entries, commit } as const;
-  bench.hearRaft({ ...message, readSeq: 0, sentAt: now, clusterTimeMs: 0 }, now);
+  fixture.hearRaft({ ...message, readSeq: 0, sentAt: now, clusterTimeMs: 0 }, now);
 }
 
 const add = (key: number) => ({ type: 'increment', key: Uint8Array.of(key), by: 1n }) as const;
 const noop = (index: number, term: number): Entry => ({ kind: 'noop', index, term, termId: 0 });
 
 /** Returns a restarted node with three entries, of which it knows two to be committed. */
-function survivor(): Bench {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.follow(10);
-  told(bench, 20, 1, [noop(1, 1), noop(2, 1), noop(3, 1)], 2);
-  expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(true);
-  return bench;
+function survivor(): Fixture {
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.follow(10);
+  told(fixture, 20, 1, [noop(1, 1), noop(2, 1), noop(3, 1)], 2);
+  expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(true);
+  return fixture;
 }
 
 describe('entries that the last leader committed without informing anyone', () => {
   it('must be applied by the next leader before it is ready', () => {
-    const bench = survivor();
+    const fixture = survivor();
     let now = 20;
-    while (bench.raft.status().role === 'follower') now = bench.settle(now);
-    bench.hearRaft({ type: 'preVoteResponse', from: N2, to: N1, term: 2, granted: true, ahead: null }, now);
-    bench.hearRaft(
+    while (fixture.raft.status().role === 'follower') now = fixture.settle(now);
+    fixture.hearRaft({ type: 'preVoteResponse', from: N2, to: N1, term: 2, granted: true, ahead: null }, now);
+    fixture.hearRaft(
       { type: 'voteResponse', from: N2, to: N1, term: 2, granted: true, clusterTime: null },
       now,
     );
-    expect(bench.raft.status()).toMatchObject({ role: 'leader', applied: 2 });
-    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(false);
+    expect(fixture.raft.status()).toMatchObject({ role: 'leader', applied: 2 });
+    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(false);
     const response = { type: 'appendResponse', from: N2, to: N1, term: 2, readSeq: 0, sentAt: now } as const;
-    bench.hearRaft({ ...response, result: { accepted: true, match: 4 } }, now);
-    expect(bench.raft.status().applied).toBe(4);
-    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(true);
+    fixture.hearRaft({ ...response, result: { accepted: true, match: 4 } }, now);
+    expect(fixture.raft.status().applied).toBe(4);
+    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(true);
   });
 
   it('must be applied by the followers of the next leader before they are ready', () => {
-    const bench = survivor();
-    told(bench, 2_000, 2, [noop(4, 2)], 2);
-    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(false);
-    told(bench, 2_010, 2, [], 4);
-    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(true);
+    const fixture = survivor();
+    told(fixture, 2_000, 2, [noop(4, 2)], 2);
+    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(false);
+    told(fixture, 2_010, 2, [], 4);
+    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(true);
   });
 });
 
@@ -72,81 +72,81 @@ describe('a follower', () => {
     ['votes before and after a change', [{ voters: [...NEW, N4], outgoing: NEW, learners: [] }], 2, true],
     ['is being removed', [{ voters: [N2, N3], outgoing: NEW, learners: [] }], 1, false],
   ])('is ready only with a committed vote; here it %s', (_what, memberships, committed, isReady) => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
     const changes = memberships.map(
       (membership, at): Entry => ({ kind: 'membership', index: at + 2, term: 1, membership }),
     );
-    told(bench, 20, 1, [noop(1, 1), ...changes], committed);
-    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(isReady);
+    told(fixture, 20, 1, [noop(1, 1), ...changes], committed);
+    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(isReady);
   });
 
   it('is not ready while it lacks entries that its leader has committed', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
     const append = (entries: readonly Entry[], at: number): void => {
       const prev = { index: (entries[0]?.index ?? 6) - 1, term: entries[0]?.index === 1 ? 0 : 1 };
       const message = { type: 'append', from: N2, to: N1, term: 1, prev, entries, commit: 5 } as const;
-      bench.hearRaft({ ...message, readSeq: 0, sentAt: at, clusterTimeMs: 0 }, at);
+      fixture.hearRaft({ ...message, readSeq: 0, sentAt: at, clusterTimeMs: 0 }, at);
     };
     const entries = [1, 2, 3, 4, 5].map((index) => ({ kind: 'noop', index, term: 1, termId: 0 }) as const);
     append([], 20);
     append(entries.slice(0, 3), 30);
-    expect(bench.raft.status()).toMatchObject({ committed: 3, applied: 3, leaderCommitted: 5 });
-    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(false);
+    expect(fixture.raft.status()).toMatchObject({ committed: 3, applied: 3, leaderCommitted: 5 });
+    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(false);
     append(entries.slice(3), 40);
-    expect(bench.raft.status()).toMatchObject({ committed: 5, applied: 5, leaderCommitted: 5 });
-    expect(isRuntimeReady({ isBehind: false, raft: bench.raft })).toBe(true);
+    expect(fixture.raft.status()).toMatchObject({ committed: 5, applied: 5, leaderCommitted: 5 });
+    expect(isRuntimeReady({ isBehind: false, raft: fixture.raft })).toBe(true);
   });
 });
 
 describe('a leader that returns a wrong log position for a write', () => {
   it('is rejected by the follower, which answers the write with the outcome unknown', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
-    bench.say(increment(1), 20);
-    bench.settle(20);
-    const [{ batch } = { batch: 0 }] = bench.sent('forward');
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
+    fixture.say(increment(1), 20);
+    fixture.settle(20);
+    const [{ batch } = { batch: 0 }] = fixture.sent('forward');
     const results = [{ accepted: true, term: 1, index: 1, ordinal: 7 }] as const;
-    bench.hear({ type: 'forwarded', batch, results }, 30);
-    told(bench, 40, 1, [noop(1, 1)], 1);
-    expect(bench.responses()).toMatchObject([{ type: 'failed', id: 1, outcome: 'unknown' }]);
-    expect(bench.sent('reject')).toMatchObject([{ code: 'FRAME_INVALID' }]);
+    fixture.hear({ type: 'forwarded', batch, results }, 30);
+    told(fixture, 40, 1, [noop(1, 1)], 1);
+    expect(fixture.responses()).toMatchObject([{ type: 'failed', id: 1, outcome: 'unknown' }]);
+    expect(fixture.sent('reject')).toMatchObject([{ code: 'FRAME_INVALID' }]);
   });
 });
 
 describe('a follower that is far behind', () => {
   it('removes reads that have timed out, however long it takes to catch up', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
     for (let id = 1; id <= 500; id += 1) {
       const now = 10 + 2 * id;
-      bench.say(get(id, 1), now);
-      bench.settle(now);
-      bench.hear({ type: 'readIndexResponse', batch: id, index: 1_000 }, now);
-      if (id % 20 === 0) bench.hearRaft(heartbeat(now, 1), now);
+      fixture.say(get(id, 1), now);
+      fixture.settle(now);
+      fixture.hear({ type: 'readIndexResponse', batch: id, index: 1_000 }, now);
+      if (id % 20 === 0) fixture.hearRaft(heartbeat(now, 1), now);
     }
-    bench.settle(1_020);
-    expect(bench.loop.openRequests).toBe(0);
-    expect(bench.loop.pendingCount).toBeLessThan(100);
+    fixture.settle(1_020);
+    expect(fixture.loop.openRequests).toBe(0);
+    expect(fixture.loop.pendingCount).toBeLessThan(100);
   });
 });
 
 describe('a node that was paused between receiving a message and its turn', () => {
   it('starts no election as a follower before it has read the messages that arrived during the pause', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
-    for (let now = 50; now < 1_000; now += HEARTBEAT_MS) bench.hearRaft(heartbeat(now, 1), now);
-    bench.hear({ type: 'raft', message: heartbeat(1_000, 1) }, 1_000);
-    bench.loop.step({ type: 'paused', forMs: 580 }, 1_580);
-    bench.settle(1_580);
-    expect(bench.loop.view.leader).toBe(N2);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
+    for (let now = 50; now < 1_000; now += HEARTBEAT_MS) fixture.hearRaft(heartbeat(now, 1), now);
+    fixture.hear({ type: 'raft', message: heartbeat(1_000, 1) }, 1_000);
+    fixture.loop.step({ type: 'paused', forMs: 580 }, 1_580);
+    fixture.settle(1_580);
+    expect(fixture.loop.view.leader).toBe(N2);
   });
 
   it('does not step down as the leader before it has read the responses that arrived during the pause', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.lead(600);
-    for (let now = 650; now < 1_000; now += HEARTBEAT_MS) bench.acknowledge(1, now);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.lead(600);
+    for (let now = 650; now < 1_000; now += HEARTBEAT_MS) fixture.acknowledge(1, now);
     const result = { accepted: true, match: 1 } as const;
     const response = {
       type: 'appendResponse',
@@ -157,189 +157,189 @@ describe('a node that was paused between receiving a message and its turn', () =
       readSeq: 0,
       sentAt: 980,
     } as const;
-    bench.hear({ type: 'raft', message: response }, 1_000);
-    bench.loop.step({ type: 'paused', forMs: 590 }, 1_590);
-    bench.settle(1_590);
-    expect(bench.loop.view.isLeader).toBe(true);
+    fixture.hear({ type: 'raft', message: response }, 1_000);
+    fixture.loop.step({ type: 'paused', forMs: 590 }, 1_590);
+    fixture.settle(1_590);
+    expect(fixture.loop.view.isLeader).toBe(true);
   });
 });
 
 describe('a single node', () => {
   it('elects itself, answers a write when it is applied, and then a read that includes it', () => {
-    const bench = new Bench(['n1']);
-    bench.settle(600);
-    bench.say(increment(1), 600);
-    bench.settle(600);
-    bench.say(get(2), 600);
-    bench.settle(600);
-    const [written, response] = bench.responses();
+    const fixture = new Fixture(['n1']);
+    fixture.settle(600);
+    fixture.say(increment(1), 600);
+    fixture.settle(600);
+    fixture.say(get(2), 600);
+    fixture.settle(600);
+    const [written, response] = fixture.responses();
     expect(written).toMatchObject({ type: 'writeResponse', id: 1, response: { value: 1n, revision: 2 } });
     expect(response).toMatchObject({ type: 'readResponse', id: 2, level: 'linearizable', ageMs: 0 });
   });
 
   it('reports the position of the last applied entry, and keeps no responses', () => {
-    const bench = new Bench(['n1']);
-    bench.settle(600);
-    bench.say(increment(1), 600);
-    bench.settle(600);
-    expect(bench.loop.applied).toStrictEqual({ index: 2, term: 1 });
+    const fixture = new Fixture(['n1']);
+    fixture.settle(600);
+    fixture.say(increment(1), 600);
+    fixture.settle(600);
+    expect(fixture.loop.applied).toStrictEqual({ index: 2, term: 1 });
   });
 
   it('acknowledges nothing while its disk is busy', () => {
-    const bench = new Bench(['n1']);
-    bench.settle(600);
-    bench.say(increment(1), 600);
-    bench.loop.turn(600);
-    expect(bench.responses()).toEqual([]);
-    bench.settle(600);
-    expect(bench.responses()).toHaveLength(1);
+    const fixture = new Fixture(['n1']);
+    fixture.settle(600);
+    fixture.say(increment(1), 600);
+    fixture.loop.turn(600);
+    expect(fixture.responses()).toEqual([]);
+    fixture.settle(600);
+    expect(fixture.responses()).toHaveLength(1);
   });
 
   it('measures the latency of writes, except those whose client disconnected before the response', () => {
-    const bench = new Bench(['n1']);
-    bench.settle(600);
-    bench.say(increment(1), 600);
-    bench.settle(607);
-    expect(bench.meters.writes).toMatchObject({ count: 1, sumMs: 7 });
-    bench.say(increment(2), 610);
-    bench.loop.step({ type: 'clientClosed', connection: 1 }, 620);
-    bench.settle(620);
-    expect(bench.meters.writes).toMatchObject({ count: 1, sumMs: 7 });
+    const fixture = new Fixture(['n1']);
+    fixture.settle(600);
+    fixture.say(increment(1), 600);
+    fixture.settle(607);
+    expect(fixture.meters.writes).toMatchObject({ count: 1, sumMs: 7 });
+    fixture.say(increment(2), 610);
+    fixture.loop.step({ type: 'clientClosed', connection: 1 }, 620);
+    fixture.settle(620);
+    expect(fixture.meters.writes).toMatchObject({ count: 1, sumMs: 7 });
   });
 
   it('informs its clients when it stops, and ends when the last one has disconnected', () => {
-    const bench = new Bench(['n1']);
-    bench.settle(600);
-    bench.loop.step({ type: 'stop' }, 600);
-    bench.settle(600);
-    expect(bench.toClient.at(-1)).toEqual({ type: 'goodbye' });
-    expect(bench.stopped).toBe(false);
-    bench.loop.step({ type: 'clientClosed', connection: 1 }, 601);
-    bench.settle(601);
-    expect(bench.stopped).toBe(true);
+    const fixture = new Fixture(['n1']);
+    fixture.settle(600);
+    fixture.loop.step({ type: 'stop' }, 600);
+    fixture.settle(600);
+    expect(fixture.toClient.at(-1)).toEqual({ type: 'goodbye' });
+    expect(fixture.stopped).toBe(false);
+    fixture.loop.step({ type: 'clientClosed', connection: 1 }, 601);
+    fixture.settle(601);
+    expect(fixture.stopped).toBe(true);
   });
 });
 
 describe('a follower', () => {
   it('sends one read index request at a time, and reads that arrive in the meantime share the next one', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
-    bench.say(get(1), 10);
-    bench.settle(10);
-    bench.say(get(2), 11);
-    bench.settle(11);
-    expect(bench.sent('readIndex')).toEqual([{ type: 'readIndex', batch: 1 }]);
-    bench.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
-    bench.settle(12);
-    expect(bench.responses()).toMatchObject([{ type: 'readResponse', id: 1 }]);
-    expect(bench.sent('readIndex').at(-1)).toEqual({ type: 'readIndex', batch: 2 });
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
+    fixture.say(get(1), 10);
+    fixture.settle(10);
+    fixture.say(get(2), 11);
+    fixture.settle(11);
+    expect(fixture.sent('readIndex')).toEqual([{ type: 'readIndex', batch: 1 }]);
+    fixture.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
+    fixture.settle(12);
+    expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1 }]);
+    expect(fixture.sent('readIndex').at(-1)).toEqual({ type: 'readIndex', batch: 2 });
   });
 
   it('repeats a read index request in a new term, and ignores a late response to the old request', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
-    bench.say(get(1), 10);
-    bench.settle(10);
-    bench.follow(11, 2);
-    expect(bench.sent('readIndex').map(({ batch }) => batch)).toEqual([1, 2]);
-    bench.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
-    bench.settle(12);
-    expect(bench.responses()).toEqual([]);
-    bench.hear({ type: 'readIndexResponse', batch: 2, index: 0 }, 13);
-    bench.settle(13);
-    expect(bench.responses()).toMatchObject([{ type: 'readResponse', id: 1 }]);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
+    fixture.say(get(1), 10);
+    fixture.settle(10);
+    fixture.follow(11, 2);
+    expect(fixture.sent('readIndex').map(({ batch }) => batch)).toEqual([1, 2]);
+    fixture.hear({ type: 'readIndexResponse', batch: 1, index: 0 }, 12);
+    fixture.settle(12);
+    expect(fixture.responses()).toEqual([]);
+    fixture.hear({ type: 'readIndexResponse', batch: 2, index: 0 }, 13);
+    fixture.settle(13);
+    expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1 }]);
   });
 
   it.each<[string, LoopEvent]>([
     ['the link to the leader breaks', { type: 'peerDown', peer: N2, closed: true }],
   ])('answers a write as unknown if %s before its log position is known', (_, event) => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
-    bench.say(increment(1), 10);
-    bench.settle(10);
-    expect(bench.sent('forward')).toHaveLength(1);
-    bench.loop.step(event, 11);
-    bench.settle(11);
-    expect(bench.responses()).toMatchObject([
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
+    fixture.say(increment(1), 10);
+    fixture.settle(10);
+    expect(fixture.sent('forward')).toHaveLength(1);
+    fixture.loop.step(event, 11);
+    fixture.settle(11);
+    expect(fixture.responses()).toMatchObject([
       { type: 'failed', id: 1, code: 'UNAVAILABLE', outcome: 'unknown' },
     ]);
   });
 
   it('forwards renewals and other writes in separate batches, because the leader delays renewals', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
-    bench.say(renew(1), 10);
-    bench.say(increment(2), 10);
-    bench.say(renew(3), 10);
-    bench.settle(10);
-    const sizes = bench.sent('forward').map(({ requests }) => requests.length);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
+    fixture.say(renew(1), 10);
+    fixture.say(increment(2), 10);
+    fixture.say(renew(3), 10);
+    fixture.settle(10);
+    const sizes = fixture.sent('forward').map(({ requests }) => requests.length);
     expect(sizes).toEqual([1, 2]);
   });
 
   it('forwards a write again if an entry of the next leader replaced it, before later writes', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
-    bench.say(increment(1), 10);
-    bench.settle(10);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
+    fixture.say(increment(1), 10);
+    fixture.settle(10);
     const results = [{ accepted: true, term: 1, index: 5, ordinal: 0 }] as const;
-    bench.hear({ type: 'forwarded', batch: 1, results }, 11);
-    bench.follow(20, 2);
-    bench.say(write(2, add(2)), 21);
-    bench.settle(21);
-    expect(bench.sent('forward')).toHaveLength(1);
-    told(bench, 22, 2, [noop(1, 2)], 1);
-    const handedOver = bench
+    fixture.hear({ type: 'forwarded', batch: 1, results }, 11);
+    fixture.follow(20, 2);
+    fixture.say(write(2, add(2)), 21);
+    fixture.settle(21);
+    expect(fixture.sent('forward')).toHaveLength(1);
+    told(fixture, 22, 2, [noop(1, 2)], 1);
+    const handedOver = fixture
       .sent('forward')
       .flatMap(({ requests }) => requests.map((each) => each.operation));
     expect(handedOver).toEqual([1, 1, 2].map((key) => encodeOperation(add(key))));
   });
 
   it('forwards a write again after one heartbeat interval if the leader rejected it as not applied', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
-    bench.say(increment(1), 10);
-    bench.settle(10);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
+    fixture.say(increment(1), 10);
+    fixture.settle(10);
     const results = [
       { accepted: false as const, code: 'NO_QUORUM' as const, message: '', outcome: 'not-applied' as const },
     ];
-    bench.hear({ type: 'forwarded', batch: 1, results }, 11);
-    bench.settle(11);
-    expect(bench.sent('forward')).toHaveLength(1);
-    bench.settle(11 + HEARTBEAT_MS);
-    expect(bench.sent('forward')).toHaveLength(2);
-    expect(bench.responses()).toEqual([]);
+    fixture.hear({ type: 'forwarded', batch: 1, results }, 11);
+    fixture.settle(11);
+    expect(fixture.sent('forward')).toHaveLength(1);
+    fixture.settle(11 + HEARTBEAT_MS);
+    expect(fixture.sent('forward')).toHaveLength(2);
+    expect(fixture.responses()).toEqual([]);
   });
 
   it('does not use processor time while a read waits for an unreachable leader', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
-    bench.say(get(1), 10);
-    bench.settle(10);
-    bench.hear({ type: 'readIndexResponse', batch: 1, index: null }, 11);
-    bench.loop.step({ type: 'peerDown', peer: N2, closed: true }, 12);
-    bench.settle(12);
-    expect(bench.settle(11 + HEARTBEAT_MS)).toBeGreaterThan(11 + HEARTBEAT_MS);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
+    fixture.say(get(1), 10);
+    fixture.settle(10);
+    fixture.hear({ type: 'readIndexResponse', batch: 1, index: null }, 11);
+    fixture.loop.step({ type: 'peerDown', peer: N2, closed: true }, 12);
+    fixture.settle(12);
+    expect(fixture.settle(11 + HEARTBEAT_MS)).toBeGreaterThan(11 + HEARTBEAT_MS);
   });
 
   it('without a leader, fails a write with NO_QUORUM at its deadline or after two election timeouts', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.say(increment(1, 500), 0);
-    bench.say(increment(2), 0);
-    bench.settle(500);
-    expect(bench.responses()).toMatchObject([{ id: 1, code: 'NO_QUORUM', outcome: 'not-applied' }]);
-    bench.settle(1_200);
-    expect(bench.responses().at(-1)).toMatchObject({ id: 2, code: 'NO_QUORUM', outcome: 'not-applied' });
-    bench.say(increment(3), 1_201);
-    bench.settle(1_201);
-    expect(bench.responses().at(-1)).toMatchObject({ id: 3, code: 'NO_QUORUM', outcome: 'not-applied' });
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.say(increment(1, 500), 0);
+    fixture.say(increment(2), 0);
+    fixture.settle(500);
+    expect(fixture.responses()).toMatchObject([{ id: 1, code: 'NO_QUORUM', outcome: 'not-applied' }]);
+    fixture.settle(1_200);
+    expect(fixture.responses().at(-1)).toMatchObject({ id: 2, code: 'NO_QUORUM', outcome: 'not-applied' });
+    fixture.say(increment(3), 1_201);
+    fixture.settle(1_201);
+    expect(fixture.responses().at(-1)).toMatchObject({ id: 3, code: 'NO_QUORUM', outcome: 'not-applied' });
   });
 
   it('rejects more requests than a connection may have in flight', () => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
     const { maxInFlightPerConnection: most } = DEFAULT_LIMITS;
-    for (let id = 1; id <= most; id += 1) bench.say(get(id), 0);
-    expect(bench.responses()).toEqual([]);
-    bench.say(get(most + 1), 0);
-    expect(bench.responses()).toMatchObject([{ id: most + 1, code: 'OVERLOADED', outcome: 'not-applied' }]);
+    for (let id = 1; id <= most; id += 1) fixture.say(get(id), 0);
+    expect(fixture.responses()).toEqual([]);
+    fixture.say(get(most + 1), 0);
+    expect(fixture.responses()).toMatchObject([{ id: most + 1, code: 'OVERLOADED', outcome: 'not-applied' }]);
   });
 });

@@ -15,7 +15,7 @@ const KIB = 1024;
 /** Items of this size are prioritized, and no others. */
 const AHEAD = 7;
 
-class QueueBench {
+class QueueFixture {
   /** How often the queue has checked an item. */
   asked = 0;
   readonly queue = new FairQueue<Item>({
@@ -55,69 +55,74 @@ function nameOf({ owner, number }: Item): string {
 
 describe('a fair queue with a byte budget that covers all items', () => {
   it('returns all items at once, in the order of arrival', () => {
-    const bench = new QueueBench().push('a', 2, 10).push('b', 1, 10).push('a', 1, 10);
-    expect([bench.take(40), bench.queue.length, bench.take(40)]).toEqual(['a1 a2 b1 a1', 0, '']);
+    const fixture = new QueueFixture().push('a', 2, 10).push('b', 1, 10).push('a', 1, 10);
+    expect([fixture.take(40), fixture.queue.length, fixture.take(40)]).toEqual(['a1 a2 b1 a1', 0, '']);
   });
 });
 
 describe('a fair queue with a byte budget that is too small for all items', () => {
   it('does not let owners accumulate unused shares, so a new owner is served soon', () => {
-    const bench = new QueueBench().push('a', 400, 10 * KIB).push('b', 400, 10 * KIB);
-    for (let take = 0; take < 50; take += 1) bench.take(1);
-    expect(bench.push('c', 1, 100).take(600 * KIB)).toContain('c1');
+    const fixture = new QueueFixture().push('a', 400, 10 * KIB).push('b', 400, 10 * KIB);
+    for (let take = 0; take < 50; take += 1) fixture.take(1);
+    expect(fixture.push('c', 1, 100).take(600 * KIB)).toContain('c1');
   });
 
   it('gives each owner the same number of bytes per round, so small requests do not wait for large ones', () => {
-    const bench = new QueueBench().push('a', 3, 1024 * KIB).push('b', 2, 1024 * KIB);
-    expect(bench.take(1)).toBe('a1');
-    bench.push('c', 3, KIB);
-    expect([bench.take(4 * KIB), bench.take(4 * KIB)]).toEqual(['b1', 'c1 c2 c3 a2']);
+    const fixture = new QueueFixture().push('a', 3, 1024 * KIB).push('b', 2, 1024 * KIB);
+    expect(fixture.take(1)).toBe('a1');
+    fixture.push('c', 3, KIB);
+    expect([fixture.take(4 * KIB), fixture.take(4 * KIB)]).toEqual(['b1', 'c1 c2 c3 a2']);
   });
 
   it('serves a principal with a hundred connections as often as a principal with one', () => {
-    const bench = new QueueBench();
-    for (let connection = 1; connection <= 100; connection += 1) bench.push(`a:${connection}`, 2, 60 * KIB);
-    bench.push('b', 5, 60 * KIB);
-    expect(bench.take(600 * KIB)).toBe('a:11 b1 a:21 b2 a:31 b3 a:41 b4 a:51 b5');
+    const fixture = new QueueFixture();
+    for (let connection = 1; connection <= 100; connection += 1) fixture.push(`a:${connection}`, 2, 60 * KIB);
+    fixture.push('b', 5, 60 * KIB);
+    expect(fixture.take(600 * KIB)).toBe('a:11 b1 a:21 b2 a:31 b3 a:41 b4 a:51 b5');
   });
 
   it('serves a principal with weight 3 three times in a row, even if the budget runs out in between', () => {
     const taken = 'fleet:11 fleet:21 fleet:12 a1 fleet:22 fleet:13 fleet:23 a2';
-    const fill = (): QueueBench =>
-      new QueueBench()
+    const fill = (): QueueFixture =>
+      new QueueFixture()
         .push('fleet:1', 5, 60 * KIB)
         .push('fleet:2', 5, 60 * KIB)
         .push('a', 5, 60 * KIB);
     expect(fill().take(480 * KIB)).toBe(taken);
-    const bench = fill();
-    expect(Array.from({ length: 8 }, () => bench.take(1)).join(' ')).toBe(taken);
+    const fixture = fill();
+    expect(Array.from({ length: 8 }, () => fixture.take(1)).join(' ')).toBe(taken);
   });
 
   it('alternates between the connections of one principal', () => {
-    const bench = new QueueBench()
+    const fixture = new QueueFixture()
       .push('a:1', 3, 60 * KIB)
       .push('a:2', 1, 60 * KIB)
       .push('a:3', 1, KIB);
-    expect(bench.take(240 * KIB)).toBe('a:11 a:21 a:31 a:12 a:13');
+    expect(fixture.take(240 * KIB)).toBe('a:11 a:21 a:31 a:12 a:13');
   });
 
   it('returns no item for a budget of zero, and at least one item of any size for a positive budget', () => {
-    const bench = new QueueBench().push('a', 2, 1024 * KIB);
-    expect([bench.take(0), bench.take(-5), bench.take(1), bench.queue.length]).toEqual(['', '', 'a1', 1]);
+    const fixture = new QueueFixture().push('a', 2, 1024 * KIB);
+    expect([fixture.take(0), fixture.take(-5), fixture.take(1), fixture.queue.length]).toEqual([
+      '',
+      '',
+      'a1',
+      1,
+    ]);
   });
 
   it('returns prioritized items at once, without charging them to the budget', () => {
-    const bench = new QueueBench().push('a', 2, 1024 * KIB).push('b', 2, AHEAD);
-    expect([bench.take(0), bench.queue.length]).toEqual(['b1 b2', 2]);
-    bench.push('b', 1, AHEAD);
-    expect([bench.take(1), bench.queue.length]).toEqual(['b1 a1', 1]);
+    const fixture = new QueueFixture().push('a', 2, 1024 * KIB).push('b', 2, AHEAD);
+    expect([fixture.take(0), fixture.queue.length]).toEqual(['b1 b2', 2]);
+    fixture.push('b', 1, AHEAD);
+    expect([fixture.take(1), fixture.queue.length]).toEqual(['b1 a1', 1]);
   });
 
   it('keeps the items of one owner in order', () => {
-    const bench = new QueueBench().push('a', 1, KIB).push('a', 1, AHEAD).push('b', 1, KIB);
-    expect([bench.take(0), bench.take(1), bench.take(0)]).toEqual(['', 'a1', 'a1']);
+    const fixture = new QueueFixture().push('a', 1, KIB).push('a', 1, AHEAD).push('b', 1, KIB);
+    expect([fixture.take(0), fixture.take(1), fixture.take(0)]).toEqual(['', 'a1', 'a1']);
     expect(
-      new QueueBench()
+      new QueueFixture()
         .push('a', 2, KIB)
         .push('a', 1, AHEAD)
         .take(4 * KIB),
@@ -125,59 +130,59 @@ describe('a fair queue with a byte budget that is too small for all items', () =
   });
 
   it('returns the items of a batch together, and then makes their owner wait longer', () => {
-    const bench = new QueueBench()
+    const fixture = new QueueFixture()
       .push('a', 3, 60 * KIB, 1)
       .push('a', 1, 60 * KIB, 2)
       .push('b', 4, 60 * KIB);
-    expect([bench.take(KIB), bench.take(KIB)]).toEqual(['a1 a2 a3', 'b1']);
-    expect(bench.take(1024 * KIB)).toBe('b2 b3 a1 b4');
+    expect([fixture.take(KIB), fixture.take(KIB)]).toEqual(['a1 a2 a3', 'b1']);
+    expect(fixture.take(1024 * KIB)).toBe('b2 b3 a1 b4');
   });
 
   it('does not charge for cancelled items, and drops them even if it returns nothing', () => {
-    const bench = new QueueBench();
+    const fixture = new QueueFixture();
     for (let round = 0; round < 10; round += 1) {
-      bench.push('a', 50, KIB);
-      for (const item of bench.items) item.isOver = true;
-      bench.take(0);
+      fixture.push('a', 50, KIB);
+      for (const item of fixture.items) item.isOver = true;
+      fixture.take(0);
     }
-    expect(bench.queue.length).toBeLessThan(128);
-    bench.push('a', 1, KIB);
-    expect([bench.take(1), bench.queue.length]).toEqual(['a1', 0]);
+    expect(fixture.queue.length).toBeLessThan(128);
+    fixture.push('a', 1, KIB);
+    expect([fixture.take(1), fixture.queue.length]).toEqual(['a1', 0]);
   });
 
   it('returns all items except cancelled ones from takeAll', () => {
-    const bench = new QueueBench().push('a', 2, KIB).push('b', 1, KIB);
-    bench.take(1);
-    bench.push('c', 1, KIB);
-    const [, second] = bench.items;
+    const fixture = new QueueFixture().push('a', 2, KIB).push('b', 1, KIB);
+    fixture.take(1);
+    fixture.push('c', 1, KIB);
+    const [, second] = fixture.items;
     if (second !== undefined) second.isOver = true;
-    expect(bench.queue.takeAll().map(nameOf)).toEqual(['b1', 'c1']);
-    expect(bench.queue.length).toBe(0);
+    expect(fixture.queue.takeAll().map(nameOf)).toEqual(['b1', 'c1']);
+    expect(fixture.queue.length).toBe(0);
   });
 });
 
 describe('a fair queue with thousands of waiting items', () => {
   const OWNERS = 5_000;
 
-  function crowd(): QueueBench {
-    const bench = new QueueBench();
-    for (let owner = 0; owner < OWNERS; owner += 1) bench.push(`${owner}-`, 1, KIB);
-    bench.take(1);
-    return bench;
+  function crowd(): QueueFixture {
+    const fixture = new QueueFixture();
+    for (let owner = 0; owner < OWNERS; owner += 1) fixture.push(`${owner}-`, 1, KIB);
+    fixture.take(1);
+    return fixture;
   }
 
   it('examines only a small part of the items in each call of take', () => {
-    const bench = crowd();
-    bench.asked = 0;
-    for (let take = 0; take < 100; take += 1) bench.push('a', 1, AHEAD).take(1);
-    expect(bench.asked / 100).toBeLessThan(OWNERS / 10);
+    const fixture = crowd();
+    fixture.asked = 0;
+    for (let take = 0; take < 100; take += 1) fixture.push('a', 1, AHEAD).take(1);
+    expect(fixture.asked / 100).toBeLessThan(OWNERS / 10);
   });
 
   it('soon returns a prioritized item that waited behind a cancelled one, even with a budget of zero', () => {
-    const bench = crowd().push('a', 1, KIB).push('a', 1, AHEAD);
-    bench.take(0);
-    for (const item of bench.items) if (item.owner === 'a' && item.bytes === KIB) item.isOver = true;
-    const taken = Array.from({ length: 50 }, () => bench.take(0));
+    const fixture = crowd().push('a', 1, KIB).push('a', 1, AHEAD);
+    fixture.take(0);
+    for (const item of fixture.items) if (item.owner === 'a' && item.bytes === KIB) item.isOver = true;
+    const taken = Array.from({ length: 50 }, () => fixture.take(0));
     expect(taken.join('')).toBe('a1');
   });
 });

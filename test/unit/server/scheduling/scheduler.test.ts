@@ -4,7 +4,7 @@ import { MemoryBudget } from '../../../../src/server/scheduling/memory-budget.ts
 import { Lane, type LaneOptions, type LaneTask } from '../../../../src/server/scheduling/lane.ts';
 
 /** A lane of 4 ms, with tasks that never end unless they are told to. */
-class LaneBench {
+class LaneFixture {
   readonly lane: Lane;
   readonly spentUs: Record<string, number> = {};
 
@@ -36,70 +36,71 @@ class LaneBench {
 
 describe('a lane', () => {
   it('gives principals time by their weights, whatever the number and the size of their tasks', () => {
-    const bench = new LaneBench({ weights: new Map([['user:c', 3]]) });
-    for (let count = 0; count < 100; count += 1) bench.lane.add(bench.task('a', 200));
-    bench.lane.add(bench.task('b', 20_000));
-    bench.lane.add(bench.task('c', 200));
-    bench.turns(1_000);
-    expect(bench.ratio('a', 'b')).toBeCloseTo(1, 1);
-    expect(bench.ratio('c', 'a')).toBeCloseTo(3, 1);
+    const fixture = new LaneFixture({ weights: new Map([['user:c', 3]]) });
+    for (let count = 0; count < 100; count += 1) fixture.lane.add(fixture.task('a', 200));
+    fixture.lane.add(fixture.task('b', 20_000));
+    fixture.lane.add(fixture.task('c', 200));
+    fixture.turns(1_000);
+    expect(fixture.ratio('a', 'b')).toBeCloseTo(1, 1);
+    expect(fixture.ratio('c', 'a')).toBeCloseTo(3, 1);
   });
 
   it('keeps the debt of a principal that has one costly task at a time', () => {
-    const bench = new LaneBench();
-    bench.lane.add(bench.task('a', 200));
+    const fixture = new LaneFixture();
+    fixture.lane.add(fixture.task('a', 200));
     for (let turn = 0; turn < 1_000; turn += 1) {
-      if (!bench.lane.hasTasksOf('user:b')) bench.lane.add(bench.task('b', 20_000, 'done'));
-      bench.turns(1);
+      if (!fixture.lane.hasTasksOf('user:b')) fixture.lane.add(fixture.task('b', 20_000, 'done'));
+      fixture.turns(1);
     }
-    expect(bench.ratio('a', 'b')).toBeCloseTo(1, 1);
+    expect(fixture.ratio('a', 'b')).toBeCloseTo(1, 1);
   });
 
   it('stops a principal at its part of the turn, and lets another one use the rest at once', () => {
-    const bench = new LaneBench({ budget: { maxUs: 4_000, maxPrincipalUs: 1_000 } });
-    bench.lane.add(bench.task('a', 500));
-    bench.turns(1);
-    expect(bench.spentUs).toEqual({ a: 1_000 });
-    expect([bench.lane.mayRun('user:a'), bench.lane.mayRun('user:b')]).toEqual([false, true]);
+    const fixture = new LaneFixture({ budget: { maxUs: 4_000, maxPrincipalUs: 1_000 } });
+    fixture.lane.add(fixture.task('a', 500));
+    fixture.turns(1);
+    expect(fixture.spentUs).toEqual({ a: 1_000 });
+    expect([fixture.lane.mayRun('user:a'), fixture.lane.mayRun('user:b')]).toEqual([false, true]);
   });
 
   it('runs urgent tasks first, but gives them only half of the time of their principal', () => {
-    const bench = new LaneBench();
-    for (let count = 0; count < 100; count += 1) bench.lane.add(bench.task('a old', 200));
-    for (let count = 0; count < 2_000; count += 1) bench.lane.add(bench.task('a new', 200, 'done'), 'urgent');
-    bench.turns(100);
-    expect(Object.keys(bench.spentUs)).toEqual(['a new', 'a old']);
-    expect(bench.ratio('a new', 'a old')).toBeCloseTo(1, 1);
+    const fixture = new LaneFixture();
+    for (let count = 0; count < 100; count += 1) fixture.lane.add(fixture.task('a old', 200));
+    for (let count = 0; count < 2_000; count += 1)
+      fixture.lane.add(fixture.task('a new', 200, 'done'), 'urgent');
+    fixture.turns(100);
+    expect(Object.keys(fixture.spentUs)).toEqual(['a new', 'a old']);
+    expect(fixture.ratio('a new', 'a old')).toBeCloseTo(1, 1);
   });
 
   it('gives the tasks of a principal equal time, however small their pieces are', () => {
-    const bench = new LaneBench();
-    for (let count = 0; count < 20; count += 1) bench.lane.add(bench.task(`a large ${count}`, 500));
-    bench.lane.add(bench.task('a small', 48), 'urgent');
-    bench.turns(1);
-    expect(bench.spentUs['a small']).toBe(480);
-    bench.turns(1_000);
-    expect(bench.ratio('a small', 'a large 0')).toBeCloseTo(0.96, 1);
+    const fixture = new LaneFixture();
+    for (let count = 0; count < 20; count += 1) fixture.lane.add(fixture.task(`a large ${count}`, 500));
+    fixture.lane.add(fixture.task('a small', 48), 'urgent');
+    fixture.turns(1);
+    expect(fixture.spentUs['a small']).toBe(480);
+    fixture.turns(1_000);
+    expect(fixture.ratio('a small', 'a large 0')).toBeCloseTo(0.96, 1);
   });
 
   it('asks for no turn while all waiting principals are blocked, and continues when it is woken', () => {
     let isBlocked = true;
-    const bench = new LaneBench({ isBlocked: () => isBlocked });
-    bench.lane.add(bench.task('a', 200, 'done'));
-    bench.turns(1);
-    expect([bench.lane.hasWork, bench.spentUs]).toEqual([false, {}]);
+    const fixture = new LaneFixture({ isBlocked: () => isBlocked });
+    fixture.lane.add(fixture.task('a', 200, 'done'));
+    fixture.turns(1);
+    expect([fixture.lane.hasWork, fixture.spentUs]).toEqual([false, {}]);
     isBlocked = false;
-    bench.lane.wake();
-    bench.turns(1);
-    expect([bench.lane.isEmpty, bench.spentUs]).toEqual([true, { a: 200 }]);
+    fixture.lane.wake();
+    fixture.turns(1);
+    expect([fixture.lane.isEmpty, fixture.spentUs]).toEqual([true, { a: 200 }]);
   });
 
   it('runs a task that cannot continue once in each turn, and ends a turn whose tasks report no cost', () => {
-    const bench = new LaneBench();
-    bench.lane.add(bench.task('a', 1, 'nextTurn'));
-    bench.lane.add(bench.task('b', 0));
-    bench.turns(3);
-    expect([bench.spentUs['a'], bench.lane.hasWork]).toEqual([3, true]);
+    const fixture = new LaneFixture();
+    fixture.lane.add(fixture.task('a', 1, 'nextTurn'));
+    fixture.lane.add(fixture.task('b', 0));
+    fixture.turns(3);
+    expect([fixture.spentUs['a'], fixture.lane.hasWork]).toEqual([3, true]);
   });
 });
 

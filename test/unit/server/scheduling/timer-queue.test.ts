@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { AT_ONCE, NEVER, TimerQueue } from '../../../../src/server/scheduling/timer-queue.ts';
-import { Bench } from '../loop/loop-bench.ts';
+import { Fixture } from '../loop/loop-fixture.ts';
 
 test('timers that are due run once each, in the order of their creation', () => {
   const timers = new TimerQueue();
@@ -33,9 +33,9 @@ test('a timer that sets itself again runs in the next turn, so that it cannot ho
 });
 
 test('a turn without an event or a due timer does not drain the Raft core', () => {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.follow(10);
-  const wakeAt = bench.settle(10);
-  bench.raft.drain = () => expect.unreachable('the turn has nothing to do');
-  expect(bench.loop.turn(wakeAt - 1)).toBe(wakeAt);
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.follow(10);
+  const wakeAt = fixture.settle(10);
+  fixture.raft.drain = () => expect.unreachable('the turn has nothing to do');
+  expect(fixture.loop.turn(wakeAt - 1)).toBe(wakeAt);
 });

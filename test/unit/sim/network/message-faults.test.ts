@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { HEALTHY_LINKS } from '../../../../src/sim/network/network-conditions.ts';
 import type { MessageFaults } from '../../../../src/sim/network/network-conditions.ts';
-import { NetworkBench, PING, raftFrame } from './bench.ts';
+import { NetworkFixture, PING, raftFrame } from './fixture.ts';
 
 const NONE: MessageFaults = HEALTHY_LINKS.messages;
 const GREETING = ['ping', 'ping'];
@@ -10,16 +10,16 @@ const GREETING = ['ping', 'ping'];
  * Sends Raft messages of the terms 1 to 3 over a link after its hello, a second apart, and returns what arrives.
  */
 async function sendThree(faults: Partial<MessageFaults>) {
-  const bench = new NetworkBench('peer');
-  const socket = await bench.greeted();
-  bench.conditions.linkQuality = { ...HEALTHY_LINKS, messages: { ...NONE, ...faults } };
+  const fixture = new NetworkFixture('peer');
+  const socket = await fixture.greeted();
+  fixture.conditions.linkQuality = { ...HEALTHY_LINKS, messages: { ...NONE, ...faults } };
   for (const term of [1, 2, 3]) {
     socket.send(raftFrame(term));
-    await bench.pass(1_000);
+    await fixture.pass(1_000);
   }
-  bench.conditions.linkQuality = HEALTHY_LINKS;
-  await bench.pass(20_000);
-  return { heard: bench.heardByB.slice(GREETING.length), counts: bench.network.messageFaults.counts };
+  fixture.conditions.linkQuality = HEALTHY_LINKS;
+  await fixture.pass(20_000);
+  return { heard: fixture.heardByB.slice(GREETING.length), counts: fixture.network.messageFaults.counts };
 }
 
 const COUNTS = { dropped: 0, doubled: 0, delayed: 0, replayed: 0 };
@@ -51,25 +51,25 @@ test('repeated messages arrive again after seconds', async () => {
 });
 
 test('a repeated message arrives over the connection that exists at that time', async () => {
-  const bench = new NetworkBench('peer');
-  const first = await bench.greeted();
-  bench.conditions.linkQuality = { ...HEALTHY_LINKS, messages: { ...NONE, replayed: 100 } };
+  const fixture = new NetworkFixture('peer');
+  const first = await fixture.greeted();
+  fixture.conditions.linkQuality = { ...HEALTHY_LINKS, messages: { ...NONE, replayed: 100 } };
   first.send(raftFrame(1));
-  await bench.pass(20);
-  bench.conditions.linkQuality = HEALTHY_LINKS;
+  await fixture.pass(20);
+  fixture.conditions.linkQuality = HEALTHY_LINKS;
   first.close();
-  await bench.greeted();
-  expect(bench.heardByB.slice(2)).toEqual(['term 1', 'close', ...GREETING]);
-  await bench.pass(20_000);
-  expect(bench.heardByB.slice(2)).toEqual(['term 1', 'close', ...GREETING, 'term 1']);
+  await fixture.greeted();
+  expect(fixture.heardByB.slice(2)).toEqual(['term 1', 'close', ...GREETING]);
+  await fixture.pass(20_000);
+  expect(fixture.heardByB.slice(2)).toEqual(['term 1', 'close', ...GREETING, 'term 1']);
 });
 
 test('pings still arrive when all Raft messages are dropped', async () => {
-  const bench = new NetworkBench('peer');
-  const socket = await bench.connected();
-  bench.conditions.linkQuality = { ...HEALTHY_LINKS, messages: { ...NONE, dropped: 100 } };
+  const fixture = new NetworkFixture('peer');
+  const socket = await fixture.connected();
+  fixture.conditions.linkQuality = { ...HEALTHY_LINKS, messages: { ...NONE, dropped: 100 } };
   for (let i = 0; i < 3; i += 1) socket.send(PING);
-  await bench.pass(1_000);
-  expect(bench.heardByB).toEqual(['ping', 'ping', 'ping']);
-  expect(bench.network.messageFaults.counts).toEqual(COUNTS);
+  await fixture.pass(1_000);
+  expect(fixture.heardByB).toEqual(['ping', 'ping', 'ping']);
+  expect(fixture.network.messageFaults.counts).toEqual(COUNTS);
 });

@@ -7,7 +7,7 @@ import { parseKeyRange } from '../../../../../src/server/config/key-patterns.ts'
 import type { AuditRecord } from '../../../../../src/server/runtime/host/audit.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { between, bytes, compact, put } from '../../../kv/store.ts';
-import { Bench, write } from '../../loop/loop-bench.ts';
+import { Fixture, write } from '../../loop/loop-fixture.ts';
 
 const RULES = 'user ops all\nuser app readwrite builds/*';
 const OPS = { principal: 'user:ops', address: '10.0.0.7' };
@@ -24,35 +24,35 @@ const rangeOf = (text: string) => parseKeyRange(text) ?? expect.unreachable(`${t
 
 /** One client for each of the two principals. */
 class Node {
-  readonly bench: Bench;
+  readonly fixture: Fixture;
   #id = 0;
 
   constructor(audited: readonly string[] = []) {
     const auditedWrites =
       audited.length === 0 ? {} : { auditedWrites: new KeyRangeSet(audited.map(rangeOf)) };
-    this.bench = new Bench(['n1'], auditedWrites);
-    this.bench.settle(600);
-    this.bench.setRules(RULES, 600);
+    this.fixture = new Fixture(['n1'], auditedWrites);
+    this.fixture.settle(600);
+    this.fixture.setRules(RULES, 600);
     this.#connect(2, 'user:ops', OPS.address);
     this.#connect(3, 'user:app', APP.address);
   }
 
   #connect(connection: number, principal: ClientPrincipal, address: string): void {
-    this.bench.loop.step({ type: 'clientOpened', connection, principal, address }, 600);
-    this.bench.say(HELLO, 600, connection);
+    this.fixture.loop.step({ type: 'clientOpened', connection, principal, address }, 600);
+    this.fixture.say(HELLO, 600, connection);
   }
 
   say(by: typeof OPS, message: ClientMessage): void {
-    this.bench.say(message, 600, by === OPS ? 2 : 3);
+    this.fixture.say(message, 600, by === OPS ? 2 : 3);
   }
 
   /** Returns what was recorded for the write. */
   do(by: typeof OPS, operation: Operation): readonly AuditRecord[] {
-    const before = this.bench.audited.length;
+    const before = this.fixture.audited.length;
     this.say(by, write((this.#id += 1), operation));
     // A large transaction is applied in several turns.
-    for (let turns = 0; turns < 100; turns += 1) this.bench.settle(600);
-    return this.bench.audited.slice(before);
+    for (let turns = 0; turns < 100; turns += 1) this.fixture.settle(600);
+    return this.fixture.audited.slice(before);
   }
 }
 
@@ -82,19 +82,19 @@ describe('in the audit trail, administrative actions', () => {
   it('do not include a cancelled lease revocation by a principal without the permission `all`', () => {
     const node = new Node();
     node.say(APP, write(1, { type: 'leaseRevoke', id: 3n }));
-    node.bench.loop.turn(600);
+    node.fixture.loop.turn(600);
     node.say(APP, { type: 'cancel', id: 1 });
-    node.bench.settle(600);
-    expect(node.bench.audited).toEqual([]);
+    node.fixture.settle(600);
+    expect(node.fixture.audited).toEqual([]);
   });
 
   it('are recorded as unknown if the client disconnects before the response', () => {
     const node = new Node();
     node.say(OPS, write(1, compact(1)));
-    node.bench.loop.turn(600);
-    node.bench.loop.step({ type: 'clientClosed', connection: 2 }, 600);
-    node.bench.settle(600);
-    expect(node.bench.audited).toMatchObject([{ ...OPS, operation: 'compact', outcome: 'unknown' }]);
+    node.fixture.loop.turn(600);
+    node.fixture.loop.step({ type: 'clientClosed', connection: 2 }, 600);
+    node.fixture.settle(600);
+    expect(node.fixture.audited).toMatchObject([{ ...OPS, operation: 'compact', outcome: 'unknown' }]);
   });
 });
 
@@ -102,9 +102,9 @@ describe('writes without a response', () => {
   it('are recorded once, as unknown, if the node stops or restarts from a snapshot', () => {
     const node = new Node();
     node.say(OPS, write(1, compact(1)));
-    node.bench.loop.turn(600);
-    for (let count = 0; count < 2; count += 1) node.bench.loop.onHalted();
-    expect(node.bench.audited).toEqual([
+    node.fixture.loop.turn(600);
+    for (let count = 0; count < 2; count += 1) node.fixture.loop.onHalted();
+    expect(node.fixture.audited).toEqual([
       { audit: 'admin', ...OPS, operation: 'compact', target: 'revision 1', outcome: 'unknown' },
     ]);
   });
@@ -122,9 +122,9 @@ describe('rejections', () => {
     node.say(APP, { type: 'read', id: 90, ...at, query: { type: 'get', keys: [bytes('config/db')] } });
     const range = between('config/', 'config0');
     const told = { from: 1, filter: 'all', previous: false, progressMs: 0, creditBytes: 1 } as const;
-    node.bench.settle(600);
+    node.fixture.settle(600);
     node.say(APP, { type: 'watch', id: 91, range, ...told });
-    expect(node.bench.audited.slice(2)).toEqual([
+    expect(node.fixture.audited.slice(2)).toEqual([
       { ...rejected, operation: 'get', keys: ['config/db'] },
       { ...rejected, operation: 'watch', keys: ['config/*'] },
     ]);
@@ -151,7 +151,7 @@ describe('sessions', () => {
   it('cannot be closed by another principal, and the attempt is recorded', () => {
     const node = new Node();
     node.do(APP, { type: 'sessionOpen', ttlMs: 10_000 });
-    const [session] = node.bench.toClient.flatMap((message) =>
+    const [session] = node.fixture.toClient.flatMap((message) =>
       message.type === 'writeResponse' && message.response.type === 'sessionOpen'
         ? [message.response.session]
         : [],
@@ -243,10 +243,10 @@ describe('a line of the audit trail', () => {
 
   it('is never dropped for an administrative write: the write is rejected while too many lines wait', () => {
     const node = new Node(['*']);
-    node.bench.trail.adminWaitingBytes = 3 * 1_024 * 1_024;
+    node.fixture.trail.adminWaitingBytes = 3 * 1_024 * 1_024;
     expect(node.do(OPS, compact(1))).toEqual([]);
     expect(node.do(OPS, put('a', ''))).toMatchObject([{ outcome: 'applied' }]);
-    node.bench.trail.adminWaitingBytes = 0;
+    node.fixture.trail.adminWaitingBytes = 0;
     expect(node.do(OPS, compact(1))).toMatchObject([{ audit: 'admin' }]);
   });
 });

@@ -1,32 +1,32 @@
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../../../src/raft/contract/entry.ts';
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
-import { Bench, N1, N2 } from '../loop-bench.ts';
+import { Fixture, N1, N2 } from '../loop-fixture.ts';
 
 const N3 = asMemberId('n3');
 
-function append(bench: Bench, entries: readonly Entry[], commit: number): void {
-  const { last } = bench.raft.status();
+function append(fixture: Fixture, entries: readonly Entry[], commit: number): void {
+  const { last } = fixture.raft.status();
   const message = { type: 'append', from: N2, to: N1, term: 1, prev: last, entries, commit } as const;
-  bench.hearRaft({ ...message, readSeq: 0, sentAt: 10, clusterTimeMs: 0 }, 10);
+  fixture.hearRaft({ ...message, readSeq: 0, sentAt: 10, clusterTimeMs: 0 }, 10);
 }
 
 test('a joining node accepts clients once its log lists it as a member, and reports only committed members', () => {
-  const bench = new Bench(['n2', 'n3']);
-  bench.follow(10);
-  expect(bench.toClient).toMatchObject([{ type: 'failed', id: 0, code: 'NO_QUORUM' }]);
-  expect(bench.closed).toEqual([1]);
+  const fixture = new Fixture(['n2', 'n3']);
+  fixture.follow(10);
+  expect(fixture.toClient).toMatchObject([{ type: 'failed', id: 0, code: 'NO_QUORUM' }]);
+  expect(fixture.closed).toEqual([1]);
 
   const membership = { voters: [N2, N3], outgoing: [], learners: [N1] };
   const data: Entry = { kind: 'noop', index: 1, term: 1, termId: 0 };
-  append(bench, [data, { kind: 'membership', index: 2, term: 1, membership }], 1);
-  bench.connect(2);
-  expect(bench.toClient.at(-1)).toMatchObject({
+  append(fixture, [data, { kind: 'membership', index: 2, term: 1, membership }], 1);
+  fixture.connect(2);
+  expect(fixture.toClient.at(-1)).toMatchObject({
     type: 'welcome',
     topology: { membersIndex: 0, members: [{ id: 'n2' }, { id: 'n3' }] },
   });
-  append(bench, [], 2);
-  expect(bench.toClient.at(-1)).toMatchObject({
+  append(fixture, [], 2);
+  expect(fixture.toClient.at(-1)).toMatchObject({
     type: 'topology',
     topology: { membersIndex: 2, members: [{ id: 'n1' }, { id: 'n2' }, { id: 'n3' }] },
   });
@@ -34,14 +34,14 @@ test('a joining node accepts clients once its log lists it as a member, and repo
 
 test('a node that replaces its lost directory appears to clients as one member with its current address', () => {
   const [lost, next] = [asMemberId('n3#1'), asMemberId('n3#2')];
-  const bench = new Bench(['n1', 'n2']);
-  bench.follow(10);
-  bench.loop.step({ type: 'peerUp', peer: next, client: 'n3:7400' }, 10);
+  const fixture = new Fixture(['n1', 'n2']);
+  fixture.follow(10);
+  fixture.loop.step({ type: 'peerUp', peer: next, client: 'n3:7400' }, 10);
   const membership = { voters: [N1, N2, lost], outgoing: [], learners: [next] };
   const data: Entry = { kind: 'noop', index: 1, term: 1, termId: 0 };
-  append(bench, [data, { kind: 'membership', index: 2, term: 1, membership }], 2);
-  append(bench, [], 2);
-  expect(bench.toClient.at(-1)).toMatchObject({
+  append(fixture, [data, { kind: 'membership', index: 2, term: 1, membership }], 2);
+  append(fixture, [], 2);
+  expect(fixture.toClient.at(-1)).toMatchObject({
     topology: { members: [{ id: 'n1' }, { id: 'n2' }, { id: 'n3', client: 'n3:7400' }] },
   });
 });

@@ -11,7 +11,7 @@ import { LeaderView } from '../../../../../src/server/runtime/contract/leader-vi
 import { toInternalRequest } from '../../../../../src/server/loop/writes/write-batches.ts';
 import { encodeEnvelope } from '../../../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
-import { Bench, increment, N1, N2 } from '../loop-bench.ts';
+import { Fixture, increment, N1, N2 } from '../loop-fixture.ts';
 import { TimerQueue } from '../../../../../src/server/scheduling/timer-queue.ts';
 
 const KEY = Uint8Array.of(1);
@@ -96,8 +96,8 @@ test('a node that applies much log in a turn frees as much more of the expired h
 test.each([40, 2])(
   'a follower frees compacted history while it works through a backlog of transactions, committed %i at a time',
   (atOnce) => {
-    const bench = new Bench(['n1', 'n2', 'n3']);
-    bench.follow(10);
+    const fixture = new Fixture(['n1', 'n2', 'n3']);
+    fixture.follow(10);
     const put = { type: 'put', value: KEY, conditions: [], returnPrevious: false } as const;
     const puts = Array.from({ length: 100 }, (_, at) => ({
       ...put,
@@ -121,16 +121,17 @@ test.each([40, 2])(
       prev: { index: 0, term: 0 },
       entries,
     } as const;
-    while (bench.machine.appliedIndex < entries.length - 4) {
-      const commit = Math.min(entries.length, bench.raft.status().committed + atOnce);
-      bench.hear(
+    while (fixture.machine.appliedIndex < entries.length - 4) {
+      const commit = Math.min(entries.length, fixture.raft.status().committed + atOnce);
+      fixture.hear(
         { type: 'raft', message: { ...message, commit, readSeq: 0, sentAt: 20, clusterTimeMs: 0 } },
         20,
       );
-      bench.loop.turn(20);
-      for (const { seq } of bench.writes.splice(0)) bench.loop.step({ type: 'persisted', through: seq }, 20);
+      fixture.loop.turn(20);
+      for (const { seq } of fixture.writes.splice(0))
+        fixture.loop.step({ type: 'persisted', through: seq }, 20);
     }
-    expect(bench.machine.history.eventCount).toBeLessThanOrEqual(4 * puts.length);
+    expect(fixture.machine.history.eventCount).toBeLessThanOrEqual(4 * puts.length);
   },
 );
 
@@ -207,29 +208,29 @@ test.each([
 );
 
 test('compactions by the leader go through the log, and reads below the new compact revision are rejected', () => {
-  const bench = new Bench(['n1']);
-  bench.settle(600);
-  for (let id = 1; id <= 10; id += 1) bench.say(increment(id), 1_000);
-  bench.settle(1_000);
-  bench.settle(10_000);
-  readHistorical(bench, 11, 7, 10_001);
-  readHistorical(bench, 12, 8, 10_001);
-  bench.settle(10_001);
-  expect(bench.responses().slice(-2)).toMatchObject([
+  const fixture = new Fixture(['n1']);
+  fixture.settle(600);
+  for (let id = 1; id <= 10; id += 1) fixture.say(increment(id), 1_000);
+  fixture.settle(1_000);
+  fixture.settle(10_000);
+  readHistorical(fixture, 11, 7, 10_001);
+  readHistorical(fixture, 12, 8, 10_001);
+  fixture.settle(10_001);
+  expect(fixture.responses().slice(-2)).toMatchObject([
     { id: 11, result: { type: 'failure', failure: { code: 'COMPACTED', compactRevision: 8 } } },
     { id: 12, result: { type: 'historical', result: { records: [{ modRevision: 8 }] } } },
   ]);
 });
 
-function readHistorical(bench: Bench, id: number, revision: number, now: number): void {
+function readHistorical(fixture: Fixture, id: number, revision: number, now: number): void {
   const read = { type: 'get' as const, keys: [KEY] };
   const query = { type: 'historical' as const, revision, read };
-  bench.say({ type: 'read', id, timeoutMs: 5_000, level: 'local', minRevision: 0, query }, now);
+  fixture.say({ type: 'read', id, timeoutMs: 5_000, level: 'local', minRevision: 0, query }, now);
 }
 
 test('an invalid transaction is rejected before the log, and a read-only one creates no entry', () => {
-  const bench = new Bench(['n1']);
-  bench.settle(600);
+  const fixture = new Fixture(['n1']);
+  fixture.settle(600);
   const put = { type: 'put' as const, key: KEY, value: KEY, conditions: [], returnPrevious: false };
   const get = { type: 'get' as const, keys: [KEY] };
   const write = { timeoutMs: 5_000, session: 0n, sequence: 0 };
@@ -240,14 +241,14 @@ test('an invalid transaction is rejected before the log, and a read-only one cre
     do: Array.from({ length: 129 }, () => get),
     otherwise: [],
   });
-  bench.say({ type: 'write', id: 1, ...write, operation: twice }, 1_000);
-  bench.say({ type: 'write', id: 2, ...write, operation: many }, 1_000);
+  fixture.say({ type: 'write', id: 1, ...write, operation: twice }, 1_000);
+  fixture.say({ type: 'write', id: 2, ...write, operation: many }, 1_000);
   const query = { type: 'txn' as const, when: [], do: [get], otherwise: [] };
-  bench.say({ type: 'read', id: 3, timeoutMs: 5_000, level: 'linearizable', minRevision: 0, query }, 1_000);
-  const writes = bench.writes.length;
-  bench.loop.turn(1_000);
-  expect(bench.writes).toHaveLength(writes);
-  expect(bench.responses()).toMatchObject([
+  fixture.say({ type: 'read', id: 3, timeoutMs: 5_000, level: 'linearizable', minRevision: 0, query }, 1_000);
+  const writes = fixture.writes.length;
+  fixture.loop.turn(1_000);
+  expect(fixture.writes).toHaveLength(writes);
+  expect(fixture.responses()).toMatchObject([
     { id: 1, code: 'DUPLICATE_KEY', outcome: 'not-applied' },
     { id: 2, code: 'TOO_MANY_OPERATIONS', outcome: 'not-applied' },
     { id: 3, result: { type: 'txn', succeeded: true, results: [{ type: 'get', records: [null] }] } },

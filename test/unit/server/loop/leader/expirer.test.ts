@@ -7,27 +7,27 @@ import {
   MAX_KEYS_PER_EXPIRY,
 } from '../../../../../src/server/loop/leader/expirer.ts';
 import { decodeWatchEvents } from '../../../../../src/wire/messages/watch-events.ts';
-import { Bench, DEFAULT_STEPS_PER_TURN, increment, N2, STEPS_PER_TURN } from '../loop-bench.ts';
+import { Fixture, DEFAULT_STEPS_PER_TURN, increment, N2, STEPS_PER_TURN } from '../loop-fixture.ts';
 
 const FIRST_LEASE = 1n;
 
 /** A single leader. Its writes are recorded before they are on disk. */
 class Node {
-  readonly bench: Bench;
+  readonly fixture: Fixture;
   readonly proposed: Operation[] = [];
   now = 1_000;
   #id = 0;
   #seen = 0;
 
   constructor(stepsPerTurn = STEPS_PER_TURN) {
-    this.bench = new Bench(['n1'], { stepsPerTurn });
+    this.fixture = new Fixture(['n1'], { stepsPerTurn });
     this.settle();
   }
 
   ask(operation: Operation): number {
     this.#id += 1;
     const outside = { timeoutMs: 5_000, session: 0n, sequence: 0 };
-    this.bench.say(
+    this.fixture.say(
       { type: 'write', id: this.#id, ...outside, operation: encodeOperation(operation) },
       this.now,
     );
@@ -47,13 +47,17 @@ class Node {
   settle(): void {
     let wakeAt: number;
     do {
-      wakeAt = this.bench.loop.turn(this.now);
-      for (let write = this.bench.writes.shift(); write !== undefined; write = this.bench.writes.shift()) {
+      wakeAt = this.fixture.loop.turn(this.now);
+      for (
+        let write = this.fixture.writes.shift();
+        write !== undefined;
+        write = this.fixture.writes.shift()
+      ) {
         for (const entry of write.append) {
           if (entry.kind !== 'command') continue;
           this.proposed.push(...decodeEnvelope(entry.data).requests.map(({ operation }) => operation));
         }
-        this.bench.loop.step({ type: 'persisted', through: write.seq }, this.now);
+        this.fixture.loop.step({ type: 'persisted', through: write.seq }, this.now);
         wakeAt = this.now;
       }
       this.wakeAt = wakeAt;
@@ -76,7 +80,7 @@ class Node {
   /** Pauses the process, and reports that as the event driver does. Its timer then runs before its sockets are read. */
   pause(forMs: number): void {
     this.now += forMs;
-    this.bench.loop.step({ type: 'paused', forMs: this.now - this.wakeAt }, this.now);
+    this.fixture.loop.step({ type: 'paused', forMs: this.now - this.wakeAt }, this.now);
     this.settle();
   }
 
@@ -88,13 +92,13 @@ class Node {
   }
 
   responseTo(id: number) {
-    return this.bench.responses().find((response) => 'id' in response && response.id === id);
+    return this.fixture.responses().find((response) => 'id' in response && response.id === id);
   }
 
   has(key: string): boolean {
     this.#id += 1;
     const query = { type: 'get' as const, keys: [Buffer.from(key)] };
-    this.bench.say(
+    this.fixture.say(
       { type: 'read', id: this.#id, timeoutMs: 1_000, level: 'local', minRevision: 0, query },
       this.now,
     );
@@ -165,7 +169,7 @@ describe('a lease on a leader', () => {
     node.grant(500);
     node.grant(600, 2n);
     node.pass(490);
-    while (node.bench.writes.length === 0) node.wakeAt = node.bench.loop.turn((node.now += 10));
+    while (node.fixture.writes.length === 0) node.wakeAt = node.fixture.loop.turn((node.now += 10));
     node.pause(400);
     expect(node.took('leaseExpire')).toBe(1);
     const renewal = node.ask({ type: 'leaseRenew', ids: [2n] });
@@ -191,12 +195,12 @@ describe('a lease on a leader', () => {
     node.grant(8_000);
     node.pass(5_000);
     const query = { type: 'leaseInspect', id: FIRST_LEASE, after: null } as const;
-    node.bench.say(
+    node.fixture.say(
       { type: 'read', id: 9, timeoutMs: 100, level: 'linearizable', minRevision: 0, query },
       node.now,
     );
     node.settle();
-    expect(node.bench.responses().at(-1)).toMatchObject({ result: { lease: { remainingMs: 3_000 } } });
+    expect(node.fixture.responses().at(-1)).toMatchObject({ result: { lease: { remainingMs: 3_000 } } });
   });
 
   it('makes the leader log the cluster time every ten seconds, until no lease is left', () => {
@@ -245,12 +249,12 @@ describe('a key with a time to live on a leader', () => {
     node.ask(expiringPut('k', 8_000));
     node.pass(5_000);
     node.has('k');
-    expect(node.bench.responses().at(-1)).toMatchObject({ result: { records: [{ remainingMs: 3_000 }] } });
+    expect(node.fixture.responses().at(-1)).toMatchObject({ result: { records: [{ remainingMs: 3_000 }] } });
     const range = { start: Buffer.from('k'), end: null };
     const options = { filter: 'all', previous: false, progressMs: 0, creditBytes: 1_000 } as const;
-    node.bench.say({ type: 'watch', id: 9, range, from: 2, ...options }, node.now);
+    node.fixture.say({ type: 'watch', id: 9, range, from: 2, ...options }, node.now);
     node.settle();
-    const batches = node.bench.toClient.flatMap((each) => (each.type === 'events' ? [each.events] : []));
+    const batches = node.fixture.toClient.flatMap((each) => (each.type === 'events' ? [each.events] : []));
     expect(batches.map((events) => decodeWatchEvents(events, { maxFrameBytes: 1_000 }))).toMatchObject([
       { value: [{ record: { remainingMs: 3_000 } }] },
     ]);
@@ -258,7 +262,7 @@ describe('a key with a time to live on a leader', () => {
 
   it('shares an entry with the other keys that become due between two checks', () => {
     const node = new Node();
-    const { loop, machine, writes } = node.bench;
+    const { loop, machine, writes } = node.fixture;
     for (let ms = 1; ms <= 100; ms += 1) node.ask(expiringPut(`k${ms}`, ms));
     const { revision } = machine;
     while (machine.keyCount > 0) {
@@ -279,7 +283,7 @@ describe('a key with a time to live on a leader', () => {
     tags: ['long'],
   }, () => {
     const node = new Node(DEFAULT_STEPS_PER_TURN);
-    const { loop, machine, writes } = node.bench;
+    const { loop, machine, writes } = node.fixture;
     const count = 6 * MAX_KEYS_PER_EXPIRY;
     for (let first = 0; first < count; first += 128) {
       const puts = Array.from({ length: 128 }, (_, place) => expiringPut(`k${first + place}`, 1_000));
@@ -294,7 +298,7 @@ describe('a key with a time to live on a leader', () => {
         const before = machine.expiringKeyCount;
         loop.turn((node.now += 5));
         expect(before - machine.expiringKeyCount).toBeLessThanOrEqual(DEFAULT_STEPS_PER_TURN);
-        if (machine.isUnfinished && !isAsked) node.bench.say(increment(count), node.now);
+        if (machine.isUnfinished && !isAsked) node.fixture.say(increment(count), node.now);
         isAsked ||= machine.isUnfinished;
         if (node.responseTo(count) !== undefined) left['write'] ??= machine.expiringKeyCount;
         if (machine.leaseCount === 0) left['lease'] ??= machine.expiringKeyCount;
@@ -323,7 +327,7 @@ describe('twenty thousand leases with one key each that end at the same moment',
       const messages = operations.map((operation, place) => {
         return { type: 'write', id: place + 1, ...outside, operation: encodeOperation(operation) } as const;
       });
-      node.bench.loop.step({ type: 'clientMessages', connection: 1, messages }, node.now);
+      node.fixture.loop.step({ type: 'clientMessages', connection: 1, messages }, node.now);
       node.settle();
     };
     for (let first = 1; first <= COUNT; first += 1_000) {
@@ -338,13 +342,13 @@ describe('twenty thousand leases with one key each that end at the same moment',
 
   /** Runs until the leases are gone. Returns the delay, and the longest wait of a client with sequential writes. */
   function end(node: Node): { readonly lateMs: number; readonly waitedMs: number } {
-    const { loop, machine, writes, toClient } = node.bench;
+    const { loop, machine, writes, toClient } = node.fixture;
     const endsAt = node.now + EXPIRY_CHECK_INTERVAL_MS;
     let syncedAt = Number.POSITIVE_INFINITY;
     let waitedMs = 0;
     let askedAt: number | null = null;
     while (machine.leaseCount > 0) {
-      if (askedAt === null) node.bench.say(increment(COUNT), node.now);
+      if (askedAt === null) node.fixture.say(increment(COUNT), node.now);
       askedAt ??= node.now;
       const before = machine.keyCount + machine.leaseCount;
       const answered = toClient.length;
@@ -401,7 +405,7 @@ it('a session without renewals ends by itself', () => {
   const { session } = opened.response;
   const operation = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
   const write = (id: number, sequence: number): void => {
-    node.bench.say({ type: 'write', id, timeoutMs: 1_000, session, sequence, operation }, node.now);
+    node.fixture.say({ type: 'write', id, timeoutMs: 1_000, session, sequence, operation }, node.now);
     node.settle();
   };
   write(101, 1);
@@ -416,13 +420,13 @@ it('a session without renewals ends by itself', () => {
 });
 
 it('a former leader ends no leases or sessions, and neither does a follower', () => {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.lead(600);
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.lead(600);
   const grant = encodeOperation({ type: 'leaseGrant', id: 1n, ttlMs: 100 });
-  bench.say({ type: 'write', id: 1, timeoutMs: 5_000, session: 0n, sequence: 0, operation: grant }, 610);
-  bench.settle(610);
-  bench.acknowledge(2, 620);
-  expect(bench.responses()).toMatchObject([{ id: 1, response: { type: 'leaseGrant' } }]);
+  fixture.say({ type: 'write', id: 1, timeoutMs: 5_000, session: 0n, sequence: 0, operation: grant }, 610);
+  fixture.settle(610);
+  fixture.acknowledge(2, 620);
+  expect(fixture.responses()).toMatchObject([{ id: 1, response: { type: 'leaseGrant' } }]);
   const heartbeat = {
     prev: { index: 2, term: 1 },
     entries: [],
@@ -431,8 +435,8 @@ it('a former leader ends no leases or sessions, and neither does a follower', ()
     sentAt: 640,
     clusterTimeMs: 0,
   };
-  bench.hearRaft({ type: 'append', from: N2, to: bench.loop.view.self, term: 2, ...heartbeat }, 640);
-  bench.writes.length = 0;
-  for (let now = 700; now < 900; now += 10) bench.loop.turn(now);
-  expect(bench.writes.flatMap(({ append }) => append)).toEqual([]);
+  fixture.hearRaft({ type: 'append', from: N2, to: fixture.loop.view.self, term: 2, ...heartbeat }, 640);
+  fixture.writes.length = 0;
+  for (let now = 700; now < 900; now += 10) fixture.loop.turn(now);
+  expect(fixture.writes.flatMap(({ append }) => append)).toEqual([]);
 });

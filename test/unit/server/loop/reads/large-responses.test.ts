@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Operation } from '../../../../../src/kv/contract/operation-and-query-types.ts';
 import { MemoryBlocks } from '../../../../../src/sim/disk/index.ts';
 import { bytes, put } from '../../../kv/store.ts';
-import { Bench, write } from '../loop-bench.ts';
+import { Fixture, write } from '../loop-fixture.ts';
 
 /** An entry pauses after it has read and returned two of these. */
 const VALUE = 'v'.repeat(1 << 20);
@@ -30,25 +30,25 @@ test.each<{ what: string; telling: (key: string) => Operation }>([
     const spill = { budgetBytes: 0, cold: new MemoryBlocks() };
     const memory = { keySeed: 0, blockBytes: 4_096, spill };
     // With the default budget, the leader would spread these writes over several entries.
-    const bench = new Bench(['n1', 'n2', 'n3'], {
+    const fixture = new Fixture(['n1', 'n2', 'n3'], {
       memory,
       maxProposedBytes: 2 * KEYS * VALUE.length,
       maxUncommittedBytes: 64 << 20,
     });
-    bench.lead(600);
+    fixture.lead(600);
     for (let key = 0; key < KEYS; key += 1) {
-      bench.say(write(1 + key, put(`key ${key}`, VALUE)), 610);
-      bench.settle(610);
-      bench.acknowledge(bench.lastSent, 610);
+      fixture.say(write(1 + key, put(`key ${key}`, VALUE)), 610);
+      fixture.settle(610);
+      fixture.acknowledge(fixture.lastSent, 610);
     }
-    bench.toClient.length = 0;
-    for (let key = 0; key < KEYS; key += 1) bench.say(write(101 + key, telling(`key ${key}`)), 620);
-    bench.settle(620);
-    bench.acknowledge(bench.lastSent, 621);
+    fixture.toClient.length = 0;
+    for (let key = 0; key < KEYS; key += 1) fixture.say(write(101 + key, telling(`key ${key}`)), 620);
+    fixture.settle(620);
+    fixture.acknowledge(fixture.lastSent, 621);
     for (let turn = 1; turn <= 2 * KEYS; turn += 1) {
-      expect(bench.responses().length).toBeLessThanOrEqual(2 * turn);
-      bench.loop.turn(622);
+      expect(fixture.responses().length).toBeLessThanOrEqual(2 * turn);
+      fixture.loop.turn(622);
     }
-    expect(bench.responses()).toHaveLength(KEYS);
+    expect(fixture.responses()).toHaveLength(KEYS);
   },
 );

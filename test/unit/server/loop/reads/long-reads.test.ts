@@ -15,7 +15,7 @@ import type { ClientMessage } from '../../../../../src/wire/messages/client-prot
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { newScheduler, stepBudgets } from '../../../../support/scheduler.ts';
 import { ALL, bytes, put, SCAN } from '../../../kv/store.ts';
-import { Bench, heartbeat, HEARTBEAT_MS, STEPS_PER_TURN } from '../loop-bench.ts';
+import { Fixture, heartbeat, HEARTBEAT_MS, STEPS_PER_TURN } from '../loop-fixture.ts';
 import { from } from '../sender.ts';
 import { Meter, MIN_STEP_US } from '../../../../../src/kv/cost/meter.ts';
 
@@ -53,19 +53,19 @@ function* stepsOf(meter: Meter, steps: number): Generator<unknown, QueryResult> 
 }
 
 /** Returns a leader with these keys. Clients 1 and 2 have not received anything yet. */
-function benchWithKeys(): Bench {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.connect(2);
-  bench.lead(600);
-  for (let id = 1; id <= KEYS; id += 1) bench.say(write(id, `key ${id}`), 610);
-  bench.settle(610);
-  bench.acknowledge(2, 611);
-  bench.toClient.length = 0;
-  return bench;
+function fixtureWithKeys(): Fixture {
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.connect(2);
+  fixture.lead(600);
+  for (let id = 1; id <= KEYS; id += 1) fixture.say(write(id, `key ${id}`), 610);
+  fixture.settle(610);
+  fixture.acknowledge(2, 611);
+  fixture.toClient.length = 0;
+  return fixture;
 }
 
-function answeredIds(bench: Bench): readonly number[] {
-  return bench.responses().map((response) => ('id' in response ? response.id : 0));
+function answeredIds(fixture: Fixture): readonly number[] {
+  return fixture.responses().map((response) => ('id' in response ? response.id : 0));
 }
 
 test.each<{ what: string; query: Query; result: object }>([
@@ -77,33 +77,33 @@ test.each<{ what: string; query: Query; result: object }>([
     result: { result: { records: allKeys.map((key) => ({ key })) } },
   },
 ])('a read that $what many keys does not delay heartbeats or other reads', ({ query, result }) => {
-  const bench = benchWithKeys();
-  bench.say(read(101, query), 620);
+  const fixture = fixtureWithKeys();
+  fixture.say(read(101, query), 620);
   let now = 620;
-  bench.loop.turn(now);
+  fixture.loop.turn(now);
   for (let turn = 1; turn < TURNS; turn += 1) {
-    expect(answeredIds(bench)).not.toContain(101);
-    bench.toPeer.length = 0;
+    expect(answeredIds(fixture)).not.toContain(101);
+    fixture.toPeer.length = 0;
     now += HEARTBEAT_MS;
-    bench.say(read(200 + turn, count), now);
-    expect(answeredIds(bench)).toContain(200 + turn);
-    expect(bench.loop.turn(now)).toBe(now);
-    expect(bench.sent('raft')).not.toEqual([]);
+    fixture.say(read(200 + turn, count), now);
+    expect(answeredIds(fixture)).toContain(200 + turn);
+    expect(fixture.loop.turn(now)).toBe(now);
+    expect(fixture.sent('raft')).not.toEqual([]);
   }
-  bench.settle(now);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 101, result });
+  fixture.settle(now);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 101, result });
 });
 
 test('a write during a large read takes effect after it, and before the next large read', () => {
-  const bench = benchWithKeys();
-  bench.say(read(101, compareAll), 620);
-  bench.say(read(102, compareAll), 620);
-  bench.say(write(103, 'another key'), 620);
-  bench.settle(620);
-  bench.acknowledge(3, 621);
-  expect(answeredIds(bench)).toEqual([]);
-  for (let now = 622; answeredIds(bench).length < 3 && now < 700; now += 1) bench.settle(now);
-  expect(bench.responses()).toMatchObject([
+  const fixture = fixtureWithKeys();
+  fixture.say(read(101, compareAll), 620);
+  fixture.say(read(102, compareAll), 620);
+  fixture.say(write(103, 'another key'), 620);
+  fixture.settle(620);
+  fixture.acknowledge(3, 621);
+  expect(answeredIds(fixture)).toEqual([]);
+  for (let now = 622; answeredIds(fixture).length < 3 && now < 700; now += 1) fixture.settle(now);
+  expect(fixture.responses()).toMatchObject([
     { id: 101, result: { results: [{ count: KEYS }] } },
     { id: 103 },
     { id: 102, result: { results: [{ count: KEYS + 1 }] } },
@@ -111,28 +111,28 @@ test('a write during a large read takes effect after it, and before the next lar
 });
 
 test('a client with repeated large reads has to wait, and does not delay others', () => {
-  const bench = benchWithKeys();
-  for (const id of [101, 102, 103]) bench.say(read(id, compareAll), 620);
-  bench.say(read(201, compareAll), 620, 2);
-  for (let now = 620; answeredIds(bench).length < 4 && now < 700; now += 1) bench.settle(now);
-  expect(answeredIds(bench)).toEqual([101, 201, 102, 103]);
+  const fixture = fixtureWithKeys();
+  for (const id of [101, 102, 103]) fixture.say(read(id, compareAll), 620);
+  fixture.say(read(201, compareAll), 620, 2);
+  for (let now = 620; answeredIds(fixture).length < 4 && now < 700; now += 1) fixture.settle(now);
+  expect(answeredIds(fixture)).toEqual([101, 201, 102, 103]);
 });
 
 test('small reads do not wait for large ones', () => {
-  const bench = benchWithKeys();
-  bench.say(read(101, compareAll), 620);
-  bench.loop.turn(620);
-  bench.say(read(201, { ...compareAll, when: [] }), 621, 2);
-  expect(bench.responses()).toMatchObject([{ id: 201, result: { results: [{ count: KEYS }] } }]);
+  const fixture = fixtureWithKeys();
+  fixture.say(read(101, compareAll), 620);
+  fixture.loop.turn(620);
+  fixture.say(read(201, { ...compareAll, when: [] }), 621, 2);
+  expect(fixture.responses()).toMatchObject([{ id: 201, result: { results: [{ count: KEYS }] } }]);
 });
 
 test('a read whose client has given up is stopped', () => {
-  const bench = benchWithKeys();
-  bench.say(read(101, compareAll, 10), 620);
-  bench.loop.turn(620);
-  expect(bench.loop.turn(621)).toBe(621);
-  expect(bench.loop.turn(630)).toBeGreaterThan(630);
-  expect(bench.responses()).toMatchObject([{ type: 'failed', id: 101, code: 'TIMEOUT' }]);
+  const fixture = fixtureWithKeys();
+  fixture.say(read(101, compareAll, 10), 620);
+  fixture.loop.turn(620);
+  expect(fixture.loop.turn(621)).toBe(621);
+  expect(fixture.loop.turn(630)).toBeGreaterThan(630);
+  expect(fixture.responses()).toMatchObject([{ type: 'failed', id: 101, code: 'TIMEOUT' }]);
 });
 
 test('a long read restarts and lets writes pass when the writes that wait for it use too much memory', () => {
@@ -163,19 +163,19 @@ test('a long read restarts and lets writes pass when the writes that wait for it
 });
 
 test('a write that has waited four seconds for a long read is applied, and the read restarts after it', () => {
-  const bench = benchWithKeys();
+  const fixture = fixtureWithKeys();
   const manyTimes = { ...compareAll, when: Array.from({ length: 10 }, () => compareAll.when).flat() };
-  bench.say(read(101, manyTimes, 60_000), 620);
-  bench.loop.turn(620);
-  bench.say(write(102, 'another key'), 620);
-  bench.settle(620);
-  bench.acknowledge(3, 621);
-  expect(answeredIds(bench)).toEqual([]);
-  bench.settle(621 + 4_001);
-  bench.settle(621 + 4_002);
-  expect(answeredIds(bench)).toEqual([102]);
-  for (let now = 9_000; answeredIds(bench).length < 2 && now < 9_100; now += 1) bench.settle(now);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 101, result: { results: [{ count: KEYS + 1 }] } });
+  fixture.say(read(101, manyTimes, 60_000), 620);
+  fixture.loop.turn(620);
+  fixture.say(write(102, 'another key'), 620);
+  fixture.settle(620);
+  fixture.acknowledge(3, 621);
+  expect(answeredIds(fixture)).toEqual([]);
+  fixture.settle(621 + 4_001);
+  fixture.settle(621 + 4_002);
+  expect(answeredIds(fixture)).toEqual([102]);
+  for (let now = 9_000; answeredIds(fixture).length < 2 && now < 9_100; now += 1) fixture.settle(now);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 101, result: { results: [{ count: KEYS + 1 }] } });
 });
 
 test('a read does not restart because of a write that has just arrived, however long the read already takes', () => {
@@ -198,13 +198,13 @@ test('a read does not restart because of a write that has just arrived, however 
 });
 
 test('the first entry of a new leader, which is empty, waits for at most one of several large reads', () => {
-  const bench = benchWithKeys();
-  for (let id = 101; id <= 110; id += 1) bench.say(read(id, compareAll), 620);
-  bench.loop.turn(620);
+  const fixture = fixtureWithKeys();
+  for (let id = 101; id <= 110; id += 1) fixture.say(read(id, compareAll), 620);
+  fixture.loop.turn(620);
   const entries = [{ kind: 'noop', index: 3, term: 2, termId: 0 }] as const;
-  bench.hearRaft({ ...heartbeat(621, 2), prev: { index: 2, term: 1 }, entries, commit: 3 }, 621);
-  for (let now = 622; bench.machine.appliedIndex < 3 && now < 800; now += 1) bench.settle(now);
-  expect(answeredIds(bench)).toEqual([101]);
+  fixture.hearRaft({ ...heartbeat(621, 2), prev: { index: 2, term: 1 }, entries, commit: 3 }, 621);
+  for (let now = 622; fixture.machine.appliedIndex < 3 && now < 800; now += 1) fixture.settle(now);
+  expect(answeredIds(fixture)).toEqual([101]);
 });
 
 test('with many queued small reads, each is checked for cancellation only a few times', () => {

@@ -4,7 +4,7 @@ import type { ClientMessage, ServerMessage } from '../../../../../src/wire/messa
 import { encodeOperation } from '../../../../../src/wire/operations/operation-codec.ts';
 import { decodeWatchEvents } from '../../../../../src/wire/messages/watch-events.ts';
 import { ALL, compact, put, remove } from '../../../kv/store.ts';
-import { Bench, increment } from '../loop-bench.ts';
+import { Fixture, increment } from '../loop-fixture.ts';
 
 const watch: ClientMessage = {
   type: 'watch',
@@ -17,23 +17,23 @@ const watch: ClientMessage = {
   creditBytes: 1_000,
 };
 
-function toldTo(id: number, bench: Bench): ServerMessage[] {
-  return bench.toClient.filter((message) =>
+function toldTo(id: number, fixture: Fixture): ServerMessage[] {
+  return fixture.toClient.filter((message) =>
     message.type === 'events' ? message.ids.includes(id) : 'id' in message && message.id === id,
   );
 }
 
 it('a node sends a write to its watches in the turn in which it is applied', () => {
-  const bench = new Bench(['n1']);
-  bench.settle(600);
-  bench.say(watch, 600);
-  bench.say(increment(1), 600);
-  bench.settle(600);
-  expect(toldTo(9, bench)).toMatchObject([
+  const fixture = new Fixture(['n1']);
+  fixture.settle(600);
+  fixture.say(watch, 600);
+  fixture.say(increment(1), 600);
+  fixture.settle(600);
+  expect(toldTo(9, fixture)).toMatchObject([
     { type: 'progress', revision: 1 },
     { type: 'events', revision: 2, more: false },
   ]);
-  expect(bench.loop.openRequests).toBe(0);
+  expect(fixture.loop.openRequests).toBe(0);
 });
 
 function write(id: number, operation: Operation): ClientMessage {
@@ -42,26 +42,26 @@ function write(id: number, operation: Operation): ClientMessage {
 }
 
 /** Runs the steps one after the other, with all work that results from them. */
-function settled(bench: Bench, now: number, ...operations: readonly Operation[]): void {
-  for (const [at, operation] of operations.entries()) bench.say(write(at + 1, operation), now);
-  while (bench.settle(now) <= now);
+function settled(fixture: Fixture, now: number, ...operations: readonly Operation[]): void {
+  for (const [at, operation] of operations.entries()) fixture.say(write(at + 1, operation), now);
+  while (fixture.settle(now) <= now);
 }
 
 it('a watch gets all events of a large deletion even if a compaction follows before they are sent', () => {
-  const bench = new Bench(['n1']);
-  bench.settle(600);
+  const fixture = new Fixture(['n1']);
+  fixture.settle(600);
   const puts = Array.from({ length: 4_000 }, (_, at) => put(`key ${at}`, ''));
-  for (let at = 0; at < puts.length; at += 500) settled(bench, 600, ...puts.slice(at, at + 500));
-  const next = bench.machine.revision + 1;
-  settled(bench, 600, compact(next));
-  for (let now = 601; now < 610; now += 1) bench.settle(now);
-  expect(bench.machine.history.eventCount).toBe(0);
-  bench.say({ ...watch, id: 1_000, from: next, creditBytes: 1 << 20 }, 610);
-  bench.say(write(1, remove(ALL)), 610);
-  bench.settle(610);
-  expect(bench.machine.isUnfinished).toBe(true);
-  settled(bench, 610, compact(next + 1));
-  const heard = toldTo(1_000, bench).flatMap((message) => {
+  for (let at = 0; at < puts.length; at += 500) settled(fixture, 600, ...puts.slice(at, at + 500));
+  const next = fixture.machine.revision + 1;
+  settled(fixture, 600, compact(next));
+  for (let now = 601; now < 610; now += 1) fixture.settle(now);
+  expect(fixture.machine.history.eventCount).toBe(0);
+  fixture.say({ ...watch, id: 1_000, from: next, creditBytes: 1 << 20 }, 610);
+  fixture.say(write(1, remove(ALL)), 610);
+  fixture.settle(610);
+  expect(fixture.machine.isUnfinished).toBe(true);
+  settled(fixture, 610, compact(next + 1));
+  const heard = toldTo(1_000, fixture).flatMap((message) => {
     if (message.type !== 'events') return [];
     const events = decodeWatchEvents(message.events, { maxFrameBytes: 1 << 20 });
     return events.ok ? events.value : [];
@@ -70,20 +70,20 @@ it('a watch gets all events of a large deletion even if a compaction follows bef
 });
 
 it('a node that stays without a leader ends its watches with NO_QUORUM on its own timer', () => {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.follow(10);
-  bench.say(watch, 10);
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.follow(10);
+  fixture.say(watch, 10);
   let now = 10;
-  while (toldTo(9, bench).length < 2 && now < 5_000) now = Math.max(now + 1, bench.settle(now));
-  expect(toldTo(9, bench)).toMatchObject([{ type: 'progress' }, { type: 'failed', code: 'NO_QUORUM' }]);
-  bench.say(watch, now);
-  expect(toldTo(9, bench)).toHaveLength(3);
+  while (toldTo(9, fixture).length < 2 && now < 5_000) now = Math.max(now + 1, fixture.settle(now));
+  expect(toldTo(9, fixture)).toMatchObject([{ type: 'progress' }, { type: 'failed', code: 'NO_QUORUM' }]);
+  fixture.say(watch, now);
+  expect(toldTo(9, fixture)).toHaveLength(3);
 });
 
 it('a request that reuses the id of an open watch closes the connection', () => {
-  const bench = new Bench(['n1']);
-  bench.settle(600);
-  bench.say(watch, 600);
-  bench.say(increment(9), 600);
-  expect(bench.closed).toEqual([1]);
+  const fixture = new Fixture(['n1']);
+  fixture.settle(600);
+  fixture.say(watch, 600);
+  fixture.say(increment(9), 600);
+  expect(fixture.closed).toEqual([1]);
 });

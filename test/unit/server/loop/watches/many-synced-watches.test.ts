@@ -1,31 +1,31 @@
 import { expect, test } from 'vitest';
 import { bytes, put } from '../../../kv/store.ts';
-import { WatchBench } from './watcher.ts';
+import { WatchFixture } from './watcher.ts';
 
 const CONNECTIONS = 10;
 const WATCHES = 1_000;
 
 /** Each watches another range, and all ranges contain `k` and `l`. */
-function crowd(): WatchBench {
-  const bench = new WatchBench();
+function crowd(): WatchFixture {
+  const fixture = new WatchFixture();
   for (let connection = 1; connection <= CONNECTIONS; connection += 1) {
     for (let id = 1; id <= WATCHES; id += 1) {
       const number = String(connection * WATCHES + id).padStart(6, '0');
       const range = { start: bytes(`a${number}`), end: bytes(`z${number}`) };
       // The last watches are served in a later turn, and their messages are different.
-      bench.watch(id, { range, previous: connection === CONNECTIONS }, connection);
+      fixture.watch(id, { range, previous: connection === CONNECTIONS }, connection);
     }
   }
   // Each watch begins in the history and becomes a follower here.
-  bench.settle();
-  bench.told.length = 0;
-  return bench;
+  fixture.settle();
+  fixture.told.length = 0;
+  return fixture;
 }
 
 /** Returns the events of each watch, with the number of watches that got them. */
-function heardByAll(bench: WatchBench): ReadonlyMap<string, number> {
+function heardByAll(fixture: WatchFixture): ReadonlyMap<string, number> {
   const heard = new Map<string, string>();
-  for (const { connection, id, message } of bench.told) {
+  for (const { connection, id, message } of fixture.told) {
     const name = `${connection}/${id}`;
     heard.set(name, `${heard.get(name) ?? ''} ${'revision' in message ? message.revision : message.code}`);
   }
@@ -35,32 +35,32 @@ function heardByAll(bench: WatchBench): ReadonlyMap<string, number> {
 }
 
 test('a change of a key with ten thousand watches is sent over several turns, in which other writes continue', () => {
-  const bench = crowd();
-  bench.run(put('k', '1'));
-  const first = bench.told.length;
+  const fixture = crowd();
+  fixture.run(put('k', '1'));
+  const first = fixture.told.length;
   expect(first).toBeLessThan((CONNECTIONS * WATCHES) / 2);
-  bench.run(put('k', '2'));
-  bench.run(put('l', '3'));
-  expect(bench.settle()).toBeGreaterThan(3);
-  expect(heardByAll(bench)).toEqual(new Map([[' 2 3 4', CONNECTIONS * WATCHES]]));
-  expect(bench.heard(WATCHES, CONNECTIONS)).toEqual(['2: put k=1', '3: put k=2 was 1', '4: put l=3']);
+  fixture.run(put('k', '2'));
+  fixture.run(put('l', '3'));
+  expect(fixture.settle()).toBeGreaterThan(3);
+  expect(heardByAll(fixture)).toEqual(new Map([[' 2 3 4', CONNECTIONS * WATCHES]]));
+  expect(fixture.heard(WATCHES, CONNECTIONS)).toEqual(['2: put k=1', '3: put k=2 was 1', '4: put l=3']);
 });
 
 test('each watch gets all changes of a revision together', () => {
-  const bench = crowd();
+  const fixture = crowd();
   const steps = [put('l', '1'), put('k', '2'), put('a', '3')].filter((step) => step.type === 'put');
-  bench.run({ type: 'txn', when: [], do: steps, otherwise: [] });
-  bench.settle();
-  expect(heardByAll(bench)).toEqual(new Map([[' 2', CONNECTIONS * WATCHES]]));
-  expect(bench.heard(1)).toEqual(['2: put l=1, put k=2']);
+  fixture.run({ type: 'txn', when: [], do: steps, otherwise: [] });
+  fixture.settle();
+  expect(heardByAll(fixture)).toEqual(new Map([[' 2', CONNECTIONS * WATCHES]]));
+  expect(fixture.heard(1)).toEqual(['2: put l=1, put k=2']);
 });
 
 test('watches that cannot be served as fast as changes are written do not hold back the removal of history', () => {
-  const bench = crowd();
+  const fixture = crowd();
   const writes = 6_000;
-  const end = bench.watches.firstUnsent + writes;
-  for (let count = 0; count < writes; count += 1) bench.store.run(put('k', String(count)));
+  const end = fixture.watches.firstUnsent + writes;
+  for (let count = 0; count < writes; count += 1) fixture.store.run(put('k', String(count)));
   // Sending all these writes to all watches would take some 60,000 turns.
-  for (let turn = 0; turn < 1_000 && bench.watches.firstUnsent < end; turn += 1) bench.turn();
-  expect(bench.watches.firstUnsent).toBe(end);
+  for (let turn = 0; turn < 1_000 && fixture.watches.firstUnsent < end; turn += 1) fixture.turn();
+  expect(fixture.watches.firstUnsent).toBe(end);
 });

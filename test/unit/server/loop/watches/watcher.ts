@@ -19,7 +19,7 @@ type Told = Extract<ServerMessage, { type: 'events' | 'progress' | 'failed' }>;
 const PLENTY = 1 << 30;
 
 /** Real watches on a real state machine. The test provides the log, the clients and the clock. */
-export class WatchBench {
+export class WatchFixture {
   readonly store = new Store(createStateMachine());
   readonly watches: Watches;
   readonly #scheduler: Scheduler;

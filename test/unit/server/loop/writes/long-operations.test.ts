@@ -8,7 +8,7 @@ import type {
 import { asMemberId } from '../../../../../src/wire/names/member-id.ts';
 import type { ClientMessage } from '../../../../../src/wire/messages/client-protocol.ts';
 import { ALL, between, one, put, remove, SCAN } from '../../../kv/store.ts';
-import { Bench, HEARTBEAT_MS, increment, N2, STEPS_PER_TURN, write } from '../loop-bench.ts';
+import { Fixture, HEARTBEAT_MS, increment, N2, STEPS_PER_TURN, write } from '../loop-fixture.ts';
 
 const TURNS = 5;
 const KEYS = TURNS * STEPS_PER_TURN;
@@ -26,102 +26,102 @@ function count(id: number): ClientMessage {
 }
 
 /** Returns a leader that has the keys, at index 2. */
-function benchWithKeys(): Bench {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.lead(600);
-  for (let id = 1; id <= KEYS; id += 1) bench.say(write(id, put(`key ${id}`, 'value')), 610);
-  bench.settle(610);
-  bench.acknowledge(2, 611);
-  return bench;
+function fixtureWithKeys(): Fixture {
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.lead(600);
+  for (let id = 1; id <= KEYS; id += 1) fixture.say(write(id, put(`key ${id}`, 'value')), 610);
+  fixture.settle(610);
+  fixture.acknowledge(2, 611);
+  return fixture;
 }
 
 test('a deletion of many keys does not delay heartbeats, and is never partially visible', () => {
-  const bench = benchWithKeys();
-  bench.say(write(101, remove(ALL)), 620);
-  bench.settle(620);
-  bench.acknowledge(3, 621);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 101, response: { deleted: KEYS } });
-  bench.say(count(102), 622);
+  const fixture = fixtureWithKeys();
+  fixture.say(write(101, remove(ALL)), 620);
+  fixture.settle(620);
+  fixture.acknowledge(3, 621);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 101, response: { deleted: KEYS } });
+  fixture.say(count(102), 622);
   let now = 622;
   for (let turns = 1; turns < TURNS; turns += 1) {
-    bench.toPeer.length = 0;
+    fixture.toPeer.length = 0;
     now += HEARTBEAT_MS;
-    expect(bench.loop.turn(now)).toBe(now);
-    expect(bench.sent('raft')).not.toEqual([]);
-    expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
+    expect(fixture.loop.turn(now)).toBe(now);
+    expect(fixture.sent('raft')).not.toEqual([]);
+    expect(fixture.responses().at(-1)).toMatchObject({ id: 101 });
   }
-  while (bench.machine.isUnfinished) bench.settle(now);
-  bench.settle(now);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 102, result: { count: 0 } });
+  while (fixture.machine.isUnfinished) fixture.settle(now);
+  fixture.settle(now);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 102, result: { count: 0 } });
 });
 
 test('a deletion of many keys does not delay heartbeats when another write arrives at the same moment', () => {
-  const bench = benchWithKeys();
-  bench.say(write(101, remove(ALL)), 620);
-  bench.say(write(102, put('another key', 'value')), 620);
-  bench.settle(620);
-  bench.acknowledge(4, 621);
-  expect(bench.machine.isUnfinished).toBe(true);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
-  for (let turns = 0; turns < 2 * TURNS; turns += 1) bench.settle(622);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 102 });
+  const fixture = fixtureWithKeys();
+  fixture.say(write(101, remove(ALL)), 620);
+  fixture.say(write(102, put('another key', 'value')), 620);
+  fixture.settle(620);
+  fixture.acknowledge(4, 621);
+  expect(fixture.machine.isUnfinished).toBe(true);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 101 });
+  for (let turns = 0; turns < 2 * TURNS; turns += 1) fixture.settle(622);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 102 });
 });
 
 test('a renewal of many leases uses up the work limit of a turn, so later requests wait for the next turn', () => {
-  const bench = benchWithKeys();
+  const fixture = fixtureWithKeys();
   const ids = Array.from({ length: 2 * STEPS_PER_TURN }, (_, id) => BigInt(id + 1));
-  bench.say(write(101, { type: 'leaseRenew', ids }), 620);
-  bench.settle(620);
-  bench.say(increment(102), 621);
-  bench.settle(621);
-  bench.acknowledge(4, 622);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
-  bench.settle(622);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 102 });
+  fixture.say(write(101, { type: 'leaseRenew', ids }), 620);
+  fixture.settle(620);
+  fixture.say(increment(102), 621);
+  fixture.settle(621);
+  fixture.acknowledge(4, 622);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 101 });
+  fixture.settle(622);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 102 });
 });
 
 test('on full disks, an increment does not force a running deletion of many keys to finish in one turn', () => {
-  const bench = benchWithKeys();
+  const fixture = fixtureWithKeys();
   for (const peer of [N2, asMemberId('n3')])
-    bench.hear({ type: 'space', of: 'disk', isShort: true }, 611, peer);
-  bench.settle(611);
-  bench.say(write(101, remove(ALL)), 620);
-  bench.settle(620);
-  bench.acknowledge(3, 621);
-  bench.say(increment(102), 622);
-  expect(bench.machine.isUnfinished).toBe(true);
+    fixture.hear({ type: 'space', of: 'disk', isShort: true }, 611, peer);
+  fixture.settle(611);
+  fixture.say(write(101, remove(ALL)), 620);
+  fixture.settle(620);
+  fixture.acknowledge(3, 621);
+  fixture.say(increment(102), 622);
+  expect(fixture.machine.isUnfinished).toBe(true);
 });
 
 test('a write that waits behind a large deletion is applied after a snapshot has forced that deletion to finish', () => {
-  const bench = benchWithKeys();
-  const pages = bench.machine.capture().pages();
+  const fixture = fixtureWithKeys();
+  const pages = fixture.machine.capture().pages();
   pages.next();
-  bench.say(write(101, remove(ALL)), 620);
-  bench.settle(620);
-  bench.say(write(102, put('another key', 'value')), 621);
-  bench.settle(621);
-  bench.acknowledge(4, 622);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 101 });
+  fixture.say(write(101, remove(ALL)), 620);
+  fixture.settle(620);
+  fixture.say(write(102, put('another key', 'value')), 621);
+  fixture.settle(621);
+  fixture.acknowledge(4, 622);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 101 });
   for (const _ of pages);
-  expect(bench.machine.isUnfinished).toBe(false);
-  bench.settle(623);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 102 });
+  expect(fixture.machine.isUnfinished).toBe(false);
+  fixture.settle(623);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 102 });
 });
 
 /** Returns a leader with clients 1 and 2, and this number of keys for each prefix. */
-function filled(prefixes: readonly string[], keys: number): Bench {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.connect(2);
-  bench.lead(600);
+function filled(prefixes: readonly string[], keys: number): Fixture {
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.connect(2);
+  fixture.lead(600);
   for (let at = 0; at < keys; at += 1) {
     prefixes.forEach((prefix, place) =>
-      bench.say(write(at * prefixes.length + place + 1, put(`${prefix}${at}`, 'value')), 610),
+      fixture.say(write(at * prefixes.length + place + 1, put(`${prefix}${at}`, 'value')), 610),
     );
   }
-  bench.settle(610);
-  bench.acknowledge(bench.lastSent, 611);
-  bench.toClient.length = 0;
-  return bench;
+  fixture.settle(610);
+  fixture.acknowledge(fixture.lastSent, 611);
+  fixture.toClient.length = 0;
+  return fixture;
 }
 
 function under(prefix: string): DeleteOperation {
@@ -131,14 +131,14 @@ const scan: TxnStep = { ...SCAN, range: ALL, countOnly: true };
 
 test('several large deletions that arrive together are applied in separate turns', () => {
   const prefixes = ['a', 'b', 'c', 'd'];
-  const bench = filled(prefixes, KEYS);
-  prefixes.forEach((prefix, at) => bench.say(write(1_001 + at, under(prefix)), 620));
-  bench.settle(620);
-  bench.acknowledge(bench.lastSent, 621);
-  const answered = new Set([bench.responses().length]);
+  const fixture = filled(prefixes, KEYS);
+  prefixes.forEach((prefix, at) => fixture.say(write(1_001 + at, under(prefix)), 620));
+  fixture.settle(620);
+  fixture.acknowledge(fixture.lastSent, 621);
+  const answered = new Set([fixture.responses().length]);
   for (let turn = 1; turn < prefixes.length * 2 * TURNS; turn += 1) {
-    bench.loop.turn(621);
-    answered.add(bench.responses().length);
+    fixture.loop.turn(621);
+    answered.add(fixture.responses().length);
   }
   expect([...answered]).toEqual([1, 2, 3, 4]);
 });
@@ -167,18 +167,18 @@ test.each<{ what: string; last: TxnStep; keys: number; response: object }>([
     response: { type: 'failure', failure: { code: 'TXN_FAILED', at: 'do[1]' } },
   },
 ])('a transaction that $what does not delay heartbeats', ({ last, keys, response }) => {
-  const bench = filled(['a', 'b'], KEYS);
-  bench.say(write(1_001, txn(under('a'), last)), 620);
-  bench.settle(620);
-  bench.acknowledge(bench.lastSent, 621);
+  const fixture = filled(['a', 'b'], KEYS);
+  fixture.say(write(1_001, txn(under('a'), last)), 620);
+  fixture.settle(620);
+  fixture.acknowledge(fixture.lastSent, 621);
   for (let turns = 1; turns < TURNS; turns += 1) {
-    expect(bench.responses()).toEqual([]);
-    bench.loop.turn(621);
+    expect(fixture.responses()).toEqual([]);
+    fixture.loop.turn(621);
   }
-  while (bench.machine.isUnfinished) bench.loop.turn(621);
-  bench.loop.turn(621);
-  expect(bench.responses()).toMatchObject([{ id: 1_001, response }]);
-  expect(bench.machine.keyCount).toBe(keys);
+  while (fixture.machine.isUnfinished) fixture.loop.turn(621);
+  fixture.loop.turn(621);
+  expect(fixture.responses()).toMatchObject([{ id: 1_001, response }]);
+  expect(fixture.machine.keyCount).toBe(keys);
 });
 
 const compare = { target: ALL, operator: '>', operand: { type: 'version', number: 0 } } as const;
@@ -201,16 +201,16 @@ test.each<{ what: string; operation: Operation; response: object }>([
     response: { deleted: KEYS },
   },
 ])('$what does not delay heartbeats', ({ operation, response }) => {
-  const bench = benchWithKeys();
-  bench.say(write(101, operation), 620);
-  bench.settle(620);
-  bench.acknowledge(3, 621);
+  const fixture = fixtureWithKeys();
+  fixture.say(write(101, operation), 620);
+  fixture.settle(620);
+  fixture.acknowledge(3, 621);
   for (let turns = 1; turns < TURNS; turns += 1) {
-    expect(bench.responses().at(-1)).not.toMatchObject({ id: 101 });
-    bench.loop.turn(621);
+    expect(fixture.responses().at(-1)).not.toMatchObject({ id: 101 });
+    fixture.loop.turn(621);
   }
-  bench.loop.turn(621);
-  expect(bench.responses().at(-1)).toMatchObject({ id: 101, response });
+  fixture.loop.turn(621);
+  expect(fixture.responses().at(-1)).toMatchObject({ id: 101, response });
 });
 
 test.each([
@@ -232,30 +232,30 @@ test.each([
       }),
   },
 ])('a client that repeatedly $what has to wait, and does not delay others', ({ operation }) => {
-  const bench = filled(['a', 'b', 'c'], 2 * KEYS);
-  const answeredIds = () => bench.responses().map((response) => ('id' in response ? response.id : 0));
-  bench.say(write(1_001, operation('a')), 620);
-  bench.settle(620);
-  bench.acknowledge(bench.lastSent, 621);
-  bench.say(write(1_002, operation('b')), 622);
-  bench.say(write(1_003, operation('c')), 622);
-  bench.say(write(2_001, put('beside him', '')), 622, 2);
+  const fixture = filled(['a', 'b', 'c'], 2 * KEYS);
+  const answeredIds = () => fixture.responses().map((response) => ('id' in response ? response.id : 0));
+  fixture.say(write(1_001, operation('a')), 620);
+  fixture.settle(620);
+  fixture.acknowledge(fixture.lastSent, 621);
+  fixture.say(write(1_002, operation('b')), 622);
+  fixture.say(write(1_003, operation('c')), 622);
+  fixture.say(write(2_001, put('beside him', '')), 622, 2);
   for (let now = 623; answeredIds().length < 4 && now < 800; now += 1) {
-    bench.settle(now);
-    bench.acknowledge(bench.lastSent, now);
+    fixture.settle(now);
+    fixture.acknowledge(fixture.lastSent, now);
   }
   expect(answeredIds()).toEqual([1_001, 2_001, 1_002, 1_003]);
 });
 
 test('a node that is far behind applies more per turn, so that it can catch up', () => {
-  const bench = new Bench(['n1', 'n2', 'n3']);
-  bench.lead(600);
+  const fixture = new Fixture(['n1', 'n2', 'n3']);
+  fixture.lead(600);
   const entries = 8 * STEPS_PER_TURN;
   for (let id = 1; id <= entries; id += 1) {
-    bench.say(write(id, put(`key ${id}`, 'value')), 610);
-    bench.settle(610);
+    fixture.say(write(id, put(`key ${id}`, 'value')), 610);
+    fixture.settle(610);
   }
-  bench.acknowledge(entries + 1, 611);
-  expect(bench.responses().length).toBeGreaterThanOrEqual(entries / 8);
-  expect(bench.responses().length).toBeLessThan(entries / 2);
+  fixture.acknowledge(entries + 1, 611);
+  expect(fixture.responses().length).toBeGreaterThanOrEqual(entries / 8);
+  expect(fixture.responses().length).toBeLessThan(entries / 2);
 });

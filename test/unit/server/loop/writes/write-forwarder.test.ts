@@ -18,7 +18,7 @@ const MAX_BATCH_BYTES = 64 * 1024;
 const [N1, N2] = [asMemberId('n1'), asMemberId('n2')];
 
 /** Writes that were sent, as `leader: id id`. */
-class ForwardingBench {
+class ForwardingFixture {
   readonly #sent: string[] = [];
   readonly forwarding: WriteForwarder;
 
@@ -46,31 +46,31 @@ class ForwardingBench {
 }
 
 it('a follower limits its unanswered forwarded writes, but forwards renewals regardless of the limit', () => {
-  const bench = new ForwardingBench();
+  const fixture = new ForwardingFixture();
   const large = encodeOperation(put('k', 'v'.repeat(MIB)));
-  for (let id = 1; id <= 6; id += 1) bench.write(id, large);
-  expect([bench.send(N1), bench.send(N1)]).toEqual([4, 0]);
-  const renewal = bench.write(7, encodeOperation({ type: 'leaseRenew', ids: [7n] }));
-  expect([renewal.mayApply, bench.send(N1), renewal.mayApply]).toEqual([false, 1, true]);
-  expect(bench.forwarding.completeBatch(N1, 1)).toHaveLength(1);
-  expect([bench.send(N1), bench.send(N1)]).toEqual([1, 0]);
+  for (let id = 1; id <= 6; id += 1) fixture.write(id, large);
+  expect([fixture.send(N1), fixture.send(N1)]).toEqual([4, 0]);
+  const renewal = fixture.write(7, encodeOperation({ type: 'leaseRenew', ids: [7n] }));
+  expect([renewal.mayApply, fixture.send(N1), renewal.mayApply]).toEqual([false, 1, true]);
+  expect(fixture.forwarding.completeBatch(N1, 1)).toHaveLength(1);
+  expect([fixture.send(N1), fixture.send(N1)]).toEqual([1, 0]);
 });
 
 it('unanswered writes to the last leader do not delay writes to the next one', () => {
-  const bench = new ForwardingBench();
+  const fixture = new ForwardingFixture();
   const large = encodeOperation(put('k', 'v'.repeat(MIB)));
-  for (let id = 1; id <= 5; id += 1) bench.write(id, large);
-  expect([bench.send(N1), bench.send(N1), bench.send(N2)]).toEqual([4, 0, 1]);
-  expect(bench.forwarding.abandonBatches(N1)).toHaveLength(4);
-  expect(bench.forwarding.inFlightCount).toBe(1);
+  for (let id = 1; id <= 5; id += 1) fixture.write(id, large);
+  expect([fixture.send(N1), fixture.send(N1), fixture.send(N2)]).toEqual([4, 0, 1]);
+  expect(fixture.forwarding.abandonBatches(N1)).toHaveLength(4);
+  expect(fixture.forwarding.inFlightCount).toBe(1);
 });
 
 it('forwarding a write does not iterate over all unanswered writes', () => {
-  const bench = new ForwardingBench();
+  const fixture = new ForwardingFixture();
   const looks = vi.spyOn(SequenceMap.prototype, 'entries');
   for (let id = 1; id <= 10; id += 1) {
-    bench.write(id, encodeOperation(put('k', 'v')));
-    expect(bench.send(N1)).toBe(1);
+    fixture.write(id, encodeOperation(put('k', 'v')));
+    expect(fixture.send(N1)).toBe(1);
   }
   const count = looks.mock.calls.length;
   looks.mockRestore();
@@ -79,11 +79,11 @@ it('forwarding a write does not iterate over all unanswered writes', () => {
 
 it('after the Raft core restarts, answers to writes that the previous core forwarded are ignored', () => {
   const [before, now] = [new LeaderView(N1, 41), new LeaderView(N1, 42)];
-  const bench = new ForwardingBench(now.firstBatch);
-  const request = bench.write(1, encodeOperation(put('k', 'v')));
-  bench.send(N2);
-  expect(bench.forwarding.completeBatch(N2, before.firstBatch)).toBeNull();
-  expect(bench.forwarding.completeBatch(N2, now.firstBatch)).toEqual([request]);
+  const fixture = new ForwardingFixture(now.firstBatch);
+  const request = fixture.write(1, encodeOperation(put('k', 'v')));
+  fixture.send(N2);
+  expect(fixture.forwarding.completeBatch(N2, before.firstBatch)).toBeNull();
+  expect(fixture.forwarding.completeBatch(N2, now.firstBatch)).toEqual([request]);
 });
 
 it('a node whose Raft core is not running rejects forwarded writes at once with NO_QUORUM', () => {

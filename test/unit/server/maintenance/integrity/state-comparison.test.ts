@@ -15,7 +15,7 @@ const WRONG = 'b'.repeat(32);
 const OTHER = 'c'.repeat(32);
 
 /** n1, and its conclusions from the reports of the others. */
-class Bench {
+class Fixture {
   readonly wrong: { readonly index: number; readonly right: readonly MemberId[] }[] = [];
   readonly said: string[] = [];
   readonly sent: PeerMessage[] = [];
@@ -47,118 +47,118 @@ class Bench {
 }
 
 test('a node whose state differs from a majority of all voters is wrong, and learns which nodes are right', () => {
-  const bench = new Bench([N1, N2, N3]);
-  bench.own(7, WRONG);
-  bench.hears(N2, 7, RIGHT);
-  expect(bench.wrong).toEqual([]);
-  bench.hears(N3, 7, RIGHT);
-  expect(bench.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
+  const fixture = new Fixture([N1, N2, N3]);
+  fixture.own(7, WRONG);
+  fixture.hears(N2, 7, RIGHT);
+  expect(fixture.wrong).toEqual([]);
+  fixture.hears(N3, 7, RIGHT);
+  expect(fixture.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
 });
 
 test('a replica is judged by the majority of the voters, and adds nothing to it', () => {
-  const bench = new Bench([N2, N3, N4]);
-  bench.own(7, WRONG);
-  bench.hears(N2, 7, WRONG);
-  bench.hears(N3, 7, RIGHT);
-  expect([bench.wrong, bench.comparison.agreedIndex]).toEqual([[], 0]);
-  bench.hears(N4, 7, RIGHT);
-  expect(bench.wrong).toEqual([{ index: 7, right: [N3, N4] }]);
+  const fixture = new Fixture([N2, N3, N4]);
+  fixture.own(7, WRONG);
+  fixture.hears(N2, 7, WRONG);
+  fixture.hears(N3, 7, RIGHT);
+  expect([fixture.wrong, fixture.comparison.agreedIndex]).toEqual([[], 0]);
+  fixture.hears(N4, 7, RIGHT);
+  expect(fixture.wrong).toEqual([{ index: 7, right: [N3, N4] }]);
 });
 
 test('among five voters, a node is found wrong only when three others agree, not when two do', () => {
-  const bench = new Bench([N1, N2, N3, N4, N5]);
-  bench.own(7, WRONG);
-  bench.hears(N2, 7, RIGHT);
-  bench.hears(N3, 7, RIGHT);
-  expect(bench.wrong).toEqual([]);
-  bench.hears(N4, 7, RIGHT);
-  expect(bench.wrong).toEqual([{ index: 7, right: [N2, N3, N4] }]);
+  const fixture = new Fixture([N1, N2, N3, N4, N5]);
+  fixture.own(7, WRONG);
+  fixture.hears(N2, 7, RIGHT);
+  fixture.hears(N3, 7, RIGHT);
+  expect(fixture.wrong).toEqual([]);
+  fixture.hears(N4, 7, RIGHT);
+  expect(fixture.wrong).toEqual([{ index: 7, right: [N2, N3, N4] }]);
 });
 
 test('only states at the same index are compared', () => {
-  const bench = new Bench([N1, N2, N3]);
-  bench.own(7, WRONG);
-  for (const peer of [N2, N3]) bench.hears(peer, 8, RIGHT);
-  bench.own(9, OTHER);
-  expect(bench.wrong).toEqual([]);
-  expect(bench.comparison.undecided).toBeNull();
+  const fixture = new Fixture([N1, N2, N3]);
+  fixture.own(7, WRONG);
+  for (const peer of [N2, N3]) fixture.hears(peer, 8, RIGHT);
+  fixture.own(9, OTHER);
+  expect(fixture.wrong).toEqual([]);
+  expect(fixture.comparison.undecided).toBeNull();
 });
 
 test('digests of another format are ignored', () => {
-  const bench = new Bench([N1, N2, N3]);
-  bench.own(7, RIGHT);
-  for (const peer of [N2, N3]) bench.hears(peer, 7, WRONG, { format: STATE_DIGEST_FORMAT + 1 });
-  expect(bench.wrong).toEqual([]);
+  const fixture = new Fixture([N1, N2, N3]);
+  fixture.own(7, RIGHT);
+  for (const peer of [N2, N3]) fixture.hears(peer, 7, WRONG, { format: STATE_DIGEST_FORMAT + 1 });
+  expect(fixture.wrong).toEqual([]);
 });
 
 test('equal states after entries of different terms are considered different', () => {
-  const bench = new Bench([N1, N2, N3]);
-  bench.own(7, RIGHT, 1);
-  for (const peer of [N2, N3]) bench.hears(peer, 7, RIGHT, { term: 2 });
-  expect(bench.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
+  const fixture = new Fixture([N1, N2, N3]);
+  fixture.own(7, RIGHT, 1);
+  for (const peer of [N2, N3]) fixture.hears(peer, 7, RIGHT, { term: 2 });
+  expect(fixture.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
 });
 
 test('digests are discarded when the link to their sender breaks or when this node replaces its state', () => {
-  const bench = new Bench([N1, N2, N3]);
-  bench.own(7, WRONG);
-  bench.hears(N2, 7, RIGHT);
-  bench.comparison.peerDown(N2);
-  bench.hears(N3, 7, RIGHT);
-  expect(bench.wrong).toEqual([]);
-  bench.comparison.resetOwnDigests();
-  bench.hears(N2, 7, RIGHT);
-  expect(bench.wrong).toEqual([]);
+  const fixture = new Fixture([N1, N2, N3]);
+  fixture.own(7, WRONG);
+  fixture.hears(N2, 7, RIGHT);
+  fixture.comparison.peerDown(N2);
+  fixture.hears(N3, 7, RIGHT);
+  expect(fixture.wrong).toEqual([]);
+  fixture.comparison.resetOwnDigests();
+  fixture.hears(N2, 7, RIGHT);
+  expect(fixture.wrong).toEqual([]);
 });
 
 test('with three different states, no node is considered wrong, and a warning is logged once until a majority agrees', () => {
-  const bench = new Bench([N1, N2, N3]);
-  bench.own(7, RIGHT);
-  bench.hears(N2, 7, WRONG);
-  expect(bench.said).toEqual([]);
-  bench.hears(N3, 7, OTHER);
+  const fixture = new Fixture([N1, N2, N3]);
+  fixture.own(7, RIGHT);
+  fixture.hears(N2, 7, WRONG);
+  expect(fixture.said).toEqual([]);
+  fixture.hears(N3, 7, OTHER);
   const sentence = 'the nodes have different states at index 7 (n1, n2, n3), and none has a majority';
-  expect(bench.said).toEqual([sentence]);
-  expect(bench.comparison.undecided).toBe(sentence);
-  expect(bench.wrong).toEqual([]);
-  bench.own(8, RIGHT);
-  bench.hears(N2, 8, RIGHT);
-  expect(bench.comparison).toMatchObject({ undecided: null, agreedIndex: 8 });
+  expect(fixture.said).toEqual([sentence]);
+  expect(fixture.comparison.undecided).toBe(sentence);
+  expect(fixture.wrong).toEqual([]);
+  fixture.own(8, RIGHT);
+  fixture.hears(N2, 8, RIGHT);
+  expect(fixture.comparison).toMatchObject({ undecided: null, agreedIndex: 8 });
 });
 
 test('a state is in doubt from the first difference until a majority agrees or the differing node has disconnected', () => {
-  const bench = new Bench([N1, N2, N3]);
-  const inDoubt = (): boolean => bench.comparison.isUnconfirmed;
-  bench.own(7, RIGHT);
+  const fixture = new Fixture([N1, N2, N3]);
+  const inDoubt = (): boolean => fixture.comparison.isUnconfirmed;
+  fixture.own(7, RIGHT);
   expect(inDoubt()).toBe(false);
-  bench.hears(N2, 7, WRONG);
+  fixture.hears(N2, 7, WRONG);
   expect(inDoubt()).toBe(true);
-  bench.own(8, RIGHT);
-  bench.hears(N3, 8, RIGHT);
+  fixture.own(8, RIGHT);
+  fixture.hears(N3, 8, RIGHT);
   expect(inDoubt()).toBe(false);
-  bench.own(9, RIGHT);
-  bench.hears(N2, 9, WRONG);
+  fixture.own(9, RIGHT);
+  fixture.hears(N2, 9, WRONG);
   expect(inDoubt()).toBe(true);
-  bench.comparison.peerDown(N2);
+  fixture.comparison.peerDown(N2);
   expect(inDoubt()).toBe(false);
 });
 
 test('the comparison does not wait indefinitely for a connected node that reports nothing', () => {
-  const bench = new Bench([N1, N2, N3]);
+  const fixture = new Fixture([N1, N2, N3]);
   for (let index = 1; index <= 5; index += 1) {
-    bench.own(index, RIGHT);
-    bench.hears(N2, index, WRONG);
+    fixture.own(index, RIGHT);
+    fixture.hears(N2, index, WRONG);
   }
-  expect(bench.comparison.undecided).toBeNull();
-  bench.own(6, RIGHT);
-  expect(bench.comparison.undecided).toContain('different states at index 1 (n1, n2)');
+  expect(fixture.comparison.undecided).toBeNull();
+  fixture.own(6, RIGHT);
+  expect(fixture.comparison.undecided).toContain('different states at index 1 (n1, n2)');
 });
 
 test('another node with a wrong state is reported once', () => {
-  const bench = new Bench([N1, N2, N3]);
+  const fixture = new Fixture([N1, N2, N3]);
   for (const index of [7, 8]) {
-    bench.own(index, RIGHT);
-    bench.hears(N2, index, RIGHT);
-    bench.hears(N3, index, WRONG);
+    fixture.own(index, RIGHT);
+    fixture.hears(N2, index, RIGHT);
+    fixture.hears(N3, index, WRONG);
   }
-  expect(bench.said).toEqual(['the state of n3 differs from that of the majority at index 7']);
+  expect(fixture.said).toEqual(['the state of n3 differs from that of the majority at index 7']);
 });

@@ -19,7 +19,7 @@ import { Disk } from '../../property/raft/disk.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 
 /** The environment of a node: it records events, delivers messages and provides the time. */
-export interface Bench {
+export interface Fixture {
   readonly now: number;
   tell(name: string, line: string): void;
   carry(messages: readonly Message[]): void;
@@ -28,7 +28,7 @@ export interface Bench {
 /** Election timeouts that never collide: A 300 ms, B 400, C 500, D and E 550. */
 const TIMEOUT_DRAW: Readonly<Record<string, number>> = { A: 0, B: 1 / 3, C: 2 / 3, D: 5 / 6, E: 5 / 6 };
 
-export function benchOptions(name: string): RaftOptions {
+export function fixtureOptions(name: string): RaftOptions {
   const draw = TIMEOUT_DRAW[name] ?? 0;
   return {
     id: nodeId(name),
@@ -47,12 +47,12 @@ export function benchOptions(name: string): RaftOptions {
 }
 
 /** A core with a disk that completes writes on command. */
-export class BenchNode {
+export class FixtureNode {
   readonly name: string;
   readonly disk: Disk;
   /** Whether the last change of leadership was announced as part of a transfer. */
   isTransfer = false;
-  readonly #bench: Bench;
+  readonly #fixture: Fixture;
   readonly #options: Partial<RaftOptions>;
   #raft: Raft | null = null;
   readonly #pauses = new PauseDetector();
@@ -65,10 +65,10 @@ export class BenchNode {
   wakeAt = Infinity;
   applied: readonly string[] = [];
 
-  constructor(bench: Bench, name: string, genesis: Membership, options: Partial<RaftOptions>) {
+  constructor(fixture: Fixture, name: string, genesis: Membership, options: Partial<RaftOptions>) {
     this.name = name;
     this.disk = new Disk(genesis);
-    this.#bench = bench;
+    this.#fixture = fixture;
     this.#options = options;
   }
 
@@ -86,10 +86,10 @@ export class BenchNode {
   }
 
   boot(): void {
-    const options = { ...benchOptions(this.name), ...this.#options };
+    const options = { ...fixtureOptions(this.name), ...this.#options };
     this.applied = [];
     const restoredThrough = this.disk.snapshot.last.index;
-    this.#raft = Raft.restore(options, this.disk.recover(), this.#bench.now, restoredThrough);
+    this.#raft = Raft.restore(options, this.disk.recover(), this.#fixture.now, restoredThrough);
     this.#drain();
   }
 
@@ -121,9 +121,9 @@ export class BenchNode {
       return;
     }
     if (this.#raft === null) return;
-    const forMs = this.#pauses.takePauseMs(this.#bench.now);
-    if (forMs > 0) this.#raft.step({ type: 'paused', forMs }, this.#bench.now);
-    for (const input of inputs) this.#raft.step(input, this.#bench.now);
+    const forMs = this.#pauses.takePauseMs(this.#fixture.now);
+    if (forMs > 0) this.#raft.step({ type: 'paused', forMs }, this.#fixture.now);
+    for (const input of inputs) this.#raft.step(input, this.#fixture.now);
     if (this.#raft.needsDrain) this.#drain();
     else this.#pauses.expectTurnAt(this.wakeAt);
   }
@@ -163,7 +163,7 @@ export class BenchNode {
   }
 
   #drain(): void {
-    const output = this.raft.drain(this.#bench.now);
+    const output = this.raft.drain(this.#fixture.now);
     this.wakeAt = output.wakeAt;
     this.#pauses.expectTurnAt(output.wakeAt);
     this.isTransfer = output.leadership?.isTransfer ?? this.isTransfer;
@@ -172,7 +172,7 @@ export class BenchNode {
     for (const peer of output.regressedPeers) this.#tell(`finds that ${peer} has lost acknowledged entries`);
     if (output.snapshotFrom !== null) this.#tell(`is to fetch a snapshot from ${output.snapshotFrom}`);
     if (output.persist !== null) this.#writes.push(output.persist);
-    this.#bench.carry(output.messages);
+    this.#fixture.carry(output.messages);
     this.#apply(output);
     for (const fetch of output.fetches) {
       if (this.#fetches === null) this.#response(fetch);
@@ -203,7 +203,7 @@ export class BenchNode {
   }
 
   #tell(line: string): void {
-    this.#bench.tell(this.name, line);
+    this.#fixture.tell(this.name, line);
   }
 }
 

@@ -52,7 +52,7 @@ export function write(id: number, operation: Operation): ClientMessage {
   };
 }
 
-interface BenchOptions {
+interface FixtureOptions {
   readonly maxUncommittedBytes?: number;
   readonly stepsPerTurn?: number;
   /** The budget of the scheduler's lane `reads`. */
@@ -66,7 +66,7 @@ interface BenchOptions {
  * A real node loop with a real core and state machine. The test provides the disk, the peers, the clients and the
  * clock.
  */
-export class Bench {
+export class Fixture {
   readonly toPeer: PeerMessage[] = [];
   readonly toClient: ServerMessage[] = [];
   readonly audited: AuditRecord[] = [];
@@ -90,7 +90,7 @@ export class Bench {
       memory = ALL_IN_MEMORY,
       principalWeights = new Map(),
       ...access
-    }: BenchOptions = {},
+    }: FixtureOptions = {},
   ) {
     this.machine = createStateMachine(undefined, memory);
     this.raft = Raft.restore(

@@ -7,14 +7,14 @@ const FIRST = Uint8Array.of(0);
 const LAST = Uint8Array.of(255);
 
 /** One process on one disk, with its database open. */
-export interface Bench {
+export interface Fixture {
   readonly process: ProcessDisk;
   readonly engine: KeyValueEngine;
   readonly files: FileEngine;
 }
 
 /** A disk and its clock, without any storage code above it. */
-export class DiskBench {
+export class DiskFixture {
   readonly kernel = new Kernel();
   readonly disk: SimulatedDisk;
   /** The results in order: `a stored`, `b EIO`. */
@@ -25,7 +25,7 @@ export class DiskBench {
     this.disk.setFaults(faults);
   }
 
-  async open(): Promise<Bench> {
+  async open(): Promise<Fixture> {
     const process = this.disk.attach(this.kernel);
     const place = process.at('/n1');
     const [engine] = await Promise.all([

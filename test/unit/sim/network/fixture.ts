@@ -22,7 +22,7 @@ export class Resident {
   }
 }
 
-export class NetworkBench {
+export class NetworkFixture {
   readonly kernel = new Kernel();
   readonly conditions = new NetworkConditions(new RandomSource(5));
   readonly network = new Network({
