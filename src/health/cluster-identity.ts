@@ -87,7 +87,7 @@ export function checkInitialized({ nodes }: ClusterReport): readonly Finding[] {
       : `Only ${odd.join(', ')} must change: restart it with ${model === undefined ? 'the ' : ''}${settings}`;
   return [
     {
-      cause: 'peers-differ',
+      cause: 'peer-mismatch',
       nodes: odd,
       what: `no cluster can be bootstrapped: ${difference}. ${remedy}`,
       command: null,

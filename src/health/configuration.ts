@@ -12,7 +12,7 @@ export function checkVersions({ responding }: ClusterFacts): readonly Finding[] 
   const [oldest] = [...by.keys()].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const nodes = by.get(oldest ?? '') ?? [];
   const what = `versions differ: ${formatGroups(by)}. Finish the upgrade, unless a node is held back on purpose`;
-  return [{ cause: 'versions-differ', nodes, what, command: null }];
+  return [{ cause: 'version-skew', nodes, what, command: null }];
 }
 
 export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): readonly Finding[] {
@@ -23,13 +23,13 @@ export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): r
     if (by.size < 2) return [];
     const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
     const what = `${name} differs: ${formatGroups(by)}. Give it the same ${name.endsWith('.crt') ? 'content' : 'value'} on all nodes`;
-    return [{ cause: 'settings-differ', nodes: fewest, what, command: null }];
+    return [{ cause: 'config-mismatch', nodes: fewest, what, command: null }];
   });
   if (compared.length > 0 || unreachable.length === 0) return compared;
   // The nodes also compare their settings in the handshake, which covers a node that the observer cannot reach.
   const [what] = responding.flatMap(({ status }) => status.settingMismatches);
   if (what === undefined) return [];
-  return [{ cause: 'settings-differ', nodes: [], what, command: null }];
+  return [{ cause: 'config-mismatch', nodes: [], what, command: null }];
 }
 
 /**
@@ -48,10 +48,10 @@ export function checkSharedMachines({ present, size }: ClusterFacts): readonly F
     // A demo runs all nodes on one machine on purpose.
     if (present[0]?.status.cluster === DEMO_CLUSTER_NAME) return [];
     const what = 'all nodes run on this machine, which is good only for tests: start each on its own machine';
-    return [{ cause: 'on-loopback', nodes: [], what, command: null }];
+    return [{ cause: 'loopback-only', nodes: [], what, command: null }];
   }
   const what = `${nodes.join(', ')} are all on ${host}: when that machine fails, the cluster stops. Give each node its own machine`;
-  return [{ cause: 'one-machine', nodes, what, command: null }];
+  return [{ cause: 'single-host', nodes, what, command: null }];
 }
 
 export function checkInsecureAccess({ responding }: ClusterFacts): readonly Finding[] {
@@ -59,7 +59,7 @@ export function checkInsecureAccess({ responding }: ClusterFacts): readonly Find
   if (open.length === 0) return [];
   const addresses = open.map(({ client }) => client).join(', ');
   const what = `any program that reaches ${addresses} can read and write everything: use TLS, or let only trusted machines connect`;
-  return [{ cause: 'open-to-all', nodes: open.map(({ id }) => id), what, command: null }];
+  return [{ cause: 'insecure-access', nodes: open.map(({ id }) => id), what, command: null }];
 }
 
 /**
@@ -148,8 +148,8 @@ export function checkCertificates(facts: ClusterFacts): readonly Finding[] {
   const ending = dated.filter(({ validMs }) => validMs > 0 && validMs < threshold('certificateMs'));
   const soonestMs = Math.min(...ending.map(({ validMs }) => validMs));
   return [
-    ...certificateFinding('certificate-ended', ended, 'has expired: clients and nodes reject it'),
-    ...certificateFinding('certificate-ends', ending, `expires in ${formatDuration(soonestMs)}`),
+    ...certificateFinding('certificate-expired', ended, 'has expired: clients and nodes reject it'),
+    ...certificateFinding('certificate-expiring', ending, `expires in ${formatDuration(soonestMs)}`),
   ];
 }
 
@@ -184,14 +184,14 @@ export function checkClientCredentials({ responding }: ClusterFacts): readonly F
     if (kind !== 'certificate')
       return [
         {
-          cause: 'token-ends',
+          cause: 'token-expiring',
           nodes: [],
           what: `${fact}: give it a new one if it is to go on`,
           command: null,
         },
       ];
     const what = `${fact}. Run quorate certs --renew ${user} with --dir set to the directory that has the cluster's ca.key, and give the client the new files`;
-    return [{ cause: 'client-certificate-ends', nodes: [], what, command: null }];
+    return [{ cause: 'client-certificate-expiring', nodes: [], what, command: null }];
   });
 }
 

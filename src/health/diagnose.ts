@@ -84,8 +84,8 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
 ];
 
 const NOT_ONE_CLUSTER: ReadonlySet<FindingCause> = new Set([
-  'two-clusters',
-  'peers-differ',
+  'split-brain',
+  'peer-mismatch',
   'not-bootstrapped',
 ]);
 
@@ -108,7 +108,7 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
   if (conflict !== null) {
     const nodes = [...new Set(statusesOf(report.nodes).map(({ id }) => id))];
     return [
-      { cause: 'two-clusters', nodes, what: `${conflict}. To mend it, ${TWO_CLUSTERS_HINT}`, command: null },
+      { cause: 'split-brain', nodes, what: `${conflict}. To mend it, ${TWO_CLUSTERS_HINT}`, command: null },
       ...checkForkedHistories(facts),
     ];
   }

@@ -20,7 +20,7 @@ interface CauseInfo {
 }
 
 const TABLE = {
-  'two-clusters': {
+  'split-brain': {
     level: 'critical',
     check: 'fails',
     meaning: 'The nodes form two clusters, as after a restore beside an old node that still runs.',
@@ -31,7 +31,7 @@ const TABLE = {
     meaning:
       'Nodes have different histories: an older copy of a directory was put back, or a recovery has left two clusters.',
   },
-  'peers-differ': {
+  'peer-mismatch': {
     level: 'critical',
     check: 'fails',
     meaning: 'Nodes that wait for `quorate init` have different lists of peers, or different cluster names.',
@@ -56,7 +56,7 @@ const TABLE = {
     check: 'fails',
     meaning: 'There is a leader, but no majority stores its entries or answers it, so writes wait.',
   },
-  'state-undecided': {
+  'state-diverged': {
     level: 'critical',
     check: 'fails',
     meaning: 'The nodes have different states, and none has a majority.',
@@ -67,7 +67,7 @@ const TABLE = {
     check: 'fails',
     meaning: 'Too many nodes are short of disk space: writes that grow the store are rejected.',
   },
-  'certificate-ended': {
+  'certificate-expired': {
     level: 'critical',
     check: 'fails',
     meaning: 'The certificate of a node has expired: clients and other nodes reject it.',
@@ -92,12 +92,12 @@ const TABLE = {
     meaning: 'A cluster of two nodes needs both: if one loses its disk, there is no majority.',
   },
   'zone-down': { level: 'warning', check: 'fails', meaning: 'No node of a zone can be reached.' },
-  'zone-cut-off': {
+  'zone-isolated': {
     level: 'warning',
     check: 'fails',
     meaning: 'The nodes of a zone run, but are connected to no node of another zone.',
   },
-  'network-split': {
+  'network-partition': {
     level: 'warning',
     check: 'fails',
     meaning: 'The nodes run, but form groups without a connection between them.',
@@ -107,17 +107,17 @@ const TABLE = {
     check: 'fails',
     meaning: 'The certificate of a node is revoked, or is not signed by the CA of the cluster.',
   },
-  'node-gone': {
+  'node-down': {
     level: 'warning',
     check: 'fails',
     meaning: 'A node has stopped, or no other node can reach it.',
   },
-  'node-silent': {
+  'node-unresponsive': {
     level: 'warning',
     check: 'fails',
     meaning: 'A node accepts connections but does not answer: its process is paused or hangs.',
   },
-  'node-cut-off': {
+  'node-isolated': {
     level: 'warning',
     check: 'fails',
     meaning: 'A node runs, but does not follow the leader, or its handshake with the others is rejected.',
@@ -150,19 +150,19 @@ const TABLE = {
     meaning: 'The disk of a node does not finish a write, so the node serves nothing.',
   },
   'disk-slow': { level: 'warning', meaning: 'Syncs of the log are slow, and every write waits for them.' },
-  'loop-slow': { level: 'warning', meaning: 'The process of a node waits too long for CPU time.' },
-  'node-behind': {
+  'event-loop-lag': { level: 'warning', meaning: 'The process of a node waits too long for CPU time.' },
+  'replication-lag': {
     level: 'warning',
     meaning: 'A node is many entries behind the others, or has stored none for seconds.',
   },
-  'replica-behind': {
+  'replica-stale': {
     level: 'warning',
     meaning:
       'The state of a replica is old: its local reads are stale, and a recovery from it would lose writes.',
   },
   'placement-pending': { level: 'warning', meaning: 'The voters are not those that the placement asks for.' },
-  'disk-short': { level: 'warning', check: 'fails', meaning: 'A disk has less free space than its reserve.' },
-  'memory-short': {
+  'disk-low': { level: 'warning', check: 'fails', meaning: 'A disk has less free space than its reserve.' },
+  'memory-pressure': {
     level: 'warning',
     check: 'fails',
     meaning: 'A node has little memory left for more keys.',
@@ -209,16 +209,16 @@ const TABLE = {
     about: 'past',
     meaning: 'A node has rejected connections or requests, because it was at a limit.',
   },
-  'certificate-ends': {
+  'certificate-expiring': {
     level: 'warning',
     meaning: 'The certificate of a node, or its CA, expires within 30 days.',
   },
-  'client-certificate-ends': {
+  'client-certificate-expiring': {
     level: 'warning',
     about: 'future',
     meaning: 'The certificate of a client that is connected, or was lately, expires within 30 days.',
   },
-  'memory-filling': { level: 'warning', meaning: 'A node will soon be short of memory for keys.' },
+  'memory-high': { level: 'warning', meaning: 'A node will soon be short of memory for keys.' },
   'disk-filling': {
     level: 'warning',
     meaning: 'A disk is near its reserve, or would reach it within a day at the rate of the last six hours.',
@@ -236,9 +236,9 @@ const TABLE = {
     meaning: 'The directory of the backup job cannot restore the newest state.',
   },
   'backup-stopped': { level: 'warning', meaning: 'The job that makes backups has missed several runs.' },
-  'clock-off': { level: 'warning', meaning: 'The time of day of a node differs from that of the others.' },
-  'settings-differ': { level: 'warning', meaning: 'A setting that should be the same on all nodes differs.' },
-  'one-machine': {
+  'clock-skew': { level: 'warning', meaning: 'The time of day of a node differs from that of the others.' },
+  'config-mismatch': { level: 'warning', meaning: 'A setting that should be the same on all nodes differs.' },
+  'single-host': {
     level: 'warning',
     meaning: 'So many nodes run on one machine that the cluster stops when it fails.',
   },
@@ -263,23 +263,23 @@ const TABLE = {
     meaning: 'A node has found corrupt or missing data, and has replaced it.',
   },
   'transfers-frequent': { level: 'note', about: 'past', meaning: 'The leadership was transferred often.' },
-  'token-ends': {
+  'token-expiring': {
     level: 'note',
     about: 'future',
     meaning: 'An access token that is in use expires within 30 days.',
   },
-  'leader-elsewhere': { level: 'note', meaning: 'The leader is not in the zone that the placement prefers.' },
+  'leader-misplaced': { level: 'note', meaning: 'The leader is not in the zone that the placement prefers.' },
   'capacity-low': {
     level: 'note',
     meaning: 'A node is fully busy, or the others would be without one node or zone.',
   },
-  'versions-differ': { level: 'note', meaning: 'An upgrade is not finished.' },
-  'node-out-of-reach': {
+  'version-skew': { level: 'note', meaning: 'An upgrade is not finished.' },
+  'node-unreachable': {
     level: 'note',
     check: 'fails',
     meaning: 'A node does not answer this command or page, but the other nodes are connected to it.',
   },
-  'open-to-all': {
+  'insecure-access': {
     level: 'note',
     meaning: 'Any program that reaches a port can read and write everything (insecure).',
   },
@@ -289,8 +289,8 @@ const TABLE = {
   },
   'backup-overdue': { level: 'note', meaning: 'No snapshot was saved for a long time.' },
   'drill-overdue': { level: 'note', meaning: 'There was no drill for a long time.' },
-  'one-node': { level: 'note', meaning: 'A cluster of one node tolerates no failure.' },
-  'on-loopback': {
+  'single-node': { level: 'note', meaning: 'A cluster of one node tolerates no failure.' },
+  'loopback-only': {
     level: 'note',
     meaning: 'All nodes run on this machine, which is good only for tests.',
   },

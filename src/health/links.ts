@@ -84,7 +84,12 @@ function describePartition(facts: ClusterFacts, ids: readonly string[]): readonl
   const sides = [main, ...others].map((group) => `(${group.join(', ')})`).join(' and ');
   const what = `the network is split into ${sides}, which run but are not connected: ${NETWORK_ADVICE}`;
   return [
-    { cause: 'network-split', nodes, what, command: probePeerCommand(facts, nodes[0] ?? '', main[0] ?? '') },
+    {
+      cause: 'network-partition',
+      nodes,
+      what,
+      command: probePeerCommand(facts, nodes[0] ?? '', main[0] ?? ''),
+    },
   ];
 }
 
@@ -111,10 +116,12 @@ export function formatPairs(pairs: readonly (readonly string[])[]): string {
 export function withoutEffectsOfPartition(findings: readonly Finding[]): readonly Finding[] {
   const nodesOf = (cause: Finding['cause']): readonly string[] =>
     findings.flatMap((finding) => (finding.cause === cause ? finding.nodes : []));
-  const inCutZones = nodesOf('zone-cut-off');
-  const cutOff = new Set([...inCutZones, ...nodesOf('network-split')]);
+  const inCutZones = nodesOf('zone-isolated');
+  const cutOff = new Set([...inCutZones, ...nodesOf('network-partition')]);
   return findings.filter(({ cause, nodes }) => {
-    if (cause === 'network-split') return !nodes.every((id) => inCutZones.includes(id));
-    return !(cause === 'node-cut-off' || cause === 'node-behind') || !nodes.every((id) => cutOff.has(id));
+    if (cause === 'network-partition') return !nodes.every((id) => inCutZones.includes(id));
+    return (
+      !(cause === 'node-isolated' || cause === 'replication-lag') || !nodes.every((id) => cutOff.has(id))
+    );
   });
 }

@@ -3,7 +3,7 @@ import type { Finding } from './finding-causes.ts';
 import type { UnreachableNode, ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { availableVoters, isRejoining, rejectionBetween, replicatingVoters } from './cluster-facts.ts';
 import { TWO_CLUSTERS_HINT } from './cluster-identity.ts';
-import { adviceOnAbsentVoters, describeLostMajority, votersWithoutData } from './lost-majority.ts';
+import { adviceOnAbsentVoters, describeLostMajority, votersWithoutData } from './quorum-loss.ts';
 import {
   withMachineComment,
   probeCommand,
@@ -41,15 +41,17 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
   if (size < 3 && replica !== undefined && currentPlacement(facts.report) === null) {
     const what = `the cluster has only ${size === 1 ? 'one voter' : 'two voters'}, so it stops when one fails: a replica has no vote until it is promoted`;
     const command = `quorate member promote ${replica}`;
-    return [{ cause: size === 1 ? 'one-node' : 'two-nodes', nodes: [], what, command }];
+    return [{ cause: size === 1 ? 'single-node' : 'two-nodes', nodes: [], what, command }];
   }
   if (size < 3 && replica !== undefined) {
     const what = `the placement has only ${size === 1 ? 'one voter' : 'two voters'}, so the cluster stops when one fails: give it three`;
-    return [{ cause: size === 1 ? 'one-node' : 'two-nodes', nodes: [], what, command: 'quorate placement' }];
+    return [
+      { cause: size === 1 ? 'single-node' : 'two-nodes', nodes: [], what, command: 'quorate placement' },
+    ];
   }
   if (size === 1) {
     const what = 'a cluster of 1 tolerates no failure; one of 3 tolerates one';
-    return [{ cause: 'one-node', nodes: [], what, command: 'quorate member --help' }];
+    return [{ cause: 'single-node', nodes: [], what, command: 'quorate member --help' }];
   }
   if (size === 2) {
     const what =
@@ -82,11 +84,11 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
   const at = client === '' ? '' : ` at ${client}`;
   if (node.otherClusterId !== undefined) {
     const what = `${id}${at} belongs to another cluster, ${node.otherClusterId}: ${TWO_CLUSTERS_HINT}`;
-    return { cause: 'two-clusters', nodes, what, command: null };
+    return { cause: 'split-brain', nodes, what, command: null };
   }
   if (linkedBy.length > 0) {
     const what = `${id} is not reachable from here${at} (${error}), but it ${id === facts.leader ? 'leads' : 'runs'}: it is connected to ${linkedBy.join(', ')}`;
-    return { cause: 'node-out-of-reach', nodes, what, command: probeCommand(client) };
+    return { cause: 'node-unreachable', nodes, what, command: probeCommand(client) };
   }
   // Only connected nodes know a member's client address, so the observer may be unable to ask a node that runs.
   const rejecting = facts.responding.find(({ status }) =>
@@ -95,27 +97,27 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
   const rejection = rejecting?.status.rejectedPeers.find(({ peer }) => peer === id);
   if (rejection?.code === 'WRONG_CLUSTER') {
     const what = `${id} runs, but belongs to another cluster: ${rejection.message}. To make it a member here, restart ${id} with --cluster ${rejecting?.status.cluster} and a data directory of this cluster, or an empty one`;
-    return { cause: 'two-clusters', nodes, what, command: null };
+    return { cause: 'split-brain', nodes, what, command: null };
   }
   if (rejection !== undefined) {
     const what = `the handshake with ${id} is rejected: ${rejection.message}`;
-    return { cause: 'node-cut-off', nodes, what, command: null };
+    return { cause: 'node-isolated', nodes, what, command: null };
   }
   if (node.isRunning === true) {
     const what = `${id} runs${at}, but no node is connected to it, and it rejects the status request (${error}): compare its settings with those of the others`;
     const command = probePeerCommand(facts, facts.responding[0]?.id ?? id, id);
-    return { cause: 'node-cut-off', nodes, what, command };
+    return { cause: 'node-isolated', nodes, what, command };
   }
   if (error === NO_RESPONSE) {
     const what = `${id} does not answer${at}: its process is paused or hangs, or its machine is down or cut off. Resume it (SIGCONT, or unpause its container), or restart it`;
-    return { cause: 'node-silent', nodes, what, command: null };
+    return { cause: 'node-unresponsive', nodes, what, command: null };
   }
   const why =
     client === '' || error === null
       ? 'no node is connected to it'
       : `no process answers at ${client} (${error})`;
   const what = `${id} is not reachable: ${why}. If it has stopped, start it as before, with the same settings and data. If it stops again, its log says why`;
-  return { cause: 'node-gone', nodes, what, command: startNodeCommand(facts, id) };
+  return { cause: 'node-down', nodes, what, command: startNodeCommand(facts, id) };
 }
 
 /**
@@ -211,8 +213,8 @@ function checkFollowsLeader(facts: ClusterFacts, { id, status }: RespondingNode)
   const what = `${leader} leads, but ${id} ${status.leader === leader ? `is not connected to it${facts.replicas.includes(id) ? '' : ' as a voter'}` : view}`;
   const rejection = rejectionBetween(facts, id, leader);
   if (rejection !== undefined)
-    return [{ cause: 'node-cut-off', nodes: [id], what: `${what}: ${rejection}`, command: null }];
-  return [{ cause: 'node-cut-off', nodes: [id], what, command: probePeerCommand(facts, id, leader) }];
+    return [{ cause: 'node-isolated', nodes: [id], what: `${what}: ${rejection}`, command: null }];
+  return [{ cause: 'node-isolated', nodes: [id], what, command: probePeerCommand(facts, id, leader) }];
 }
 
 function checkReplicationLag(
@@ -229,7 +231,7 @@ function checkReplicationLag(
     : `is ${lag} ${lag === 1 ? 'entry' : 'entries'} behind`;
   return [
     {
-      cause: 'node-behind',
+      cause: 'replication-lag',
       nodes: [id],
       what: `${id} ${how}; it catches up by itself`,
       command: 'quorate top',
@@ -246,7 +248,7 @@ function checkStateAge({ leader }: ClusterFacts, { id, status }: RespondingNode)
     ageMs === null
       ? `the replica ${id} is still fetching the data`
       : `the replica ${id} may lack the writes of the last ${formatDuration(ageMs)}`;
-  return [{ cause: 'replica-behind', nodes: [id], what, command: 'quorate top' }];
+  return [{ cause: 'replica-stale', nodes: [id], what, command: 'quorate top' }];
 }
 
 /** Reports each node that has stopped because of a fork. If none has yet, reports any one fork. */
@@ -269,5 +271,5 @@ export function checkStateIntegrity({ responding }: ClusterFacts): readonly Find
   if (undecided === undefined) return [];
   // A running node rejects to back up a state that may be wrong.
   const what = `${undecided}. Stop each node, run quorate snapshot save with --data set to its directory, and decide which file to restore`;
-  return [{ cause: 'state-undecided', nodes: [], what, command: null }];
+  return [{ cause: 'state-diverged', nodes: [], what, command: null }];
 }

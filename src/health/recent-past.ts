@@ -27,7 +27,7 @@ export function checkRecentPast(facts: ClusterFacts, present: readonly Finding[]
     return (kind, minCount = 1) => rest.filter((each) => each.kind === kind && each.count >= minCount);
   };
   const select = unexplainedBy([]);
-  const slow = present.filter(({ cause }) => ['disk-slow', 'disk-stalled', 'loop-slow'].includes(cause));
+  const slow = present.filter(({ cause }) => ['disk-slow', 'disk-stalled', 'event-loop-lag'].includes(cause));
   const pauses = checkPauses(select);
   const syncs = checkSyncs(unexplainedBy([...slow, ...pauses]));
   const serving = facts.responding.flatMap(({ id, status }) => (status.phase === 'serving' ? id : []));

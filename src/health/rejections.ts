@@ -17,7 +17,7 @@ function checkClusterName({ report }: ClusterFacts, { id, status }: NodeReport):
   const permission = statusesOf(report.nodes).find(({ clusterId }) => clusterId !== null)?.cluster;
   if (status?.clusterId !== null || permission === undefined || status.cluster === permission) return null;
   const what = `${id} was started with --cluster ${status.cluster}, but the cluster is named "${permission}": restart ${id} with --cluster ${permission}`;
-  return { cause: 'node-cut-off', nodes: [id], what, command: null };
+  return { cause: 'node-isolated', nodes: [id], what, command: null };
 }
 
 function checkCertificate(
@@ -35,7 +35,7 @@ function checkCertificate(
   const reason = rejections[0]?.message ?? (isUntrusted === true ? error : null);
   if ((reason ?? error)?.includes('CERT_HAS_EXPIRED') === true) {
     const what = `the certificate of ${id} has expired: clients and nodes reject it. ${renewalAdvice([id])}`;
-    return { cause: 'certificate-ended', nodes: [id], what, command: null };
+    return { cause: 'certificate-expired', nodes: [id], what, command: null };
   }
   // A node with a foreign CA rejects the certificates of all others, which are connected to each other.
   if (reason === null || others.some((other) => isLinked(other, id))) return null;
@@ -45,12 +45,12 @@ function checkCertificate(
 }
 
 const EFFECTS_OF_REJECTION: ReadonlySet<FindingCause> = new Set([
-  'node-gone',
-  'node-cut-off',
+  'node-down',
+  'node-isolated',
   'node-starting',
   'node-repairing',
   'node-not-serving',
-  'network-split',
+  'network-partition',
   'link-missing',
   'link-one-way',
 ]);

@@ -29,7 +29,7 @@ function checkEventLoopDelay(node: RespondingNode): readonly Finding[] {
   if (lateMs < threshold('lateWakeMs')) return [];
   const what = `the process of ${id} is scheduled ${lateMs} ms late (median): its machine is short of CPU`;
   return [
-    { cause: 'loop-slow', nodes: [id], what, command: withMachineComment(id, 'top -b -n 1 | head -20') },
+    { cause: 'event-loop-lag', nodes: [id], what, command: withMachineComment(id, 'top -b -n 1 | head -20') },
   ];
 }
 
@@ -74,7 +74,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
   const shortage = short.map(({ id, status }): Finding => {
     const what = `the disk of ${id} has ${formatFreeSpace(status)} left, and needs ${formatNeededSpace(status)} after falling below its reserve of ${formatSize(status.reserveBytes)}: free space there, or lower --disk-reserve-bytes if it is too high`;
     return {
-      cause: 'disk-short',
+      cause: 'disk-low',
       nodes: [id],
       what,
       command: withMachineComment(id, 'df -h'),
@@ -136,7 +136,7 @@ export function checkMemory(facts: ClusterFacts): readonly Finding[] {
   return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {
     if (!status.shortOfMemory.includes(id)) return checkMemoryFilling(status);
     const what = `${id} has little memory left for more keys: ${formatHeapUsage(status)}`;
-    return { cause: 'memory-short', nodes: [id], what, command: withMachineComment(id, 'free -m') };
+    return { cause: 'memory-pressure', nodes: [id], what, command: withMachineComment(id, 'free -m') };
   });
 }
 
@@ -144,7 +144,7 @@ function checkMemoryFilling(status: NodeStatus): readonly Finding[] {
   const { id, heap } = status;
   if (heap === null || heap.liveBytes <= threshold('heapShare') * heap.limitBytes) return [];
   const what = `the memory of ${id} is filling up: ${formatHeapUsage(status)}. Add memory or delete keys, before writes are rejected`;
-  return [{ cause: 'memory-filling', nodes: [id], what, command: null }];
+  return [{ cause: 'memory-high', nodes: [id], what, command: null }];
 }
 
 function formatHeapUsage({ heap }: NodeStatus): string {
@@ -208,6 +208,6 @@ export function checkClockSkew({ responding }: ClusterFacts): readonly Finding[]
     const wasSet = Math.abs(setMs) >= threshold('clockOffMs');
     const why = wasSet ? 'it was set while the node was running' : 'check that NTP is running';
     const what = `the clock of ${id} is ${formatDuration(Math.abs(offMs))} ${offMs > 0 ? 'ahead of' : 'behind'} the others: ${why}`;
-    return [{ cause: 'clock-off', nodes: [id], what, command: withMachineComment(id, 'date -u') }];
+    return [{ cause: 'clock-skew', nodes: [id], what, command: withMachineComment(id, 'date -u') }];
   });
 }

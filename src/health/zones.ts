@@ -160,7 +160,7 @@ function checkZoneState(facts: ClusterFacts, { zone, nodes, state }: ZoneHealth)
   if (state === 'cut off') {
     const other = runningMembers(facts).find(({ id }) => !nodes.includes(id))?.id ?? first;
     const what = `zone ${zone} is cut off: no node of another zone is connected to ${nodes.join(', ')}`;
-    return [{ cause: 'zone-cut-off', nodes, what, command: probePeerCommand(facts, first, other) }];
+    return [{ cause: 'zone-isolated', nodes, what, command: probePeerCommand(facts, first, other) }];
   }
   // The finding about a single node says it all.
   if (state === 'up' || nodes.length === 1) return [];
@@ -185,7 +185,7 @@ function checkLeaderZone({ report, leader }: ClusterFacts, zones: readonly ZoneH
     .find((zone) => (zone?.voters.working ?? 0) > 0);
   if (leader === null || preferred === undefined || preferred.nodes.includes(leader)) return [];
   const what = `${leader} leads, although zone ${preferred.zone} is preferred: it transfers leadership by itself once a voter there has been steady for a while`;
-  return [{ cause: 'leader-elsewhere', nodes: [], what, command: 'quorate placement' }];
+  return [{ cause: 'leader-misplaced', nodes: [], what, command: 'quorate placement' }];
 }
 
 function checkSpareCapacity(zones: readonly ZoneHealth[]): readonly Finding[] {

@@ -46,7 +46,7 @@ export function addStatusCommand(parent: Command, io: Io, setExitCode: (code: Ex
       // A table is followed by the findings, so their names are enough here.
       const causes = [...new Set(failedChecks.map(({ cause }) => cause))];
       io.stderr.write(`unhealthy: ${out.format === 'table' ? causes.join(', ') : unhealthyReason(report)}\n`);
-      const isSplit = causes.includes('two-clusters');
+      const isSplit = causes.includes('split-brain');
       if (isSplit || command.opts<{ check?: boolean }>().check === true) setExitCode(EXIT.unhealthy);
     });
 }

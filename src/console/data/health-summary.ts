@@ -52,7 +52,7 @@ function headlineOf(health: ClusterHealth, voters: string): string {
   const found = (cause: FindingCause): Finding | undefined =>
     findings.find((finding) => finding.cause === cause);
   const waiting = found('not-bootstrapped')?.nodes.length;
-  if (found('peers-differ')) return 'No cluster yet: the nodes have different lists of peers';
+  if (found('peer-mismatch')) return 'No cluster yet: the nodes have different lists of peers';
   if (waiting !== undefined) return `No cluster yet: ${waiting} of ${size} nodes wait for quorate init`;
   if (found('history-forked')) return 'The history has forked';
   if (found('no-quorum'))

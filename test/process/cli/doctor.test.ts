@@ -14,7 +14,7 @@ import { quorate } from './cli-process.ts';
 const PATIENCE_MS = 60_000;
 const STALL_MS = 500;
 /** Tests run on a busy machine and on any supported Node.js, so these findings are expected and ignored. */
-const OF_THIS_MACHINE = /^(?:loop-slow|node-pauses|disk-pauses|capacity-low|nodejs-outdated)/u;
+const OF_THIS_MACHINE = /^(?:event-loop-lag|node-pauses|disk-pauses|capacity-low|nodejs-outdated)/u;
 
 interface Told {
   readonly code: number | null;
@@ -53,7 +53,7 @@ test('the doctor names faults between processes, and nothing after their repair'
   await using cluster = await Cluster.start(withFaults());
   const [, n2, n3] = cluster.nodes;
   if (n2 === undefined || n3 === undefined) throw new Error('there are three nodes');
-  expect((await doctor(cluster)).causes, 'just started').toEqual(['on-loopback']);
+  expect((await doctor(cluster)).causes, 'just started').toEqual(['loopback-only']);
 
   await cluster.halfOpen(link(n2, n3));
   expect(await toldOf(cluster, 'link-missing n2 n3')).toMatchObject({ code: 7 });
@@ -65,14 +65,14 @@ test('the doctor names faults between processes, and nothing after their repair'
   );
 
   await cluster.pause(n2);
-  expect(await toldOf(cluster, 'node-silent n2')).toEqual({
+  expect(await toldOf(cluster, 'node-unresponsive n2')).toEqual({
     code: 7,
-    causes: ['quorum-at-risk n2', 'node-silent n2', 'on-loopback'],
+    causes: ['quorum-at-risk n2', 'node-unresponsive n2', 'loopback-only'],
   });
   await cluster.resume(n2);
 
   await cluster.kill9(n3);
-  expect(await toldOf(cluster, 'node-gone n3')).toMatchObject({ code: 7 });
+  expect(await toldOf(cluster, 'node-down n3')).toMatchObject({ code: 7 });
 });
 
 test('under load, the doctor names a slow disk and a wrong clock', { tags: ['cc'] }, async () => {
@@ -83,7 +83,7 @@ test('under load, the doctor names a slow disk and a wrong clock', { tags: ['cc'
   await cluster.stallSync(n2, STALL_MS);
   await cluster.clockJump(n3, 3_600_000);
   expect(await toldOf(cluster, 'disk-slow n2')).toMatchObject({ code: 7 });
-  expect(await toldOf(cluster, 'clock-off n3')).toMatchObject({ code: 7 });
+  expect(await toldOf(cluster, 'clock-skew n3')).toMatchObject({ code: 7 });
   await load.stop();
 });
 

@@ -142,5 +142,5 @@ test('the doctor names a connected client whose certificate ends tomorrow, until
   });
   await db.close();
   await connectFor('90');
-  expect((await doctor()).out).not.toContain('client-certificate-ends');
+  expect((await doctor()).out).not.toContain('client-certificate-expiring');
 });

@@ -88,5 +88,5 @@ test('a connection that keeps breaking and a process that keeps pausing are name
   await untilTold(cluster, 'link-flapping\tn2,n3', () => cluster.cut(link(n2, n3)));
   await untilTold(cluster, 'node-pauses\tn1', () => cluster.busyLoop(n1, 700));
   await cluster.isolate(n3);
-  await untilTold(cluster, 'network-split\tn3');
+  await untilTold(cluster, 'network-partition\tn3');
 });

@@ -114,11 +114,11 @@ test('the doctor names an old node that still runs, although it gets only addres
   await Promise.all(restored.map((node) => node.start()));
   for (const out of await Promise.all(restored.map(doctorAt))) {
     expect(out).toMatch(/^critical\ttwo-clusters\tn2\tn2 runs, but belongs to another cluster/u);
-    expect(out).not.toContain('node-gone');
+    expect(out).not.toContain('node-down');
   }
   await cluster.kill9(cluster.node('n2'));
   await waitFor(
     'n2 is gone',
-    async () => (await doctorAt(cluster.node('n1'))).includes('node-gone\tn2') || undefined,
+    async () => (await doctorAt(cluster.node('n1'))).includes('node-down\tn2') || undefined,
   );
 });

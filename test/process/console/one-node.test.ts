@@ -84,7 +84,7 @@ test.for(['its own port', 'a tunnel'])(
     await Promise.all([page.waitForEvent('download'), click(page, 'Download', 'dialog')]);
     await reads(page, /Last backup \d+ s ago/u);
     await reads(page, other.id, '#leaders');
-    await look(page, 'one-node');
+    await look(page, 'single-node');
     expect(await page.evaluate('[...warnings]')).toEqual([]);
 
     await goTo(page, 'clients');

@@ -244,7 +244,7 @@ export const CLIENT = [
     finder: { test: 'test/unit/client/engine-nearest.test.ts' },
   },
   {
-    name: 'client-near-node-behind',
+    name: 'client-near-replication-lag',
     effect: 'Local reads and watches use a near node that has just returned and lacks the writes of hours.',
     file: 'src/client/engine/state/nearness.ts',
     find: 'return revision < this.#old;',

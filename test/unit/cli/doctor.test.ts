@@ -102,7 +102,7 @@ const FILLED = { shortOfMemory: ['n2'], heap: { liveBytes: 200 * MIB, limitBytes
 
 describe('the doctor reports each problem, and nothing for a similar healthy cluster', () => {
   test.each<[string, Case, readonly string[], Case]>([
-    ['no quorum', { n1: ALONE, n2: GONE, n3: GONE }, ['no-quorum n2 n3', 'node-gone n2', 'node-gone n3'], {}],
+    ['no quorum', { n1: ALONE, n2: GONE, n3: GONE }, ['no-quorum n2 n3', 'node-down n2', 'node-down n3'], {}],
     ['empty nodes', all(EMPTY), ['not-bootstrapped n1 n2 n3'], {}],
     [
       'empty nodes beside a member',
@@ -111,18 +111,18 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       {},
     ],
     ['nobody leads', all({ role: 'follower', leader: null }), ['no-leader'], { n2: { role: 'candidate' } }],
-    ['a node that ended', { n1: LOST, n2: LOST, n3: GONE }, ['quorum-at-risk n3', 'node-gone n3'], {}],
+    ['a node that ended', { n1: LOST, n2: LOST, n3: GONE }, ['quorum-at-risk n3', 'node-down n3'], {}],
     [
       'a node that hangs',
       { n1: LOST, n2: LOST, n3: NO_RESPONSE },
-      ['quorum-at-risk n3', 'node-silent n3'],
+      ['quorum-at-risk n3', 'node-unresponsive n3'],
       {},
     ],
-    ['a node out of our reach', { n3: GONE }, ['node-out-of-reach n3'], {}],
+    ['a node out of our reach', { n3: GONE }, ['node-unreachable n3'], {}],
     [
       'voters out of our reach, beside a learner',
       { n1: GONE, n2: GONE, n3: { ...partsOf({ n1: 'voter', n2: 'voter', n3: 'learner' }), hasVote: false } },
-      ['two-nodes', 'node-joining n3', 'node-out-of-reach n1', 'node-out-of-reach n2'],
+      ['two-nodes', 'node-joining n3', 'node-unreachable n1', 'node-unreachable n2'],
       {},
     ],
     [
@@ -134,52 +134,52 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'an old copy that leads alone, under the name of a member',
       { ...all({ membersIndex: 8 }), n3: { ...LONE, membersIndex: 0 } },
-      ['two-clusters n1 n2 n3'],
+      ['split-brain n1 n2 n3'],
       all({ membersIndex: 8 }),
     ],
     ['a node that stops', { n2: { phase: 'stopping' } }, ['node-not-serving n2'], {}],
-    ['a node without a leader', { n3: { leader: null } }, ['quorum-at-risk n3', 'node-cut-off n3'], {}],
+    ['a node without a leader', { n3: { leader: null } }, ['quorum-at-risk n3', 'node-isolated n3'], {}],
     [
       'a node of the old cluster that only the handshake shows',
       { n1: { ...LOST, ...rejects('WRONG_CLUSTER') }, n2: LOST, n3: GONE },
-      ['two-clusters n3', 'quorum-at-risk n3'],
+      ['split-brain n3', 'quorum-at-risk n3'],
       // n3 has been started on its restored directory.
       { n1: rejects('WRONG_CLUSTER') },
     ],
     [
       'a node with a setting that the others reject',
       { n1: { ...LOST, ...rejects('CONFIG_INVALID') }, n2: LOST, n3: GONE },
-      ['quorum-at-risk n3', 'node-cut-off n3'],
+      ['quorum-at-risk n3', 'node-isolated n3'],
       {},
     ],
     [
       'empty nodes with different peers',
       { ...all(EMPTY), n3: { ...EMPTY, ...partsOf({ n2: 'voter', n3: 'voter' }) } },
-      ['peers-differ n3', 'not-bootstrapped n1 n2 n3'],
+      ['peer-mismatch n3', 'not-bootstrapped n1 n2 n3'],
       {},
     ],
     [
       'empty nodes that reject the peers of a node out of our reach',
       { n1: EMPTY, n2: { ...EMPTY, ...LOST, ...rejects('WRONG_CLUSTER') }, n3: GONE },
-      ['peers-differ', 'not-bootstrapped n1 n2'],
+      ['peer-mismatch', 'not-bootstrapped n1 n2'],
       {},
     ],
     [
       'a node that stores no more entries',
       { n1: STALLED, n2: { appliedIndex: 69_995 } },
-      ['quorum-at-risk n2', 'node-behind n2'],
+      ['quorum-at-risk n2', 'replication-lag n2'],
       { n2: { appliedIndex: 69_995 } },
     ],
     [
       'full disks out of our reach',
       { n1: { shortOfSpace: ['n2', 'n3'], rejectsGrowth: true }, n2: GONE, n3: GONE },
-      ['disk-full n2 n3', 'node-out-of-reach n2', 'node-out-of-reach n3'],
+      ['disk-full n2 n3', 'node-unreachable n2', 'node-unreachable n3'],
       {},
     ],
     [
       'a setting that differs out of our reach',
       { n1: { settingMismatches: ['maxKeyBytes is 1024 on n1 and 4096 on n3'] }, n3: GONE },
-      ['settings-differ', 'node-out-of-reach n3'],
+      ['config-mismatch', 'node-unreachable n3'],
       {},
     ],
     [
@@ -191,7 +191,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'a node far behind',
       { n2: { appliedIndex: 60_000 } },
-      ['node-behind n2'],
+      ['replication-lag n2'],
       { n2: { appliedIndex: 60_001 } },
     ],
     [
@@ -203,13 +203,13 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'a node that fetches a snapshot',
       { n2: { isBehind: true } },
-      ['quorum-at-risk n2', 'node-behind n2'],
+      ['quorum-at-risk n2', 'replication-lag n2'],
       {},
     ],
     [
       'two states',
       { n1: { integrity: { undecided: 'n2 differs at 7', corrupt: [] } } },
-      ['state-undecided'],
+      ['state-diverged'],
       {},
     ],
     ['a stalled disk', { n2: { phase: 'stalled' } }, ['quorum-at-risk n2', 'disk-stalled n2'], {}],
@@ -286,13 +286,13 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'a token that ends',
       all({ endingCredentials: [{ kind: 'token', user: 'app', address: 'a', validMs: 5 }] }),
-      ['token-ends'],
+      ['token-expiring'],
       {},
     ],
     [
       'memory that fills up',
       { n2: { heap: { liveBytes: 61, limitBytes: 100 } } },
-      ['memory-filling n2'],
+      ['memory-high n2'],
       { n2: { heap: { liveBytes: 60, limitBytes: 100 } } },
     ],
     ['no capacity to spare', all({ busyShare: 0.6 }), ['capacity-low'], all({ busyShare: 0.5 })],
@@ -313,34 +313,34 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       all(recent(90, 0)),
     ],
     ['a slow disk, by chance', { n2: recent(500, 0, 10) }, ['disk-slow n2'], { n2: recent(500, 0, 9) }],
-    ['a slow loop', { n2: recent(370, 100) }, ['loop-slow n2'], { n2: recent(370, 99) }],
+    ['a slow loop', { n2: recent(370, 100) }, ['event-loop-lag n2'], { n2: recent(370, 99) }],
     [
       'a disk too short to start on',
       { n2: { phase: 'starting', uptimeMs: 0, freeBytes: 10 * MIB } },
-      ['quorum-at-risk n2', 'disk-short n2', 'node-not-serving n2'],
+      ['quorum-at-risk n2', 'disk-low n2', 'node-not-serving n2'],
       {},
     ],
-    ['a short disk', { n2: { ...SHORT, freeBytes: 100 * MIB } }, ['disk-short n2'], {}],
+    ['a short disk', { n2: { ...SHORT, freeBytes: 100 * MIB } }, ['disk-low n2'], {}],
     [
       'certificates that end soon',
       all({ certificateValidMs: 30 * DAY_MS - 1 }),
-      ['certificate-ends n1 n2 n3'],
+      ['certificate-expiring n1 n2 n3'],
       all({ certificateValidMs: 30 * DAY_MS }),
     ],
     [
       'a certificate that has ended',
       { n2: { certificateValidMs: 0 } },
-      ['certificate-ended n2'],
+      ['certificate-expired n2'],
       all({ certificateValidMs: null }),
     ],
     [
       'a node that is rejected for its certificate',
       { n1: LOST, n2: LOST, n3: 'the certificate of the server has expired (CERT_HAS_EXPIRED)' },
-      ['certificate-ended n3', 'quorum-at-risk n3'],
+      ['certificate-expired n3', 'quorum-at-risk n3'],
       {},
     ],
     ['full disks', { n1: { ...SHORT, rejectsGrowth: true }, n2: SHORT }, ['disk-full n2'], {}],
-    ['little memory', { n2: FILLED }, ['memory-short n2'], {}],
+    ['little memory', { n2: FILLED }, ['memory-pressure n2'], {}],
     ['full memory', { n1: { ...FILLED, rejectsGrowth: true }, n2: FILLED }, ['memory-full n2'], {}],
     [
       'a disk that fills up',
@@ -387,29 +387,29 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'a clock ahead',
       { n2: { wallClock: { nowMs: 1_005_015, adjustedByMs: 5_010 } } },
-      ['clock-off n2'],
+      ['clock-skew n2'],
       { n2: { wallClock: { nowMs: 1_005_014, adjustedByMs: 5_009 } } },
     ],
     [
       'a clock behind',
       { n3: { wallClock: { nowMs: 0, adjustedByMs: 0 } } },
-      ['clock-off n3'],
+      ['clock-skew n3'],
       { n3: { wallClock: null } },
     ],
     [
       'a setting that differs',
       { n3: { settings: { heartbeatMs: '60' } } },
-      ['settings-differ n3'],
+      ['config-mismatch n3'],
       // The report of an older version, which does not contain the other setting.
       { n3: { settings: { heartbeatMs: '50' } } },
     ],
     [
       'CA files that differ',
       { n1: trusting('a'), n2: trusting('a'), n3: trusting('b') },
-      ['settings-differ n3'],
+      ['config-mismatch n3'],
       all(trusting('a')),
     ],
-    ['an unfinished upgrade', { n3: { version: '1.10.0' } }, ['versions-differ n1 n2'], {}],
+    ['an unfinished upgrade', { n3: { version: '1.10.0' } }, ['version-skew n1 n2'], {}],
     [
       'a Node.js without security fixes',
       merged(
@@ -433,10 +433,10 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     [
       'this machine for all',
       onHosts(...HERE),
-      ['on-loopback'],
+      ['loopback-only'],
       merged(onHosts(...HERE), { cluster: 'demo' }),
     ],
-    ['an open port', { n2: { insecure: true } }, ['open-to-all n2'], {}],
+    ['an open port', { n2: { insecure: true } }, ['insecure-access n2'], {}],
     [
       'a leader that cannot commit',
       { n1: { commitWaitMs: 2_000 } },
@@ -475,7 +475,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
   test('a cluster of two nodes gets a warning, because the loss of one disk loses the majority', () => {
     expect(causesIn({}, ['n1', 'n2'])).toEqual(['two-nodes']);
     expect(needsAction({ cause: 'two-nodes' })).toBe(true);
-    expect(causesIn({}, ['n1'])).toEqual(['one-node']);
+    expect(causesIn({}, ['n1'])).toEqual(['single-node']);
     expect(causesIn({})).toEqual([]);
   });
 });
@@ -524,7 +524,7 @@ test('a partition of five nodes is one finding, beside what it means for the quo
   const minority = { ...side(['n4', 'n5']), leader: null };
   expect(causesIn({ ...all(side(IDS)), n4: minority, n5: minority }, ids)).toEqual([
     'quorum-at-risk n4 n5',
-    'network-split n4 n5',
+    'network-partition n4 n5',
   ]);
   // The smaller id dials, so only that direction shows a firewall.
   const [, split] = examine(clusterOf({ ...all(side(IDS)), n4: minority, n5: minority }, ids));
@@ -597,7 +597,7 @@ describe('the doctor', () => {
     expect(await diagnosed(cut, cut)).toMatchObject({ causes: ['link-one-way'], looks: 2 });
     const behind = clusterOf({ n2: { appliedIndex: 60_000 } });
     expect(await diagnosed(cut, behind, well)).toMatchObject({ causes: [], looks: 3 });
-    expect(await diagnosed(cut, behind, behind)).toMatchObject({ causes: ['node-behind'], looks: 3 });
+    expect(await diagnosed(cut, behind, behind)).toMatchObject({ causes: ['replication-lag'], looks: 3 });
   });
 
   test('does not call a cluster healthy whose problem changes from check to check', async () => {

@@ -121,7 +121,7 @@ test('a node that the browser cannot reach counts as running if others are conne
   const { tone, findings } = summarizeHealth(cluster);
   expect(tone).toBe('good');
   expect(findings).toMatchObject([
-    { cause: 'node-out-of-reach', nodes: ['n3'], what: expect.stringContaining('connected to n1, n2') },
+    { cause: 'node-unreachable', nodes: ['n3'], what: expect.stringContaining('connected to n1, n2') },
   ]);
 });
 
@@ -199,7 +199,7 @@ test('a page that is opened after a node has failed does not show that node as r
   cluster.recordStatus('n2', reportOf('n2', {}, ['n3']), 0);
   const { failureTolerance, findings } = summarizeHealth(cluster);
   expect(failureTolerance).toBe(0);
-  expect(findings).toMatchObject([{ cause: 'quorum-at-risk' }, { cause: 'node-gone', nodes: ['n3'] }]);
+  expect(findings).toMatchObject([{ cause: 'quorum-at-risk' }, { cause: 'node-down', nodes: ['n3'] }]);
 });
 
 test('the leader of the newest term is shown, although an isolated former leader still claims to lead', () => {
@@ -241,7 +241,7 @@ test('a node of another cluster at the address of a member is named, and its sta
     leader: 'n1',
     findings: [
       {
-        cause: 'two-clusters',
+        cause: 'split-brain',
         nodes: ['n3'],
         what: expect.stringContaining('belongs to another cluster, old'),
       },
@@ -260,7 +260,7 @@ test('the page has the findings of the commands, for the same statuses', () => {
   const nodes = statuses.map((status) => ({ id: status.id, client: '', status, error: null, requestTime }));
   const { findings } = summarizeHealth(cluster);
   expect(findings).toEqual(diagnose(clusterReportOf(nodes)).findings);
-  expect(findings.map(({ cause }) => cause)).toEqual(['clock-off', 'versions-differ']);
+  expect(findings.map(({ cause }) => cause)).toEqual(['clock-skew', 'version-skew']);
 });
 
 test('the page switches to a recovered cluster, and does not return to the replaced cluster of its own node', () => {

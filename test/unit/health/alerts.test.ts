@@ -18,30 +18,30 @@ const ALERTS = new Map(
 
 /** The findings that explain each alert. */
 const EXPLAINED_BY: Readonly<Record<string, readonly FindingCause[]>> = {
-  NoLeader: ['no-quorum', 'no-leader', 'writes-stalled', 'not-bootstrapped', 'peers-differ'],
+  NoLeader: ['no-quorum', 'no-leader', 'writes-stalled', 'not-bootstrapped', 'peer-mismatch'],
   WritesRejected: ['disk-full', 'memory-full'],
   ImportUnfinished: ['importing'],
   HistoryForked: ['history-forked'],
-  StatesDiffer: ['state-undecided', 'node-duplicate'],
-  NodeDown: ['node-gone', 'node-silent', 'node-out-of-reach'],
-  QuorumAtRisk: ['quorum-at-risk', 'two-nodes', 'one-node'],
-  NodeBehind: ['node-behind', 'node-cut-off', 'node-starting', 'node-repairing'],
-  StateOld: ['replica-behind'],
+  StatesDiffer: ['state-diverged', 'node-duplicate'],
+  NodeDown: ['node-down', 'node-unresponsive', 'node-unreachable'],
+  QuorumAtRisk: ['quorum-at-risk', 'two-nodes', 'single-node'],
+  NodeBehind: ['replication-lag', 'node-isolated', 'node-starting', 'node-repairing'],
+  StateOld: ['replica-stale'],
   NodeRepaired: ['disk-corrupt', 'node-repairing', 'node-repaired'],
   LeaderChangesOften: ['elections-frequent', 'transfers-frequent'],
   DiskSlow: ['disk-slow', 'disk-pauses'],
-  EventLoopSlow: ['loop-slow', 'capacity-low'],
+  EventLoopSlow: ['event-loop-lag', 'capacity-low'],
   CapacityLow: ['capacity-low'],
-  DiskFilling: ['disk-filling', 'disk-short'],
+  DiskFilling: ['disk-filling', 'disk-low'],
   SnapshotsFail: ['snapshot-failing'],
-  MemoryFilling: ['memory-filling', 'memory-short'],
-  ClockOff: ['clock-off'],
-  CertificateEnds: ['certificate-ends'],
-  CertificateEndsSoon: ['certificate-ends', 'certificate-ended'],
+  MemoryFilling: ['memory-high', 'memory-pressure'],
+  ClockOff: ['clock-skew'],
+  CertificateEnds: ['certificate-expiring'],
+  CertificateEndsSoon: ['certificate-expiring', 'certificate-expired'],
   BackupOverdue: ['backup-stopped', 'backup-overdue'],
   ArchiveStalled: ['backup-failing'],
   DrillOverdue: ['drill-overdue'],
-  VersionsDiffer: ['versions-differ'],
+  VersionsDiffer: ['version-skew'],
 };
 
 test('every alert is listed with the findings that explain it', () => {
@@ -49,7 +49,7 @@ test('every alert is listed with the findings that explain it', () => {
   expect(Object.values(EXPLAINED_BY)).not.toContainEqual([]);
 });
 
-test('every critical finding has a critical alert, except two-clusters, and every critical alert a critical finding', () => {
+test('every critical finding has a critical alert, except split-brain, and every critical alert a critical finding', () => {
   const paging = [...ALERTS].flatMap(([name, rule]) => (rule.includes('severity: critical') ? name : []));
   const explaining = paging.map(
     (name) => EXPLAINED_BY[name]?.filter((cause) => CAUSES[cause].level === 'critical') ?? [],
@@ -60,7 +60,7 @@ test('every critical finding has a critical alert, except two-clusters, and ever
     ([cause, { level }]) => level === 'critical' && !covered.has(cause),
   );
   // The missing member raises QuorumAtRisk or NoLeader, as in any other case.
-  expect(uncovered.map(([cause]) => cause)).toEqual(['two-clusters']);
+  expect(uncovered.map(([cause]) => cause)).toEqual(['split-brain']);
 });
 
 test.each([

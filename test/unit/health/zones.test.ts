@@ -124,7 +124,7 @@ test('the load of all nodes is spread over those that a lost zone leaves', () =>
 describe('findings', () => {
   test('a zone that is cut off is one finding, and not one for each link', () => {
     const report = sitesOf('AABBC', { cut: ['n3', 'n4'] });
-    expect(causes(report)).toEqual(['quorum-at-risk n3 n4', 'zone-cut-off n3 n4']);
+    expect(causes(report)).toEqual(['quorum-at-risk n3 n4', 'zone-isolated n3 n4']);
   });
 
   test('a zone is not cut off because the only node elsewhere has lost its data', () => {
@@ -133,21 +133,21 @@ describe('findings', () => {
   });
 
   test('of two sides, the one with the leader is not the one that is cut off', () => {
-    expect(causes(sitesOf('AAAbbb', { cut: ['n4', 'n5', 'n6'] }))).toEqual(['zone-cut-off n4 n5 n6']);
+    expect(causes(sitesOf('AAAbbb', { cut: ['n4', 'n5', 'n6'] }))).toEqual(['zone-isolated n4 n5 n6']);
   });
 
   test('a replica that is gone fails the check', () => {
     const { failedChecks, failureTolerance } = diagnose(sitesOf('AAAb', { gone: ['n4'] }));
-    expect(failedChecks).toMatchObject([{ cause: 'node-gone', command: null }]);
+    expect(failedChecks).toMatchObject([{ cause: 'node-down', command: null }]);
     expect(failureTolerance).toBe(1);
   });
 
   test.each([
-    [{ stateAgeMs: 5_000 }, 'replica-behind n4'],
-    [{ stateAgeMs: null, isBehind: true }, 'replica-behind n4'],
-    [{ certificateValidMs: 1_000 }, 'certificate-ends n4'],
-    [{ shortOfSpace: ['n4'] }, 'disk-short n4'],
-    [{ settings: { heartbeatMs: '70' } }, 'settings-differ n4'],
+    [{ stateAgeMs: 5_000 }, 'replica-stale n4'],
+    [{ stateAgeMs: null, isBehind: true }, 'replica-stale n4'],
+    [{ certificateValidMs: 1_000 }, 'certificate-expiring n4'],
+    [{ shortOfSpace: ['n4'] }, 'disk-low n4'],
+    [{ settings: { heartbeatMs: '70' } }, 'config-mismatch n4'],
   ])('a replica with %j is reported as %s', (change, expected) => {
     expect(causes(sitesOf('AAAb', { only: { n4: change } }))).toEqual([expected]);
   });
@@ -165,8 +165,8 @@ describe('findings', () => {
 
   test('a leader outside of the preferred zone is reported only while that zone has a working voter', () => {
     const placement = { leaderZones: ['b', 'a'] };
-    expect(causes(sitesOf('AABBC', { placement }))).toEqual(['leader-elsewhere']);
-    expect(causes(sitesOf('AABBC', { placement, gone: ['n3', 'n4'] }))).not.toContain('leader-elsewhere');
+    expect(causes(sitesOf('AABBC', { placement }))).toEqual(['leader-misplaced']);
+    expect(causes(sitesOf('AABBC', { placement, gone: ['n3', 'n4'] }))).not.toContain('leader-misplaced');
   });
 });
 

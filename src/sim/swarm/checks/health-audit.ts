@@ -29,7 +29,7 @@ const PERSISTENT: ReadonlySet<FindingCause> = new Set([
 /** Warnings about the last minute, or about repairs that may take as long. */
 const LINGERING: ReadonlySet<FindingCause> = new Set([
   'disk-slow',
-  'loop-slow',
+  'event-loop-lag',
   'disk-corrupt',
   'snapshot-failing',
   'placement-pending',
