@@ -3,11 +3,11 @@ groups:
   - name: quorate
     rules:
       - record: job_kind:quorate_request:rate1m
-        expr: sum by (job, kind) (rate(quorate_request_seconds_count[1m]))
-      - record: job_kind:quorate_request_seconds:p99
-        expr: histogram_quantile(0.99, sum by (job, kind, le) (rate(quorate_request_seconds_bucket[5m])))
-      - record: instance:quorate_log_write_seconds:p99
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(quorate_log_write_seconds_bucket[5m])))
+        expr: sum by (job, kind) (rate(quorate_request_duration_seconds_count[1m]))
+      - record: job_kind:quorate_request_duration_seconds:p99
+        expr: histogram_quantile(0.99, sum by (job, kind, le) (rate(quorate_request_duration_seconds_bucket[5m])))
+      - record: instance:quorate_log_write_duration_seconds:p99
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(quorate_log_write_duration_seconds_bucket[5m])))
 
   - name: quorate-alerts
     rules:
@@ -22,7 +22,7 @@ groups:
           runbook: docs/operate/troubleshoot.md#no-leader
 
       - alert: QuorateWritesRejected
-        expr: max by (job) (quorate_rejects_growth) == 1
+        expr: max by (job) (quorate_no_space) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -45,9 +45,9 @@ groups:
           summary: "{{ $labels.job }} has two histories: an older copy of a data directory was put back, or a recovery has left two clusters"
           runbook: docs/operate/troubleshoot.md#the-history-has-forked
 
-      - alert: QuorateStatesDiffer
+      - alert: QuorateStateDiverged
         expr: |
-          quorate_integrity_undecided == 1
+          quorate_integrity_diverged == 1
           or quorate_duplicate_members > 0
         for: 1m
         labels: { severity: critical }
@@ -73,7 +73,7 @@ groups:
 
       # A follower knows only of the commits that it has received, so the second line compares it with the others. It uses
       # their index of a minute ago, because Prometheus does not read all nodes at the same moment.
-      - alert: QuorateNodeBehind
+      - alert: QuorateReplicationLag
         expr: |
           quorate_commit_index - quorate_applied_index > 10000
           or quorate_applied_index < on (job) group_left () max by (job) (quorate_commit_index offset 1m)
@@ -85,8 +85,8 @@ groups:
           summary: "{{ $labels.instance }} lacks data that the others have"
           runbook: docs/operate/troubleshoot.md#a-node-is-behind
 
-      - alert: QuorateStateOld
-        expr: quorate_state_age_seconds > 1
+      - alert: QuorateStateStale
+        expr: quorate_staleness_seconds > 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -100,7 +100,7 @@ groups:
           summary: "{{ $labels.instance }} found corrupt or missing data, and replaces it"
           runbook: docs/operate/troubleshoot.md#a-node-was-repaired
 
-      - alert: QuorateLeaderChangesOften
+      - alert: QuorateFrequentLeaderChanges
         expr: max by (job) (increase(quorate_leader_changes_total[15m])) > 5
         labels: { severity: warning }
         annotations:
@@ -108,14 +108,14 @@ groups:
           runbook: docs/operate/troubleshoot.md#the-leader-changes-often
 
       - alert: QuorateDiskSlow
-        expr: instance:quorate_log_write_seconds:p99 > 0.25
+        expr: instance:quorate_log_write_duration_seconds:p99 > 0.25
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "the disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write"
           runbook: docs/operate/troubleshoot.md#a-disk-is-slow
 
-      - alert: QuorateEventLoopSlow
+      - alert: QuorateEventLoopLag
         expr: |
           quorate_event_loop_delay_seconds > 0.1
           or rate(nodejs_event_loop_busy_seconds_total[5m]) > 0.9
@@ -146,7 +146,7 @@ groups:
           summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left, now or in a day"
           runbook: docs/operate/troubleshoot.md#a-disk-is-full
 
-      - alert: QuorateSnapshotsFail
+      - alert: QuorateSnapshotFailing
         expr: quorate_snapshot_failing == 1
         for: 10m
         labels: { severity: warning }
@@ -154,7 +154,7 @@ groups:
           summary: "{{ $labels.instance }} cannot make a snapshot, so its log grows"
           runbook: docs/operate/troubleshoot.md#snapshots-fail
 
-      - alert: QuorateMemoryFilling
+      - alert: QuorateMemoryHigh
         expr: quorate_heap_live_bytes / quorate_heap_limit_bytes > 0.6
         for: 10m
         labels: { severity: warning }
@@ -162,7 +162,7 @@ groups:
           summary: "keys take {{ $value | humanizePercentage }} of the heap of {{ $labels.instance }}; writes are rejected from 75 % on"
           runbook: docs/operate/troubleshoot.md#memory-is-full
 
-      - alert: QuorateClockOff
+      - alert: QuorateClockSkew
         expr: abs(quorate_wall_clock_seconds - timestamp(quorate_wall_clock_seconds)) > 5
         for: 1m
         labels: { severity: warning }
@@ -170,16 +170,16 @@ groups:
           summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
           runbook: docs/operate/troubleshoot.md#a-clock-is-off
 
-      - alert: QuorateCertificateEnds
-        expr: quorate_certificate_valid_seconds < 30 * 86400
+      - alert: QuorateCertificateExpiring
+        expr: quorate_certificate_expiry_seconds < 30 * 86400
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           runbook: docs/operate/maintain.md#renew-certificates
 
-      - alert: QuorateCertificateEndsSoon
-        expr: quorate_certificate_valid_seconds < 7 * 86400
+      - alert: QuorateCertificateExpiringSoon
+        expr: quorate_certificate_expiry_seconds < 7 * 86400
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -217,7 +217,7 @@ groups:
           summary: "{{ $labels.job }} has had no drill in the last 90 days"
           runbook: docs/operate/maintain.md#practice-a-failure
 
-      - alert: QuorateVersionsDiffer
+      - alert: QuorateVersionSkew
         expr: count by (job) (count by (job, version) (quorate_node_info)) > 1
         for: 4h
         labels: { severity: info }

@@ -134,13 +134,13 @@ export function checkMemory(facts: ClusterFacts): readonly Finding[] {
     return [{ cause: 'memory-full', nodes, what, command: withMachineComment(nodes.join(', '), 'free -m') }];
   }
   return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {
-    if (!status.shortOfMemory.includes(id)) return checkMemoryFilling(status);
+    if (!status.shortOfMemory.includes(id)) return checkMemoryHigh(status);
     const what = `${id} has little memory left for more keys: ${formatHeapUsage(status)}`;
     return { cause: 'memory-pressure', nodes: [id], what, command: withMachineComment(id, 'free -m') };
   });
 }
 
-function checkMemoryFilling(status: NodeStatus): readonly Finding[] {
+function checkMemoryHigh(status: NodeStatus): readonly Finding[] {
   const { id, heap } = status;
   if (heap === null || heap.liveBytes <= threshold('heapShare') * heap.limitBytes) return [];
   const what = `the memory of ${id} is filling up: ${formatHeapUsage(status)}. Add memory or delete keys, before writes are rejected`;

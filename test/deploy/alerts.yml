@@ -20,7 +20,7 @@ tests:
   - name: the disks of a majority are full, then keys are deleted
     interval: 1m
     input_series:
-      - { series: 'quorate_rejects_growth{job="quorate",instance="n1"}', values: "0x5 1x10 0x20" }
+      - { series: 'quorate_no_space{job="quorate",instance="n1"}', values: "0x5 1x10 0x20" }
     promql_expr_test:
       - expr: *firing
         eval_time: 10m
@@ -55,12 +55,12 @@ tests:
     interval: 1m
     input_series:
       - { series: 'quorate_duplicate_members{job="quorate",instance="n1"}', values: "0x5 1x10 0x20" }
-      - { series: 'quorate_integrity_undecided{job="quorate",instance="n1"}', values: "0x40" }
+      - { series: 'quorate_integrity_diverged{job="quorate",instance="n1"}', values: "0x40" }
     promql_expr_test:
       - expr: *firing
         eval_time: 10m
         exp_samples:
-          - { labels: '{alertname="QuorateStatesDiffer"}', value: 1 }
+          - { labels: '{alertname="QuorateStateDiverged"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
   - name: a machine is switched off and on
@@ -89,12 +89,12 @@ tests:
   - name: the state of a replica is old for ten minutes
     interval: 1m
     input_series:
-      - { series: 'quorate_state_age_seconds{job="quorate",instance="n4"}', values: "0.3x5 4x10 0.3x20" }
+      - { series: 'quorate_staleness_seconds{job="quorate",instance="n4"}', values: "0.3x5 4x10 0.3x20" }
     promql_expr_test:
       - expr: *firing
         eval_time: 15m
         exp_samples:
-          - { labels: '{alertname="QuorateStateOld"}', value: 1 }
+          - { labels: '{alertname="QuorateStateStale"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
   - name: the job of the log archive stops, the node that it asked restarts, and the job continues at another
@@ -121,7 +121,7 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples:
-          - { labels: '{alertname="QuorateNodeBehind"}', value: 1 }
+          - { labels: '{alertname="QuorateReplicationLag"}', value: 1 }
       - { expr: *firing, eval_time: 30m, exp_samples: [] }
 
   - name: a follower receives entries too slowly, and applies all that it has received
@@ -137,7 +137,7 @@ tests:
       # This node is current, but Prometheus reads it 15 s before the others.
       - { series: 'quorate_applied_index{job="quorate",instance="n3"}', values: "0 45000+60000x59" }
     promql_expr_test:
-      - expr: count by (instance) (ALERTS{alertname="QuorateNodeBehind",alertstate="firing"})
+      - expr: count by (instance) (ALERTS{alertname="QuorateReplicationLag",alertstate="firing"})
         eval_time: 20m
         exp_samples:
           - { labels: '{instance="n2"}', value: 1 }
@@ -165,26 +165,26 @@ tests:
       - expr: *firing
         eval_time: 14m
         exp_samples:
-          - { labels: '{alertname="QuorateLeaderChangesOften"}', value: 1 }
+          - { labels: '{alertname="QuorateFrequentLeaderChanges"}', value: 1 }
       - { expr: *firing, eval_time: 35m, exp_samples: [] }
 
   - name: writes take 0.4 s, then 1 ms
     interval: 1m
     input_series:
       - {
-          series: 'quorate_log_write_seconds_bucket{job="quorate",instance="n1",le="0.001"}',
+          series: 'quorate_log_write_duration_seconds_bucket{job="quorate",instance="n1",le="0.001"}',
           values: "0x5 0x20 0+100x30",
         }
       - {
-          series: 'quorate_log_write_seconds_bucket{job="quorate",instance="n1",le="0.25"}',
+          series: 'quorate_log_write_duration_seconds_bucket{job="quorate",instance="n1",le="0.25"}',
           values: "0x5 0x20 0+100x30",
         }
       - {
-          series: 'quorate_log_write_seconds_bucket{job="quorate",instance="n1",le="0.5"}',
+          series: 'quorate_log_write_duration_seconds_bucket{job="quorate",instance="n1",le="0.5"}',
           values: "0x5 0+100x20 2000+100x30",
         }
       - {
-          series: 'quorate_log_write_seconds_bucket{job="quorate",instance="n1",le="+Inf"}',
+          series: 'quorate_log_write_duration_seconds_bucket{job="quorate",instance="n1",le="+Inf"}',
           values: "0x5 0+100x20 2000+100x30",
         }
     promql_expr_test:
@@ -205,7 +205,7 @@ tests:
       - expr: *firing
         eval_time: 12m
         exp_samples:
-          - { labels: '{alertname="QuorateEventLoopSlow"}', value: 1 }
+          - { labels: '{alertname="QuorateEventLoopLag"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
   - name: three nodes are busy for 60 % of the time, which two could not be, and then for 50 %
@@ -256,7 +256,7 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples:
-          - { labels: '{alertname="QuorateSnapshotsFail"}', value: 1 }
+          - { labels: '{alertname="QuorateSnapshotFailing"}', value: 1 }
       - { expr: *firing, eval_time: 30m, exp_samples: [] }
 
   - name: keys take 65 % of the heap
@@ -268,7 +268,7 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples:
-          - { labels: '{alertname="QuorateMemoryFilling"}', value: 1 }
+          - { labels: '{alertname="QuorateMemoryHigh"}', value: 1 }
       - { expr: *firing, eval_time: 30m, exp_samples: [] }
 
   - name: a clock is set back by a minute, and right again
@@ -282,35 +282,35 @@ tests:
       - expr: *firing
         eval_time: 12m
         exp_samples:
-          - { labels: '{alertname="QuorateClockOff"}', value: 1 }
+          - { labels: '{alertname="QuorateClockSkew"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
   - name: a certificate ends in 20 days, then it is renewed
     interval: 1m
     input_series:
       - {
-          series: 'quorate_certificate_valid_seconds{job="quorate",instance="n1"}',
+          series: 'quorate_certificate_expiry_seconds{job="quorate",instance="n1"}',
           values: "1728000x90 63072000x20",
         }
     promql_expr_test:
       - expr: *firing
         eval_time: 80m
         exp_samples:
-          - { labels: '{alertname="QuorateCertificateEnds"}', value: 1 }
+          - { labels: '{alertname="QuorateCertificateExpiring"}', value: 1 }
       - { expr: *firing, eval_time: 100m, exp_samples: [] }
 
   - name: a certificate ends in 6 days, then it is renewed
     interval: 1m
     input_series:
       - {
-          series: 'quorate_certificate_valid_seconds{job="quorate",instance="n1"}',
+          series: 'quorate_certificate_expiry_seconds{job="quorate",instance="n1"}',
           values: "518400x30 63072000x20",
         }
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
         exp_samples:
-          - { labels: '{alertname="QuorateCertificateEndsSoon"}', value: 1 }
+          - { labels: '{alertname="QuorateCertificateExpiringSoon"}', value: 1 }
       - { expr: *firing, eval_time: 40m, exp_samples: [] }
 
   # Time begins at 0 here, so earlier dates are negative.
@@ -368,5 +368,5 @@ tests:
       - expr: *firing
         eval_time: 280m
         exp_samples:
-          - { labels: '{alertname="QuorateVersionsDiffer"}', value: 1 }
+          - { labels: '{alertname="QuorateVersionSkew"}', value: 1 }
       - { expr: *firing, eval_time: 310m, exp_samples: [] }

@@ -22,7 +22,7 @@ async function farAway({ id, client }: LocalNode): Promise<LinkProxy> {
 
 async function readsAnsweredBy({ addresses }: LocalNode): Promise<number> {
   const metrics = await (await fetch(`http://${addresses.client}/metrics`)).text();
-  return Number(/^quorate_request_seconds_count\{kind="read"\} (\d+)/mu.exec(metrics)?.[1] ?? 0);
+  return Number(/^quorate_request_duration_seconds_count\{kind="read"\} (\d+)/mu.exec(metrics)?.[1] ?? 0);
 }
 
 test('a client that is given a far node reads and watches at the near one, also after that has restarted', async () => {

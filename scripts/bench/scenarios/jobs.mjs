@@ -129,7 +129,7 @@ async function answeredRequests({ instance }) {
       (await fetch(`http://${instance.addressOf(server)}/metrics`)).text(),
     ),
   );
-  const samples = [...pages.join('\n').matchAll(/^quorate_request_seconds_count\S* (\d+)$/gmu)];
-  if (samples.length === 0) throw new Error('the nodes have no metric quorate_request_seconds');
+  const samples = [...pages.join('\n').matchAll(/^quorate_request_duration_seconds_count\S* (\d+)$/gmu)];
+  if (samples.length === 0) throw new Error('the nodes have no metric quorate_request_duration_seconds');
   return samples.reduce((sum, [, count]) => sum + Number(count), 0);
 }

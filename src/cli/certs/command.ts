@@ -81,7 +81,7 @@ export function addCertsCommand(parent: Command, io: Io): void {
 
 const HELP = `
 Keep DIR/ca.key away from nodes and clients: anyone who has it can issue certificates. The metric
-quorate_certificate_valid_seconds at /metrics shows how long the certificates in use remain valid. A renewal
+quorate_certificate_expiry_seconds at /metrics shows how long the certificates in use remain valid. A renewal
 does not end the old certificate. To drop a host name from a certificate, remove its directory and make it again.
 
 With --cluster, each node gets a node.json, with the client port one below its peer port. The clients backup and

@@ -31,7 +31,7 @@ export function parseCounters(metrics: string, atMs: number): NodeCounters {
   for (const { groups } of metrics.matchAll(SAMPLE)) {
     const { name = '', labels = '', value } = groups ?? {};
     if (labels === '') plain.set(name, Number(value));
-    if (name !== 'quorate_request_seconds_bucket') continue;
+    if (name !== 'quorate_request_duration_seconds_bucket') continue;
     const upTo = /le="(?<le>[^"]*)"/u.exec(labels)?.groups?.['le'] ?? '';
     const bucket = upTo === '+Inf' ? Number.POSITIVE_INFINITY : Math.round(Number(upTo) * 1_000);
     (labels.includes('kind="write"') ? writes : reads).set(bucket, Number(value));

@@ -48,10 +48,10 @@ const ALIASES: readonly Alias[] = [
   { name: 'etcd_server_proposals_committed_total', of: 'quorate_commit_index' },
   { name: 'etcd_server_proposals_applied_total', of: 'quorate_applied_index' },
   { name: 'etcd_server_proposals_failed_total', of: 'quorate_failed_writes_total' },
-  { name: 'etcd_disk_wal_fsync_duration_seconds', of: 'quorate_log_write_seconds' },
+  { name: 'etcd_disk_wal_fsync_duration_seconds', of: 'quorate_log_write_duration_seconds' },
   {
     name: 'etcd_disk_backend_commit_duration_seconds',
-    of: 'quorate_log_write_seconds',
+    of: 'quorate_log_write_duration_seconds',
     note: 'A write waits for no other sync than that of the log.',
   },
   { name: 'etcd_debugging_mvcc_keys_total', of: 'quorate_keys' },

@@ -76,7 +76,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     ({ appliedIndex }) => appliedIndex,
   ),
   {
-    name: 'quorate_state_age_seconds',
+    name: 'quorate_staleness_seconds',
     type: 'gauge',
     help: 'The node has every write that is older. Only with a placement; the uptime until the node has first caught up.',
     value: ({ status }) =>
@@ -138,7 +138,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     value: ({ queues }) => (queues === null ? [] : toGaugeValue(queues.isTruncated)),
   },
   {
-    name: 'quorate_request_seconds',
+    name: 'quorate_request_duration_seconds',
     type: 'histogram',
     help: 'Time from receiving a request to answering it, by kind (read, write).',
     value: ({ meters: { reads, writes } }) => [
@@ -159,12 +159,12 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     value: ({ meters }) => meters.failedWrites,
   },
   {
-    name: 'quorate_log_write_seconds',
+    name: 'quorate_log_write_duration_seconds',
     type: 'histogram',
     help: 'Duration of log writes, including the sync. High values mean a slow disk.',
     value: ({ meters }) => histogramSamples(meters.logWrites),
   },
-  gauge('quorate_open_requests', 'Requests in progress.', ({ openRequests }) => openRequests),
+  gauge('quorate_requests_in_flight', 'Requests in progress.', ({ openRequests }) => openRequests),
   gauge('quorate_connections', 'Connected clients.', ({ connections }) => connections),
   {
     name: 'quorate_max_connections',
@@ -179,7 +179,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     value: ({ descriptors }) => descriptors?.connectionsOverLimit ?? [],
   },
   {
-    name: 'quorate_member_linked',
+    name: 'quorate_member_connected',
     type: 'gauge',
     help: '1 for each member that this node is connected to.',
     value: ({ status }) =>
@@ -203,7 +203,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     ({ reserveBytes }) => reserveBytes,
   ),
   {
-    name: 'quorate_certificate_valid_seconds',
+    name: 'quorate_certificate_expiry_seconds',
     type: 'gauge',
     help: 'Time until the certificate of this node or of its CA expires, whichever is first.',
     value: ({ status: { certificateValidMs: ms } }) => (ms === null ? [] : ms / 1_000),
@@ -234,7 +234,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     value: ({ status: { heap } }) => (heap === null ? [] : heap.limitBytes),
   },
   gauge(
-    'quorate_rejects_growth',
+    'quorate_no_space',
     '1 while writes that grow the store are rejected (NO_SPACE).',
     ({ rejectsGrowth }) => toGaugeValue(rejectsGrowth),
   ),
@@ -265,7 +265,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     ({ integrity }) => integrity.agreedIndex,
   ),
   gauge(
-    'quorate_integrity_undecided',
+    'quorate_integrity_diverged',
     '1 while nodes have different states and none has a majority.',
     ({ integrity }) => toGaugeValue(integrity.undecided !== null),
   ),

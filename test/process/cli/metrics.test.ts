@@ -41,18 +41,18 @@ test('a node reports its work to Prometheus', async () => {
     'etcd_network_peer_sent_failures_total',
     'grpc_server_handling_seconds',
     ...(process.platform === 'linux' ? [] : ['process_open_fds']),
-    'quorate_certificate_valid_seconds',
+    'quorate_certificate_expiry_seconds',
     'quorate_log_archived_index',
-    'quorate_state_age_seconds',
+    'quorate_staleness_seconds',
     'quorate_unauthenticated_total',
   ]);
   expect(metrics.get('quorate_is_leader')).toBe(1);
   expect(metrics.get('quorate_keys')).toBe(1);
   expect(metrics.get('quorate_rejections_total{code="CONFLICT"}')).toBe(1);
   expect(metrics.get('quorate_rejections_total{code="FUTURE_REVISION"}')).toBe(1);
-  expect(metrics.get('quorate_request_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
-  expect(metrics.get('quorate_request_seconds_count{kind="write"}')).toBeGreaterThanOrEqual(2);
-  expect(metrics.get('quorate_log_write_seconds_count')).toBeGreaterThanOrEqual(2);
+  expect(metrics.get('quorate_request_duration_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
+  expect(metrics.get('quorate_request_duration_seconds_count{kind="write"}')).toBeGreaterThanOrEqual(2);
+  expect(metrics.get('quorate_log_write_duration_seconds_count')).toBeGreaterThanOrEqual(2);
 
   const page = await fetch(`http://${node?.client}/v1/log?after=2`, { headers: { 'quorate-request': '1' } });
   await page.arrayBuffer();

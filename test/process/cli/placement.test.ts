@@ -39,7 +39,7 @@ test('a placement is checked, set, kept through changes of members, and cleared'
   await n5.ready();
   expect((await fetch(`http://${n5.client}/readyz?maxLagMs=60000`)).status).toBe(200);
   expect(await (await fetch(`http://${n5.client}/metrics`)).text()).toMatch(
-    /^quorate_state_age_seconds \d/mu,
+    /^quorate_staleness_seconds \d/mu,
   );
   expect(await run('member remove n1')).toMatchObject({ code: 0 });
   await waitFor(

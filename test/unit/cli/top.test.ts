@@ -32,7 +32,7 @@ function metrics(readsMs: readonly number[], writesMs: readonly number[], busySe
     ...histogramSamples(writes, { kind: 'write' }),
   ];
   return formatMetrics([
-    { name: 'quorate_request_seconds', type: 'histogram', help: 'H.', samples },
+    { name: 'quorate_request_duration_seconds', type: 'histogram', help: 'H.', samples },
     gauge('process_resident_memory_bytes', 90 * MIB),
     gauge('nodejs_event_loop_busy_seconds_total', busySeconds),
   ]);
