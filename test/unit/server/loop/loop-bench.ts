@@ -54,6 +54,8 @@ export function write(id: number, operation: Operation): ClientMessage {
 
 interface BenchOptions {
   readonly maxUncommittedBytes?: number;
+  readonly maxProposedBytes?: number;
+  readonly limits?: typeof DEFAULT_LIMITS;
   readonly stepsPerTurn?: number;
   /** The budget of the scheduler's lane `reads`. */
   readonly reads?: LaneBudget;
