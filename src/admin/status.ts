@@ -115,7 +115,7 @@ export const statusSchema = fields({
    * This node has every write that was acknowledged at least this long ago. The age keeps growing while the node is cut
    * off. It is null in a cluster without a placement, and until the node has first caught up with a leader.
    */
-  stateAgeMs: v.nullable(v.number()),
+  stalenessMs: v.nullable(v.number()),
   /**
    * The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy machines
    * (src/raft/state/heartbeat-gaps.ts).

@@ -151,7 +151,7 @@ export function checkRespondingNodes(facts: ClusterFacts): readonly Finding[] {
   return facts.responding.flatMap((node) => [
     ...checkNodeLifecyclePhase(facts, node),
     ...checkFollowsLeader(facts, node),
-    ...(facts.replicas.includes(node.id) ? checkStateAge(facts, node) : checkReplicationLag(facts, node)),
+    ...(facts.replicas.includes(node.id) ? checkStaleness(facts, node) : checkReplicationLag(facts, node)),
   ]);
 }
 
@@ -240,10 +240,10 @@ function checkReplicationLag(
 }
 
 /** Reports a replica whose state is old, which is what a recovery from it would lose. Without a leader, all are old. */
-function checkStateAge({ leader }: ClusterFacts, { id, status }: RespondingNode): readonly Finding[] {
-  const { phase, isBehind, stateAgeMs: ageMs } = status;
+function checkStaleness({ leader }: ClusterFacts, { id, status }: RespondingNode): readonly Finding[] {
+  const { phase, isBehind, stalenessMs: ageMs } = status;
   if (phase !== 'serving' || leader === null) return [];
-  if (ageMs === null ? !isBehind : ageMs <= threshold('stateAgeMs')) return [];
+  if (ageMs === null ? !isBehind : ageMs <= threshold('stalenessMs')) return [];
   const what =
     ageMs === null
       ? `the replica ${id} is still fetching the data`

@@ -39,7 +39,7 @@ const THRESHOLDS = {
     unit: 'entries',
     why: 'Under full load a follower is a few dozen entries behind, and the nodes do not answer at the same moment.',
   },
-  stateAgeMs: {
+  stalenessMs: {
     what: 'a replica is behind',
     value: 1_000,
     unit: 'ms',

@@ -117,7 +117,7 @@ function stateOfZone(facts: ClusterFacts, nodes: readonly string[]): ZoneHealth[
 
 /** Adds the age of the newest state among `survivors`, which is the RPO, if a recovery may lose writes. */
 function describeLoss(share: VoterShare, survivors: readonly RespondingNode[]): string {
-  const agesMs = survivors.flatMap(({ status }) => status.stateAgeMs ?? []);
+  const agesMs = survivors.flatMap(({ status }) => status.stalenessMs ?? []);
   return share === 'majority' && agesMs.length > 0
     ? `${ZONE_LOSS_TEXTS[share]} (of the last ${formatDuration(Math.min(...agesMs))})`
     : ZONE_LOSS_TEXTS[share];

@@ -150,8 +150,8 @@ testOverTrials(
       const placed = sites.place('--voters', `${standby}=3`).finally(() => void (state.isDone = true));
       await waitFor('the switchover', async () => {
         for (const node of sites.nodesIn(standby)) {
-          const { isReplica, stateAgeMs } = await node.status();
-          if (isReplica) agesMs.push(stateAgeMs ?? Infinity);
+          const { isReplica, stalenessMs } = await node.status();
+          if (isReplica) agesMs.push(stalenessMs ?? Infinity);
         }
         if (sites.zoneOf(await nodeOfLocalRead(db)) !== 'b') farReads += 1;
         localReads += 1;

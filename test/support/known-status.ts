@@ -25,7 +25,7 @@ const HEALTHY: NodeStatus = {
   leaderContactMsAgo: 0,
   leaderlessMs: 0,
   commitWaitMs: null,
-  stateAgeMs: null,
+  stalenessMs: null,
   timeoutMultiplier: 1,
   logBaseIndex: 0,
   lastIndex: 9,

@@ -69,7 +69,7 @@ function toNodeRow(report: ClusterReport, node: NodeReport, color: boolean): Out
   const { id, client, status, error } = node;
   const state = displayStateOf(report, node);
   const zone = currentMembers(report).find((member) => member.id === id)?.zone ?? '';
-  const ageMs = state === 'replica' ? (status?.stateAgeMs ?? null) : null;
+  const ageMs = state === 'replica' ? (status?.stalenessMs ?? null) : null;
   const head = [id, zone, colorState(state, color), ageMs === null ? '' : formatDuration(ageMs)];
   // A forked node keeps its data, but has not loaded it. Its zeros would make it look empty.
   const cells =

@@ -288,7 +288,7 @@ function isChangeComplete(report: ClusterReport, { type, id }: MemberChange): bo
   if (member.role !== 'replica') return member.role === 'voter' && member.linked;
   const status = report.nodes.find((node) => node.id === id)?.status ?? null;
   // This machine may be unable to reach a replica in another site. Then the leader's connection to it has to do.
-  return member.linked && (status === null || (status.isReplica && status.stateAgeMs !== null));
+  return member.linked && (status === null || (status.isReplica && status.stalenessMs !== null));
 }
 
 /** Whether there is a placement, and connected replicas can take all votes that it lacks. */

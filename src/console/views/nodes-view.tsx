@@ -83,8 +83,8 @@ function memoryText({ heap }: NodeStatus): string {
 }
 
 /** Returns the age of a replica's state, and for other members the number of entries that they lack. */
-function lagText({ role, behind }: MemberView, { stateAgeMs }: NodeStatus): string {
-  return role === 'replica' && stateAgeMs !== null ? formatAge(stateAgeMs) : formatCount(behind);
+function lagText({ role, behind }: MemberView, { stalenessMs }: NodeStatus): string {
+  return role === 'replica' && stalenessMs !== null ? formatAge(stalenessMs) : formatCount(behind);
 }
 
 /** Returns the text for a node's uptime, or for a failed node's downtime. Returns an empty string in other cases. */

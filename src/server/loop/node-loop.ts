@@ -275,7 +275,7 @@ export class NodeLoop {
   }
 
   /** Returns an upper bound for the age of the state; null in a cluster without replicas, or if the age is not known yet. */
-  stateAgeMs(now: Millis): Millis | null {
+  stalenessMs(now: Millis): Millis | null {
     return this.#reads.bounded.measuredAgeMs(now);
   }
 

@@ -227,7 +227,7 @@ type ConsensusStatus = Pick<
   | 'leaderContactMsAgo'
   | 'leaderlessMs'
   | 'commitWaitMs'
-  | 'stateAgeMs'
+  | 'stalenessMs'
   | 'timeoutMultiplier'
   | 'logBaseIndex'
   | 'lastIndex'
@@ -260,7 +260,7 @@ function consensusStatus(runtime: NodeRuntime | null, now: Millis): ConsensusSta
     leaderContactMsAgo: raft === undefined || raft.leader === null ? -1 : msSinceLeaderContact(raft, now),
     leaderlessMs: runtime?.loop.view.leaderlessMs(now) ?? 0,
     commitWaitMs: runtime?.raft.commitWaitMs(now) ?? null,
-    stateAgeMs: runtime?.loop.stateAgeMs(now) ?? null,
+    stalenessMs: runtime?.loop.stalenessMs(now) ?? null,
     timeoutMultiplier: runtime?.raft.timeoutMultiplier(now) ?? 1,
     logBaseIndex: raft?.base.index ?? 0,
     lastIndex: raft?.last.index ?? 0,
@@ -339,7 +339,7 @@ export function isRuntimeReady(runtime: Pick<NodeRuntime, 'isBehind' | 'raft'> |
     phase: 'serving',
     waitingFor: '',
     leaderContactMsAgo: 0,
-    stateAgeMs: null,
+    stalenessMs: null,
     digest: '',
   } as const;
   return notReadyReason({ ...rest, ...replicationProgressOf(runtime) }, null) === null;

@@ -80,7 +80,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     type: 'gauge',
     help: 'The node has every write that is older. Only with a placement; the uptime until the node has first caught up.',
     value: ({ status }) =>
-      status.placement === null && !status.isReplica ? [] : (status.stateAgeMs ?? status.uptimeMs) / 1_000,
+      status.placement === null && !status.isReplica ? [] : (status.stalenessMs ?? status.uptimeMs) / 1_000,
   },
   gauge(
     'quorate_snapshot_index',

@@ -16,7 +16,7 @@ export type Readiness = Pick<
   | 'leader'
   | 'leaderContactMsAgo'
   | 'isBehind'
-  | 'stateAgeMs'
+  | 'stalenessMs'
   | 'hasVote'
   | 'isReplica'
   | 'appliedIndex'
@@ -73,8 +73,8 @@ function notMemberReason({ hasVote, isReplica }: Readiness): string | null {
 }
 
 function lagReason(status: Readiness, maxLagMs: number | null): string | null {
-  if (maxLagMs !== null && status.stateAgeMs !== null && status.stateAgeMs > maxLagMs)
-    return `the state may be ${status.stateAgeMs} ms old`;
+  if (maxLagMs !== null && status.stalenessMs !== null && status.stalenessMs > maxLagMs)
+    return `the state may be ${status.stalenessMs} ms old`;
   if (maxLagMs !== null && status.leaderContactMsAgo > maxLagMs)
     return `the leader was last heard ${status.leaderContactMsAgo} ms ago`;
   const lag = status.commitIndex - status.appliedIndex;

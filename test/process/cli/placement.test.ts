@@ -56,11 +56,11 @@ test('a replica that is cut off from the voters names no leader, and its age gro
     await quorate(['placement', 'set', '--voters', 'a=1', '--endpoints', cluster.endpoints]),
   ).toMatchObject({ code: 0 });
   const replica = cluster.node('n2');
-  await waitFor('an age', async () => (await replica.status()).stateAgeMs ?? undefined);
+  await waitFor('an age', async () => (await replica.status()).stalenessMs ?? undefined);
   await cluster.pause(cluster.node('n1'));
   await waitFor('an old state without a leader', async () => {
-    const { leader, stateAgeMs } = await replica.status();
-    return (leader === null && (stateAgeMs ?? 0) > 1_000) || undefined;
+    const { leader, stalenessMs } = await replica.status();
+    return (leader === null && (stalenessMs ?? 0) > 1_000) || undefined;
   });
   expect((await fetch(`http://${replica.client}/readyz`)).status).toBe(503);
 });

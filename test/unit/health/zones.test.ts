@@ -44,7 +44,7 @@ function sitesOf(layout: string, situation: Situation = {}): ClusterReport {
       role: id === leader ? 'leader' : 'follower',
       leader: leader !== null && reaches(leader) ? leader : null,
       hasVote: role === 'voter',
-      stateAgeMs: 200,
+      stalenessMs: 200,
       busyShare: 0.1,
       members: members.map((member) => ({ ...member, linked: reaches(member.id) })),
     };
@@ -143,8 +143,8 @@ describe('findings', () => {
   });
 
   test.each([
-    [{ stateAgeMs: 5_000 }, 'replica-stale n4'],
-    [{ stateAgeMs: null, isBehind: true }, 'replica-stale n4'],
+    [{ stalenessMs: 5_000 }, 'replica-stale n4'],
+    [{ stalenessMs: null, isBehind: true }, 'replica-stale n4'],
     [{ certificateValidMs: 1_000 }, 'certificate-expiring n4'],
     [{ shortOfSpace: ['n4'] }, 'disk-low n4'],
     [{ settings: { heartbeatMs: '70' } }, 'config-mismatch n4'],

@@ -247,13 +247,13 @@ export class Survivor {
     timeOfDayMs: number,
   ): SurvivorState {
     const { last, committed, membership, membershipIndex } = raft.status();
-    const { revision, stateAgeMs, leaderChanges } = this.#node.status();
+    const { revision, stalenessMs, leaderChanges } = this.#node.status();
     const leaderlessMs = view.leaderlessMs(this.#node.host.clock.now());
     const log = {
       ...shapeOf(last, committed, (index) => raft.membershipAt(index)),
       revision,
       isTrusted,
-      completeUntilMs: stateAgeMs === null ? null : timeOfDayMs - stateAgeMs,
+      completeUntilMs: stalenessMs === null ? null : timeOfDayMs - stalenessMs,
       leaderLostAtMs: leaderChanges.length === 0 ? null : timeOfDayMs - leaderlessMs,
       outageMs: leaderChanges.length === 0 ? null : Math.floor(leaderlessMs),
     };

@@ -18,7 +18,7 @@ const POLL_MS = 1_000;
 export function reportedAges(nodes: readonly SimulatedNode[]): readonly Observation[] {
   return nodes.flatMap(({ member, running }): Observation[] => {
     if (running?.runtime?.raft.membership.placement === undefined) return [];
-    const { appliedIndex: applied, stateAgeMs: ageMs } = running.status();
+    const { appliedIndex: applied, stalenessMs: ageMs } = running.status();
     return ageMs === null ? [] : [{ type: 'answered', node: member, applied, ageMs }];
   });
 }

@@ -7,7 +7,7 @@ const READY = {
   leader: 'n1',
   leaderContactMsAgo: 5,
   isBehind: false,
-  stateAgeMs: null,
+  stalenessMs: null,
   hasVote: true,
   isReplica: false,
   appliedIndex: 7,
@@ -43,7 +43,7 @@ test('a node is not ready if its last message from the leader is older than the 
 });
 
 test('a node that hears the leader is not ready if its state is older than the given limit', () => {
-  const status = { ...READY, stateAgeMs: 900 };
+  const status = { ...READY, stalenessMs: 900 };
   expect([notReadyReason(status, 900), notReadyReason(status, 899)]).toEqual([
     null,
     'the state may be 900 ms old',
