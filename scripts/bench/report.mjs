@@ -113,7 +113,7 @@ function countBusy(others) {
 }
 
 /** The share of windows with unreliable figures. @param {Run} run */
-export function busyShare(run) {
+export function utilization(run) {
   const others = othersIn(run);
   return countBusy(others) / Math.max(1, others.length);
 }

@@ -13,7 +13,7 @@ import { etcdGenerator } from './contenders/etcd.mjs';
 import { CONTENDERS, contenderNamed, contendersOfEtcd, quorateIn } from './contenders/list.mjs';
 import { measure } from './measure.mjs';
 import { publish, RESULTS_FILE } from './publish.mjs';
-import { busyShare, report } from './report.mjs';
+import { utilization, report } from './report.mjs';
 import { DEFAULT_WORKLOADS, WORKLOADS } from './workloads.mjs';
 
 /**
@@ -101,7 +101,7 @@ if (flags.publish && run.samples.every((sample) => 'error' in sample)) {
   process.exit(1);
 }
 if (flags.publish) {
-  const busy = busyShare(run);
+  const busy = utilization(run);
   if (busy > MAX_BUSY_SHARE && !flags['even-busy']) {
     const advice = `Run it again when nothing else runs, or add --from ${jsonFile} --even-busy.`;
     process.stderr.write(

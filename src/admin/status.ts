@@ -104,7 +104,7 @@ export const statusSchema = fields({
   term: v.number(),
   leader: v.nullable(v.string()),
   /** How long the leader has led, as far as this node knows; -1 if there is none. */
-  ledForMs: v.number(),
+  leaderUptimeMs: v.number(),
   /** The time since this node last heard from the leader; 0 on the leader, -1 if there is no leader. */
   leaderContactMsAgo: v.number(),
   /** How long this node has known no leader, at most since its start; 0 while it knows one. */
@@ -136,7 +136,7 @@ export const statusSchema = fields({
    * True while the node fetches a snapshot because the leader has compacted entries that it lacks; its data is stale
    * until then. Also true while the leader has not yet reported its commit index to this node.
    */
-  isBehind: v.boolean(),
+  isCatchingUp: v.boolean(),
   /**
    * True if this node knows that the final membership with its vote is committed. False while it joins, also after it
    * has lost its data, and once its removal has begun.
@@ -171,7 +171,7 @@ export const statusSchema = fields({
     corrupt: strings,
   }),
   /** The directories of old data that may have acknowledged writes that the cluster lacks. Only a person deletes them. */
-  keptDirectories: list(
+  retainedDirectories: list(
     fields({ path: v.string(), clusterId: v.nullable(v.string()), fromIndex: v.nullable(v.number()) }),
   ),
   /** The nodes of an original cluster that keep such directories and have not joined again, with their client addresses. */
@@ -179,15 +179,15 @@ export const statusSchema = fields({
   /** The free disk space for the data directory; null if it is unknown or not watched. */
   freeBytes: v.nullable(v.number()),
   /** The forecast from the last six hours, which may be negative; null until the node has run that long. */
-  freeBytesInADay: v.nullish(v.number(), null),
+  projectedFreeBytes: v.nullish(v.number(), null),
   /** The setting `diskReserveBytes`: below this much free space the node reports a shortage. 0 disables the check. */
   reserveBytes: v.optional(v.number(), 0),
   /** The members that are known to be short of disk space, including this node. */
-  shortOfSpace: strings,
+  lowDiskMembers: strings,
   /** The heap size after the last full garbage collection, and the heap limit; null if the heap is not monitored. */
   heap: v.nullable(fields({ liveBytes: v.number(), limitBytes: v.number() })),
   /** The members that are known to be short of memory for more keys, including this node. */
-  shortOfMemory: strings,
+  lowMemoryMembers: strings,
   /** True if writes that increase the amount of data are rejected (NO_SPACE), because no majority has space for them. */
   rejectsGrowth: v.boolean(),
   /**
@@ -227,7 +227,7 @@ export const statusSchema = fields({
     { syncs: NO_SAMPLES, timerDelays: NO_SAMPLES },
   ),
   /** The share of the last five to ten seconds in which the event loop was busy, from 0 to 1; null if unknown. */
-  busyShare: v.nullable(v.number()),
+  utilization: v.nullable(v.number()),
   /** The last five changes of leader, newest first. */
   leaderChanges: list(
     fields({ leader: v.string(), term: v.number(), msAgo: v.number(), leaderlessMs: v.number() }),
@@ -236,7 +236,7 @@ export const statusSchema = fields({
   /** The result of `GET /v1/next-start` as of some seconds ago. Missing if the node cannot check its next start. */
   startProblems: v.exactOptional(list(startProblemSchema)),
   /** The certificates and access tokens that clients have used lately and that expire soon; at most 20. */
-  endingCredentials: v.optional(
+  expiringCredentials: v.optional(
     list(
       fields({
         kind: oneOf('certificate', 'token'),
@@ -289,7 +289,7 @@ export const statusSchema = fields({
   /** The time since a client last saved a backup from any node; null if none ever has. */
   backupMsAgo: v.nullish(v.number(), null),
   /** The interval of the job that makes backups; null if none is known. */
-  backupEveryMs: v.nullable(v.number()),
+  backupIntervalMs: v.nullable(v.number()),
   /** The error code with which a backup job says that its directory is not usable; null if none does. */
   backupFailure: v.nullable(v.string()),
   /** For at least this long, no log archive has asked this node for entries; null if no archive is known. */
@@ -318,6 +318,6 @@ export function isLinked({ members }: NodeStatus, to: string): boolean {
   return members.some(({ id, linked }) => id === to && linked);
 }
 
-export function isLowOnDisk({ id, shortOfSpace }: NodeStatus): boolean {
-  return shortOfSpace.includes(id);
+export function isLowOnDisk({ id, lowDiskMembers }: NodeStatus): boolean {
+  return lowDiskMembers.includes(id);
 }

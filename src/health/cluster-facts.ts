@@ -83,7 +83,7 @@ export function replicatingVoters(facts: ClusterFacts): readonly NodeReport[] {
   return availableVoters(facts).filter(({ id, status }) => {
     const seen = facts.seenByLeader.find((member) => member.id === id);
     if (seen?.linked === false || seen?.isStalled === true) return false;
-    return status === null || (status.leader === facts.leader && !status.isBehind);
+    return status === null || (status.leader === facts.leader && !status.isCatchingUp);
   });
 }
 

@@ -8,7 +8,7 @@ export function checkCommits({ responding, leader }: ClusterFacts): readonly Fin
   const status = responding.find(({ id }) => id === leader)?.status;
   if (status === undefined || status.commitWaitMs === null) return [];
   // A leader that is behind has committed nothing in its term, so the outage before its election is not over.
-  if (status.commitWaitMs < threshold('commitWaitMs') && !status.isBehind) return [];
+  if (status.commitWaitMs < threshold('commitWaitMs') && !status.isCatchingUp) return [];
   const what = `writes wait: the leader ${status.id} has waited ${formatDuration(status.commitWaitMs)} for a majority. Check the disks of the voters, and the network between them`;
   return [{ cause: 'writes-stalled', nodes: [], what, command: 'quorate top' }];
 }

@@ -70,7 +70,8 @@ export function checkBackups({ responding, unreachable }: ClusterFacts): readonl
   const ages = responding.map(({ status }) => status.backupMsAgo ?? status.uptimeMs);
   const ageMs = Math.min(...ages);
   const command = 'quorate snapshot save "$(date +%F).snapshot"';
-  const everyMs = responding.find(({ status }) => status.backupMsAgo === ageMs)?.status.backupEveryMs ?? null;
+  const everyMs =
+    responding.find(({ status }) => status.backupMsAgo === ageMs)?.status.backupIntervalMs ?? null;
   if (everyMs !== null) {
     if (ageMs <= threshold('missedBackups') * everyMs) return [];
     const what = `backups were made every ${formatDuration(everyMs)}, but none for ${formatDuration(ageMs)}: check the job that makes them, and save one now`;
@@ -173,7 +174,7 @@ function certificateFinding(
 /** Reports each user once for its certificates and once for its tokens, with the earliest end. */
 export function checkClientCredentials({ responding }: ClusterFacts): readonly Finding[] {
   const all = responding
-    .flatMap(({ status }) => status.endingCredentials)
+    .flatMap(({ status }) => status.expiringCredentials)
     .toSorted((a, b) => a.validMs - b.validMs);
   return all.flatMap((credential): readonly Finding[] => {
     const { kind, user, validMs } = credential;

@@ -9,7 +9,7 @@ import { withMachineComment } from './suggested-commands.ts';
 export function checkLostWrites({ report }: ClusterFacts): readonly Finding[] {
   const statuses = statusesOf(report.nodes);
   const members = currentMembers(report).map(({ id }) => id);
-  return [...checkKeptDirectories(statuses, members), ...checkOldNodes(statuses, members)];
+  return [...checkRetainedDirectories(statuses, members), ...checkOldNodes(statuses, members)];
 }
 
 /** The list of members is empty if no member answers. */
@@ -29,7 +29,7 @@ function exportCommand(id: string, dir: string): string {
 function checkOldNodes(statuses: readonly NodeStatus[], members: readonly string[]): readonly Finding[] {
   const named = statuses.flatMap(({ oldNodesWithLostWrites }) => oldNodesWithLostWrites);
   return [...new Map(named.map(({ id, address }) => [id, address]))]
-    .filter(([id]) => !statuses.some((status) => status.id === id && status.keptDirectories.length > 0))
+    .filter(([id]) => !statuses.some((status) => status.id === id && status.retainedDirectories.length > 0))
     .map(([id, address]) => ({
       cause: 'lost-writes',
       nodes: [id],
@@ -38,12 +38,12 @@ function checkOldNodes(statuses: readonly NodeStatus[], members: readonly string
     }));
 }
 
-function checkKeptDirectories(
+function checkRetainedDirectories(
   statuses: readonly NodeStatus[],
   members: readonly string[],
 ): readonly Finding[] {
-  return statuses.flatMap(({ id, keptDirectories }) =>
-    keptDirectories.map(({ path, fromIndex }): Finding => {
+  return statuses.flatMap(({ id, retainedDirectories }) =>
+    retainedDirectories.map(({ path, fromIndex }): Finding => {
       const why =
         fromIndex === null
           ? 'it cannot tell whether this cluster has all acknowledged writes in it'

@@ -225,8 +225,8 @@ function checkReplicationLag(
   const committed = Math.max(...present.map((each) => each.status.commitIndex));
   const lag = committed - status.appliedIndex;
   const isStalled = lag > 0 && seenByLeader.some((member) => member.id === id && member.isStalled);
-  if (!status.isBehind && !isStalled && lag < threshold('behindEntries')) return [];
-  const how = status.isBehind
+  if (!status.isCatchingUp && !isStalled && lag < threshold('behindEntries')) return [];
+  const how = status.isCatchingUp
     ? 'is fetching a snapshot'
     : `is ${lag} ${lag === 1 ? 'entry' : 'entries'} behind`;
   return [
@@ -241,9 +241,9 @@ function checkReplicationLag(
 
 /** Reports a replica whose state is old, which is what a recovery from it would lose. Without a leader, all are old. */
 function checkStaleness({ leader }: ClusterFacts, { id, status }: RespondingNode): readonly Finding[] {
-  const { phase, isBehind, stalenessMs: ageMs } = status;
+  const { phase, isCatchingUp, stalenessMs: ageMs } = status;
   if (phase !== 'serving' || leader === null) return [];
-  if (ageMs === null ? !isBehind : ageMs <= threshold('stalenessMs')) return [];
+  if (ageMs === null ? !isCatchingUp : ageMs <= threshold('stalenessMs')) return [];
   const what =
     ageMs === null
       ? `the replica ${id} is still fetching the data`

@@ -58,7 +58,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
       isLowOnDisk(status) ||
       (status.phase === 'starting' && (status.freeBytes ?? Infinity) < status.reserveBytes),
   );
-  const nodes = votersBlockingGrowth(facts, 'shortOfSpace');
+  const nodes = votersBlockingGrowth(facts, 'lowDiskMembers');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(
       facts,
@@ -104,7 +104,7 @@ function formatNeededSpace({ reserveBytes }: NodeStatus): string {
 /** Returns the voters that are short of space or memory, if the leader rejects writes that grow the store. */
 function votersBlockingGrowth(
   { present, absent }: ClusterFacts,
-  shortOf: 'shortOfSpace' | 'shortOfMemory',
+  shortOf: 'lowDiskMembers' | 'lowMemoryMembers',
 ): readonly string[] {
   const leader = present.find(({ status }) => status.role === 'leader' && status.rejectsGrowth)?.status;
   if (leader === undefined) return [];
@@ -127,14 +127,14 @@ function formatNodesWithDetail(
 
 /** Finds nodes that are short of memory for keys. Keys are always kept in memory, so free disk space does not help. */
 export function checkMemory(facts: ClusterFacts): readonly Finding[] {
-  const nodes = votersBlockingGrowth(facts, 'shortOfMemory');
+  const nodes = votersBlockingGrowth(facts, 'lowMemoryMembers');
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
     const what = `writes that grow the store are rejected: memory is full of keys, ${listed}. Add memory, or delete keys and discard all history with quorate compact`;
     return [{ cause: 'memory-full', nodes, what, command: withMachineComment(nodes.join(', '), 'free -m') }];
   }
   return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {
-    if (!status.shortOfMemory.includes(id)) return checkMemoryHigh(status);
+    if (!status.lowMemoryMembers.includes(id)) return checkMemoryHigh(status);
     const what = `${id} has little memory left for more keys: ${formatHeapUsage(status)}`;
     return { cause: 'memory-pressure', nodes: [id], what, command: withMachineComment(id, 'free -m') };
   });
@@ -155,9 +155,9 @@ function formatHeapUsage({ heap }: NodeStatus): string {
 
 function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] {
   return nodes.flatMap(({ id, status }): readonly Finding[] => {
-    const { freeBytes, freeBytesInADay, reserveBytes } = status;
+    const { freeBytes, projectedFreeBytes, reserveBytes } = status;
     const isNear = (freeBytes ?? Infinity) < threshold('fillingReserves') * reserveBytes;
-    if (!isNear && (freeBytesInADay ?? Infinity) >= reserveBytes) return [];
+    if (!isNear && (projectedFreeBytes ?? Infinity) >= reserveBytes) return [];
     const relation = isNear
       ? 'near'
       : 'and at the rate of the last six hours it takes less than a day to reach';

@@ -45,7 +45,7 @@ const THRESHOLDS = {
     unit: 'ms',
     why: 'A replica checks its state four times a second, and a round trip to another continent takes as long again.',
   },
-  busyShare: {
+  utilization: {
     what: 'the nodes that a lost node or zone leaves are too busy',
     value: 0.8,
     unit: 'of their time',
@@ -117,7 +117,7 @@ const THRESHOLDS = {
     unit: 'seconds in 15 min',
     why: 'One burst of late heartbeats counts for ten.',
   },
-  fullyBusyShare: {
+  saturatedUtilization: {
     what: 'a node is fully busy',
     value: 0.9,
     unit: 'of its time',

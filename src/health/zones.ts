@@ -35,7 +35,7 @@ export interface ZoneHealth {
    * How busy the nodes of the other zones would be with the present load of all nodes, where 1 is a whole core; null if
    * that is unknown, or if none would be left. It is an upper bound, since every node applies all writes already.
    */
-  readonly busyShareIfLost: number | null;
+  readonly utilizationIfLost: number | null;
 }
 
 /** Returns the zones of the members, sorted by name; none if no member has a zone. */
@@ -68,7 +68,7 @@ function describeZone(facts: ClusterFacts, zone: string, members: readonly Membe
     ifLost: runningMembers(facts).some(isOutside)
       ? describeLoss(missingShare, facts.leader === null ? [] : survivors)
       : LAST_ZONE_LOSS_TEXT,
-    busyShareIfLost: spreadLoad(
+    utilizationIfLost: spreadLoad(
       facts.responding,
       survivors.filter(({ id }) => working.includes(id)),
     ),
@@ -92,7 +92,9 @@ function workingMembers(facts: ClusterFacts): readonly string[] {
     const status = facts.responding.find((node) => node.id === id)?.status;
     return (
       status === undefined ||
-      (status.phase === 'serving' && !status.isBehind && (facts.leader ?? status.leader) === status.leader)
+      (status.phase === 'serving' &&
+        !status.isCatchingUp &&
+        (facts.leader ?? status.leader) === status.leader)
     );
   };
   const replicas = runningMembers(facts).filter(({ id }) => facts.replicas.includes(id) && isServing(id));
@@ -124,7 +126,7 @@ function describeLoss(share: VoterShare, survivors: readonly RespondingNode[]): 
 }
 
 function spreadLoad(all: readonly RespondingNode[], left: readonly RespondingNode[]): number | null {
-  const shares = all.flatMap(({ status }) => status.busyShare ?? []);
+  const shares = all.flatMap(({ status }) => status.utilization ?? []);
   if (left.length === 0 || shares.length === 0) return null;
   // A node that has just started has no figure yet, and counts as an average one.
   const mean = shares.reduce((sum, share) => sum + share, 0) / shares.length;
@@ -136,9 +138,9 @@ export function formatWorkingCount({ working, all }: WorkingCount): string {
 }
 
 /** Says whether the other zones could carry the present load; `-` if that is unknown. */
-export function formatLoadIfLost({ busyShareIfLost: share }: ZoneHealth): string {
+export function formatLoadIfLost({ utilizationIfLost: share }: ZoneHealth): string {
   if (share === null) return '-';
-  return `${share > threshold('busyShare') ? 'may not fit' : 'fits'} (${formatShare(share)} busy)`;
+  return `${share > threshold('utilization') ? 'may not fit' : 'fits'} (${formatShare(share)} busy)`;
 }
 
 function formatShare(share: number): string {
@@ -190,21 +192,21 @@ function checkLeaderZone({ report, leader }: ClusterFacts, zones: readonly ZoneH
 
 function checkSpareCapacity(zones: readonly ZoneHealth[]): readonly Finding[] {
   const [worst] = zones
-    .flatMap(({ zone, state, busyShareIfLost: share }) =>
+    .flatMap(({ zone, state, utilizationIfLost: share }) =>
       share === null || state !== 'up' ? [] : { zone, share },
     )
     .toSorted((a, b) => b.share - a.share);
-  if (worst === undefined || worst.share <= threshold('busyShare')) return [];
+  if (worst === undefined || worst.share <= threshold('utilization')) return [];
   const what = `without zone ${worst.zone}, the other nodes may not carry the present load: they would be up to ${formatShare(worst.share)} busy`;
   return [{ cause: 'capacity-low', nodes: [], what, command: 'quorate top' }];
 }
 
 function checkBusyNodes({ responding }: ClusterFacts): readonly Finding[] {
   const nodes = responding.flatMap(({ id, status }) =>
-    (status.busyShare ?? 0) > threshold('fullyBusyShare') ? id : [],
+    (status.utilization ?? 0) > threshold('saturatedUtilization') ? id : [],
   );
   const share = spreadLoad(responding, responding.slice(1)) ?? 0;
-  if (nodes.length === 0 && share <= threshold('busyShare')) return [];
+  if (nodes.length === 0 && share <= threshold('utilization')) return [];
   const what =
     nodes.length > 0
       ? `the event loop of ${nodes.join(', ')} is busy nearly all the time, so requests wait`

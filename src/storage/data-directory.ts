@@ -312,7 +312,7 @@ export class DataDirectory {
   }
 
   /** The lost directories that only a person may delete. */
-  get keptDirectories(): readonly KeptDirectory[] {
+  get retainedDirectories(): readonly KeptDirectory[] {
     return this.#lostDirectories.flatMap((dir) => {
       const verdict = judgeLostDirectory(dir, this.#identity);
       if (verdict.kind !== 'kept') return [];
@@ -350,7 +350,7 @@ export class DataDirectory {
   }
 
   #watchKeptDirectories(): void {
-    if (this.#isClosed || this.#cancelPoll !== null || this.keptDirectories.length === 0) return;
+    if (this.#isClosed || this.#cancelPoll !== null || this.retainedDirectories.length === 0) return;
     this.#cancelPoll = this.#parts.options.schedule(KEPT_DIRECTORY_POLL_MS, () => {
       this.#polled = this.#pollLostDirectories();
     });

@@ -64,7 +64,7 @@ test(
 
     await n3.ready();
     expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
-    expect(await n3.status()).toMatchObject({ clusterId, keptDirectories: [] });
+    expect(await n3.status()).toMatchObject({ clusterId, retainedDirectories: [] });
     expect((await db.get('while'))?.text()).toBe('n3 was retired');
   },
 );

@@ -21,7 +21,7 @@ const HEALTHY: NodeStatus = {
   role: 'leader',
   term: 4,
   leader: 'n1',
-  ledForMs: -1,
+  leaderUptimeMs: -1,
   leaderContactMsAgo: 0,
   leaderlessMs: 0,
   commitWaitMs: null,
@@ -34,7 +34,7 @@ const HEALTHY: NodeStatus = {
   appliedIndex: 9,
   snapshotIndex: 0,
   snapshotFailure: null,
-  isBehind: false,
+  isCatchingUp: false,
   hasVote: true,
   isVoter: true,
   isReplica: false,
@@ -44,14 +44,14 @@ const HEALTHY: NodeStatus = {
   isImporting: false,
   digest: '',
   integrity: { agreedIndex: 0, undecided: null, scrubbedMsAgo: -1, scrubbedBytes: 0, corrupt: [] },
-  keptDirectories: [],
+  retainedDirectories: [],
   oldNodesWithLostWrites: [],
   freeBytes: null,
-  freeBytesInADay: null,
+  projectedFreeBytes: null,
   reserveBytes: 0,
-  shortOfSpace: [],
+  lowDiskMembers: [],
   heap: null,
-  shortOfMemory: [],
+  lowMemoryMembers: [],
   rejectsGrowth: false,
   values: { memoryBytes: 0, coldBytes: 0, memoryReads: 0, coldReads: 0, budgetBytes: 0 },
   tables: null,
@@ -63,10 +63,10 @@ const HEALTHY: NodeStatus = {
   registrations: [],
   placement: null,
   recent: { syncs: NO_SAMPLES, timerDelays: NO_SAMPLES },
-  busyShare: null,
+  utilization: null,
   leaderChanges: [],
   incidents: [],
-  endingCredentials: [],
+  expiringCredentials: [],
   drillMsAgo: null,
   settings: {},
   settingMismatches: [],
@@ -80,7 +80,7 @@ const HEALTHY: NodeStatus = {
   unauthenticated: {},
   uptimeMs: 0,
   backupMsAgo: null,
-  backupEveryMs: null,
+  backupIntervalMs: null,
   backupFailure: null,
   archiveMsAgo: null,
   wallClock: null,
@@ -95,12 +95,12 @@ export interface StatusChanges {
   readonly values?: object;
   readonly members?: readonly object[];
   readonly forks?: readonly object[];
-  readonly keptDirectories?: readonly object[];
+  readonly retainedDirectories?: readonly object[];
 }
 
 /** Returns the status of a healthy node with n1 as the leader, with these changes. */
 export function knownStatus(id: string, changes: StatusChanges = {}): NodeStatus {
-  const { integrity, values, members = [], forks = [], keptDirectories = [] } = changes;
+  const { integrity, values, members = [], forks = [], retainedDirectories = [] } = changes;
   return v.parse(statusSchema, {
     ...HEALTHY,
     id,
@@ -110,6 +110,6 @@ export function knownStatus(id: string, changes: StatusChanges = {}): NodeStatus
     values: { ...HEALTHY.values, ...values },
     members: members.map((member) => ({ ...VOTER, ...member })),
     forks: forks.map((fork) => ({ peer: '', index: 1, ...fork })),
-    keptDirectories: keptDirectories.map((dir) => ({ clusterId: null, fromIndex: null, ...dir })),
+    retainedDirectories: retainedDirectories.map((dir) => ({ clusterId: null, fromIndex: null, ...dir })),
   });
 }

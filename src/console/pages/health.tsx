@@ -88,9 +88,12 @@ function leaderSince(
 ): number | null {
   const knowing = members.find(
     ({ condition, report }) =>
-      condition === 'responding' && report?.term === term && report.leader === leader && report.ledForMs >= 0,
+      condition === 'responding' &&
+      report?.term === term &&
+      report.leader === leader &&
+      report.leaderUptimeMs >= 0,
   );
-  return knowing?.report ? now - knowing.report.ledForMs : null;
+  return knowing?.report ? now - knowing.report.leaderUptimeMs : null;
 }
 
 function Timeline({

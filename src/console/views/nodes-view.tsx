@@ -109,11 +109,11 @@ function stateBadgeOf(
 }
 
 /** Returns the state of a node other than the leader of the newest term. */
-function stateLabelOf({ phase, role, isBehind, leader }: NodeStatus): string {
+function stateLabelOf({ phase, role, isCatchingUp, leader }: NodeStatus): string {
   if (phase !== 'serving') return capitalized(phase);
   if (role === 'leader') return 'Deposed';
   if (leader === null) return 'No leader';
-  return isBehind ? 'Catching up' : 'Follower';
+  return isCatchingUp ? 'Catching up' : 'Follower';
 }
 
 function capitalized(word: string): string {

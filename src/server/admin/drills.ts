@@ -152,7 +152,7 @@ const MIN_VOTERS = 3;
 
 export type DrillTargetStatus = Pick<
   NodeStatus,
-  'id' | 'role' | 'leader' | 'commitIndex' | 'shortOfSpace' | 'duplicateIds'
+  'id' | 'role' | 'leader' | 'commitIndex' | 'lowDiskMembers' | 'duplicateIds'
 > & { readonly members: readonly Pick<NodeStatus['members'][number], 'id' | 'role' | 'linked'>[] };
 
 /** Returns the reason why a drill (a failover test) must not run now, or null if it may run. */
@@ -162,7 +162,7 @@ export function checkDrillPreconditions(
   now: Millis,
   maxSilentMs: Millis,
 ): string | null {
-  const { id, role, leader, members, commitIndex, shortOfSpace, duplicateIds } = status;
+  const { id, role, leader, members, commitIndex, lowDiskMembers, duplicateIds } = status;
   if (role !== 'leader')
     return `${id} is not the leader; ${leader === null ? 'there is none' : `${leader} is`}`;
   const voters = members.filter((each) => each.role === 'voter').length;
@@ -178,7 +178,7 @@ export function checkDrillPreconditions(
   );
   if (behind.length > 0)
     return `not all nodes are caught up: ${behind.map((each) => nodeNameOf(each.id)).join(', ')}`;
-  if (shortOfSpace.length > 0) return `short of disk space: ${shortOfSpace.join(', ')}`;
+  if (lowDiskMembers.length > 0) return `short of disk space: ${lowDiskMembers.join(', ')}`;
   return duplicateIds.length > 0 ? `two processes run as ${duplicateIds.join(', ')}` : null;
 }
 

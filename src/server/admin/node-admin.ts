@@ -294,8 +294,8 @@ export class NodeAdmin {
    * With `local` it takes what this node has applied, which needs no majority.
    */
   async takeSnapshot(caller: AdminCaller, timeoutMs: number | 'local'): Promise<PinnedSnapshot> {
-    const { id, shortOfSpace } = this.status();
-    if (shortOfSpace.includes(id)) {
+    const { id, lowDiskMembers } = this.status();
+    if (lowDiskMembers.includes(id)) {
       throw new QuorateError(
         'NO_SPACE',
         `${id} is short of disk space and cannot make a snapshot; use another node`,

@@ -101,7 +101,7 @@ export class Peers {
   readonly #isStandalone: boolean;
   readonly #startedAt: Millis;
   readonly #clock: HostClock;
-  readonly #directory: Pick<NodeDirectory, 'identity' | 'keptDirectories' | 'saveLastClients'>;
+  readonly #directory: Pick<NodeDirectory, 'identity' | 'retainedDirectories' | 'saveLastClients'>;
   /** The identity with which this object was made. */
   readonly #identity: IdentityRecord;
   readonly #recentEvents: RecentEvents;
@@ -374,7 +374,7 @@ export class Peers {
       learners,
       membershipIndex: newest?.index ?? 0,
       linked: [...this.linked.keys()],
-      keepsLostWrites: this.#directory.keptDirectories.length > 0,
+      keepsLostWrites: this.#directory.retainedDirectories.length > 0,
       log: outline && { lastIndex: outline.lastIndex, terms: outline.terms },
     };
   }

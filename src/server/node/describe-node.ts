@@ -55,11 +55,11 @@ export interface StatusSources {
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders' | 'incidents'>;
   readonly restarts: Run['restarts'];
   readonly startProblems: NodeStatus['startProblems'];
-  readonly endingCredentials: NodeStatus['endingCredentials'];
+  readonly expiringCredentials: NodeStatus['expiringCredentials'];
   readonly connections: number;
   readonly freeBytes: number | null;
-  readonly freeBytesInADay: number | null;
-  readonly keptDirectories: NodeStatus['keptDirectories'];
+  readonly projectedFreeBytes: number | null;
+  readonly retainedDirectories: NodeStatus['retainedDirectories'];
   readonly heap: HeapStatus | null;
   readonly access: Pick<NodeAccess, 'state' | 'needsLogin'>;
   readonly caFingerprints: Readonly<Record<string, string>> | null;
@@ -114,14 +114,14 @@ export function describeNode(sources: StatusSources): NodeStatus {
       ...(sources.lifecycle?.comparison ?? { agreedIndex: 0, undecided: null }),
       ...(runtime?.scrubber.status ?? NEVER_SCRUBBED),
     },
-    keptDirectories: sources.keptDirectories,
+    retainedDirectories: sources.retainedDirectories,
     oldNodesWithLostWrites: sources.peers?.peerPoller.oldNodesWithLostWrites ?? [],
     freeBytes: sources.freeBytes,
-    freeBytesInADay: sources.freeBytesInADay,
+    projectedFreeBytes: sources.projectedFreeBytes,
     reserveBytes: settings.diskReserveBytes,
-    shortOfSpace: runtime?.loop.space.membersShortOf('disk').map(nodeNameOf) ?? [],
+    lowDiskMembers: runtime?.loop.space.membersShortOf('disk').map(nodeNameOf) ?? [],
     heap: sources.heap,
-    shortOfMemory: runtime?.loop.space.membersShortOf('memory').map(nodeNameOf) ?? [],
+    lowMemoryMembers: runtime?.loop.space.membersShortOf('memory').map(nodeNameOf) ?? [],
     rejectsGrowth: (runtime?.loop.space.rejection ?? null) !== null,
     values: { budgetBytes: settings.memoryBudgetBytes, ...(runtime?.machine.values ?? NO_VALUES) },
     tables: runtime === null ? null : tablesStatus(runtime),
@@ -132,11 +132,11 @@ export function describeNode(sources: StatusSources): NodeStatus {
     registrations,
     placement,
     recent: { syncs: syncs.status(now), timerDelays: wakes.status(now) },
-    busyShare: runtime?.load.busyShare(now) ?? null,
+    utilization: runtime?.load.utilization(now) ?? null,
     leaderChanges: sources.recentEvents.leaders.changes(now),
     ...recentPast(sources, now),
     ...(sources.startProblems === undefined ? {} : { startProblems: sources.startProblems }),
-    endingCredentials: sources.endingCredentials,
+    expiringCredentials: sources.expiringCredentials,
     settings: { ...sharedSettings(settings), ...trustSettings(sources) },
     settingMismatches: sources.peers?.settingMismatches ?? [],
     rejectedPeers: sources.peers?.rejectedPeers ?? [],
@@ -159,12 +159,12 @@ function backupStatus(
   { lastBackup, backupJobs }: StatusSources,
   uptimeMs: Millis,
   timeOfDayMs: number | undefined,
-): Pick<NodeStatus, 'backupMsAgo' | 'backupEveryMs' | 'backupFailure' | 'archiveMsAgo'> {
+): Pick<NodeStatus, 'backupMsAgo' | 'backupIntervalMs' | 'backupFailure' | 'archiveMsAgo'> {
   const isKnown = timeOfDayMs !== undefined && lastBackup !== undefined;
   const backupMsAgo = isKnown ? Math.max(0, timeOfDayMs - lastBackup.atMs) : null;
   return {
     backupMsAgo,
-    backupEveryMs: scheduleOf(lastBackup).everyMs,
+    backupIntervalMs: scheduleOf(lastBackup).everyMs,
     ...backupJobs.status(uptimeMs, hasLogArchive(lastBackup) ? backupMsAgo : null),
   };
 }
@@ -223,7 +223,7 @@ type ConsensusStatus = Pick<
   | 'role'
   | 'term'
   | 'leader'
-  | 'ledForMs'
+  | 'leaderUptimeMs'
   | 'leaderContactMsAgo'
   | 'leaderlessMs'
   | 'commitWaitMs'
@@ -237,7 +237,7 @@ type ConsensusStatus = Pick<
   | 'snapshotIndex'
   | 'snapshotFailure'
   | 'membersIndex'
-  | 'isBehind'
+  | 'isCatchingUp'
   | 'hasVote'
   | 'isVoter'
   | 'isReplica'
@@ -256,7 +256,7 @@ function consensusStatus(runtime: NodeRuntime | null, now: Millis): ConsensusSta
     role: raft?.role ?? 'follower',
     term: raft?.term ?? 0,
     isVoter: raft !== undefined && countsForMajority(raft),
-    ledForMs: runtime?.loop.view.ledForMs(now) ?? -1,
+    leaderUptimeMs: runtime?.loop.view.leaderUptimeMs(now) ?? -1,
     leaderContactMsAgo: raft === undefined || raft.leader === null ? -1 : msSinceLeaderContact(raft, now),
     leaderlessMs: runtime?.loop.view.leaderlessMs(now) ?? 0,
     commitWaitMs: runtime?.raft.commitWaitMs(now) ?? null,
@@ -279,14 +279,16 @@ function consensusStatus(runtime: NodeRuntime | null, now: Millis): ConsensusSta
 
 type ReplicationProgress = Pick<
   Readiness,
-  'leader' | 'isBehind' | 'hasVote' | 'isReplica' | 'commitIndex' | 'appliedIndex'
+  'leader' | 'isCatchingUp' | 'hasVote' | 'isReplica' | 'commitIndex' | 'appliedIndex'
 >;
 
-function replicationProgressOf(runtime: Pick<NodeRuntime, 'isBehind' | 'raft'> | null): ReplicationProgress {
+function replicationProgressOf(
+  runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft'> | null,
+): ReplicationProgress {
   if (runtime === null)
     return {
       leader: null,
-      isBehind: false,
+      isCatchingUp: false,
       hasVote: false,
       isReplica: false,
       commitIndex: 0,
@@ -296,7 +298,7 @@ function replicationProgressOf(runtime: Pick<NodeRuntime, 'isBehind' | 'raft'> |
   const hasVote = isCommittedVoter(runtime.raft);
   return {
     leader: leader === null ? null : nodeNameOf(leader),
-    isBehind: runtime.isBehind || (leader !== null && leaderCommitted === null),
+    isCatchingUp: runtime.isCatchingUp || (leader !== null && leaderCommitted === null),
     hasVote,
     isReplica: !hasVote && isPlacedMember(runtime.raft),
     commitIndex: leaderCommitted ?? committed,
@@ -334,7 +336,7 @@ function memberStatus(
 }
 
 /** Whether a node with this runtime is ready. It is called after every turn, so it does not build the whole status. */
-export function isRuntimeReady(runtime: Pick<NodeRuntime, 'isBehind' | 'raft'> | null): boolean {
+export function isRuntimeReady(runtime: Pick<NodeRuntime, 'isCatchingUp' | 'raft'> | null): boolean {
   const rest = {
     phase: 'serving',
     waitingFor: '',

@@ -12,7 +12,7 @@ export function conditionOf(
   if (runtime !== null) return { phase: isStopping(state) ? 'stopping' : 'serving', waitingFor: '' };
   const [directory, peers] = [directoryOf(state), peersOf(state)];
   const retirement =
-    directory === null ? null : describeRetirement(directory.identity, directory.keptDirectories);
+    directory === null ? null : describeRetirement(directory.identity, directory.retainedDirectories);
   if (retirement !== null) return { phase: 'retired', waitingFor: retirement };
   const fork = peers?.forks.list.find(({ stopped }) => stopped === self);
   if (fork !== undefined) return { phase: 'forked', waitingFor: fork.message };

@@ -238,8 +238,8 @@ export class NodeRuntime implements ActiveRuntime {
   }
 
   /** True while this node needs a snapshot because the leader has compacted the entries that it lacks. */
-  get isBehind(): boolean {
-    return this.#snapshots.isBehind;
+  get isCatchingUp(): boolean {
+    return this.#snapshots.isCatchingUp;
   }
 
   /**

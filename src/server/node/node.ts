@@ -375,7 +375,7 @@ export class RunningNode {
   #joinCluster(directory: NodeDirectory): void {
     if (this.#state.type === 'closing') return;
     const { replaces } = directory.identity;
-    const retirement = describeRetirement(directory.identity, directory.keptDirectories);
+    const retirement = describeRetirement(directory.identity, directory.retainedDirectories);
     if (retirement !== null) this.#log.warn({ code: 'REPAIRING', event: 'retired' }, retirement);
     else if (replaces !== null)
       this.#log.warn(
@@ -526,11 +526,11 @@ export class RunningNode {
       recentEvents: this.#recentEvents,
       restarts: this.#run?.restarts ?? [],
       startProblems: this.#nextStart?.problems,
-      endingCredentials: this.#protocols.authenticator.endingCredentials,
+      expiringCredentials: this.#protocols.authenticator.expiringCredentials,
       connections: this.#clients.port.count,
       freeBytes: this.#disk.freeBytes,
-      freeBytesInADay: this.#disk.freeBytesInADay,
-      keptDirectories: this.#directory?.keptDirectories ?? [],
+      projectedFreeBytes: this.#disk.projectedFreeBytes,
+      retainedDirectories: this.#directory?.retainedDirectories ?? [],
       heap: this.#heap?.status ?? null,
       access: this.#access,
       caFingerprints: this.#host.caFingerprints?.() ?? null,

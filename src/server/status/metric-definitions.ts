@@ -304,7 +304,7 @@ export const OWN_METRICS: readonly MetricDefinition[] = [
     name: 'quorate_backup_interval_seconds',
     type: 'gauge',
     help: 'The interval of the job that makes backups; 0 if none is known.',
-    value: ({ status }) => (status.backupEveryMs ?? 0) / 1_000,
+    value: ({ status }) => (status.backupIntervalMs ?? 0) / 1_000,
   },
   {
     name: 'quorate_backup_failing',

@@ -15,7 +15,7 @@ export type Readiness = Pick<
   | 'waitingFor'
   | 'leader'
   | 'leaderContactMsAgo'
-  | 'isBehind'
+  | 'isCatchingUp'
   | 'stalenessMs'
   | 'hasVote'
   | 'isReplica'
@@ -65,7 +65,7 @@ function cannotFollowReason(status: Readiness): string | null {
   const notServing = probeFailure('isServing', status);
   if (notServing !== null) return notServing;
   if (status.leader === null) return 'no leader';
-  return status.isBehind ? 'fetching a snapshot, or the commit index is not known yet' : null;
+  return status.isCatchingUp ? 'fetching a snapshot, or the commit index is not known yet' : null;
 }
 
 function notMemberReason({ hasVote, isReplica }: Readiness): string | null {

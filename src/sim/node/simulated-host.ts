@@ -195,8 +195,8 @@ function observedDirectory(
     checkReopening: () => Promise.reject(new Error('only the local disk can be checked')),
     retire: (record) => directory.retire(record),
     bootstrapRecoveredCluster: (...beginning) => directory.bootstrapRecoveredCluster(...beginning),
-    get keptDirectories() {
-      return directory.keptDirectories;
+    get retainedDirectories() {
+      return directory.retainedDirectories;
     },
     get hasRedundantData() {
       return directory.hasRedundantData;

@@ -151,7 +151,7 @@ export class SimulatedNode {
    * the process runs but its Raft core has not started yet, for example after the node has lost all its data.
    */
   get needsSnapshot(): boolean {
-    return this.running !== null && (this.running.runtime?.isBehind ?? true);
+    return this.running !== null && (this.running.runtime?.isCatchingUp ?? true);
   }
 
   /** True if the node has stopped serving, because it has met another history of its cluster. */

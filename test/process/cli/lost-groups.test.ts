@@ -28,7 +28,7 @@ async function loseWrites(cluster: Cluster, db: Db, write: () => Promise<unknown
   await waitFor('n3 serves', async () => ((await n3.status()).phase === 'serving' ? true : undefined));
   expect(await run('recover', '--accept-loss')).toMatchObject({ code: 0 });
   n1.launch();
-  await waitFor('n1 has moved its data', async () => (await n1.status()).keptDirectories[0]);
+  await waitFor('n1 has moved its data', async () => (await n1.status()).retainedDirectories[0]);
   await db.get('any', PATIENT);
   const file = path.join(cluster.backend.dir, 'lost.jsonl');
   return {

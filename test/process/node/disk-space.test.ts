@@ -67,7 +67,7 @@ testOverTrials(
       await disks.diskOf(node).leave(SHORT);
       await waitFor('all know who is short', async () => {
         const statuses = await Promise.all(cluster.nodes.map((each) => cluster.status(each)));
-        return statuses.every(({ shortOfSpace }) => shortOfSpace.length === place + 2) ? true : undefined;
+        return statuses.every(({ lowDiskMembers }) => lowDiskMembers.length === place + 2) ? true : undefined;
       });
       await rejectsPuts(cluster, db);
       await deletes(db, `old/${place}`);

@@ -104,7 +104,7 @@ test('while two nodes have different states, a third node gets neither, and late
 
   const said: string[] = [];
   const back = await nodes.launch(away.id, (message) => said.push(message));
-  await until('the third node asks for a snapshot', () => back.status().isBehind);
+  await until('the third node asks for a snapshot', () => back.status().isCatchingUp);
   for (let puts = 0; puts < 20; puts += 1) await put();
   expect(said).not.toContain('fetching a snapshot');
   await wrong.stop();

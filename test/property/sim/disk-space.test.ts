@@ -83,5 +83,5 @@ test('a node whose disk has filled steadily for six hours reports the forecast',
     fill(cluster.nodes, (4 - step / steps) * AMPLE);
     await cluster.run(FORECAST_WINDOW_MS / steps);
   }
-  expect(Number(cluster.nodes[0]?.running?.status().freeBytesInADay) / AMPLE).toBeCloseTo(-1, 1);
+  expect(Number(cluster.nodes[0]?.running?.status().projectedFreeBytes) / AMPLE).toBeCloseTo(-1, 1);
 });

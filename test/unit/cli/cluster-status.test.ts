@@ -92,8 +92,8 @@ describe('the status of a cluster', () => {
   );
 
   test('shows the free disk space of each node, and which ones are short of it', async () => {
-    const shortOfSpace = ['n2'];
-    const states = [{ shortOfSpace }, { shortOfSpace, freeBytes: 120.9 * MIB }, { freeBytes: null }];
+    const lowDiskMembers = ['n2'];
+    const states = [{ lowDiskMembers }, { lowDiskMembers, freeBytes: 120.9 * MIB }, { freeBytes: null }];
     expect(await column(8, ...states)).toEqual(['DISK FREE', '78 GiB', '120 MiB (short)', '-']);
   });
 
@@ -112,7 +112,7 @@ describe('the status of a cluster', () => {
 
   test('is healthy only if no disk is short of space, and shows when writes are rejected', () => {
     expect(unhealthyReason(report())).toBeNull();
-    const short = { shortOfSpace: ['n2', 'n3'], freeBytes: 120 * MIB };
+    const short = { lowDiskMembers: ['n2', 'n3'], freeBytes: 120 * MIB };
     expect(unhealthyReason(report({}, short))).toBe(
       'the disk of n2 has 120 MiB left, and needs 320 MiB after falling below its reserve of 256 MiB: free space there, or lower --disk-reserve-bytes if it is too high',
     );
@@ -181,7 +181,7 @@ describe('the status of a cluster', () => {
 
   test('says why writes are rejected: a full disk or no leader', () => {
     expect(writeRejectionReason(report({}, { leader: null }))).toBeNull();
-    const full = { shortOfSpace: ['n1'], freeBytes: 2 * MIB, rejectsGrowth: true };
+    const full = { lowDiskMembers: ['n1'], freeBytes: 2 * MIB, rejectsGrowth: true };
     expect(writeRejectionReason(report(full))).toContain(
       'writes that grow the store are rejected: disks are full, n1 (2 MiB left,',
     );

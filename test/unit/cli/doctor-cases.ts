@@ -32,7 +32,7 @@ function healthy(ids: readonly string[]): Change {
     cluster: 'prod',
     commitIndex: 70_000,
     appliedIndex: 70_000,
-    isBehind: false,
+    isCatchingUp: false,
     revision: 50_000,
     keyCount: 3,
     freeBytes: 80 * GIB,

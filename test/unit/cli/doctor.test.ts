@@ -97,8 +97,8 @@ const HERE = ['127.0.0.1', '127.0.0.1', '127.0.0.1'];
 const LOST = withoutLinksTo('n3');
 const ALONE = { ...withoutLinksTo('n2', 'n3'), role: 'follower', leader: null };
 const EMPTY = { phase: 'starting', awaitsInit: true, clusterId: null, role: 'follower', leader: null };
-const SHORT = { shortOfSpace: ['n2'] };
-const FILLED = { shortOfMemory: ['n2'], heap: { liveBytes: 200 * MIB, limitBytes: 256 * MIB } };
+const SHORT = { lowDiskMembers: ['n2'] };
+const FILLED = { lowMemoryMembers: ['n2'], heap: { liveBytes: 200 * MIB, limitBytes: 256 * MIB } };
 
 describe('the doctor reports each problem, and nothing for a similar healthy cluster', () => {
   test.each<[string, Case, readonly string[], Case]>([
@@ -172,7 +172,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'full disks out of our reach',
-      { n1: { shortOfSpace: ['n2', 'n3'], rejectsGrowth: true }, n2: GONE, n3: GONE },
+      { n1: { lowDiskMembers: ['n2', 'n3'], rejectsGrowth: true }, n2: GONE, n3: GONE },
       ['disk-full n2 n3', 'node-unreachable n2', 'node-unreachable n3'],
       {},
     ],
@@ -202,7 +202,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'a node that fetches a snapshot',
-      { n2: { isBehind: true } },
+      { n2: { isCatchingUp: true } },
       ['quorum-at-risk n2', 'replication-lag n2'],
       {},
     ],
@@ -285,7 +285,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'a token that ends',
-      all({ endingCredentials: [{ kind: 'token', user: 'app', address: 'a', validMs: 5 }] }),
+      all({ expiringCredentials: [{ kind: 'token', user: 'app', address: 'a', validMs: 5 }] }),
       ['token-expiring'],
       {},
     ],
@@ -295,7 +295,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['memory-high n2'],
       { n2: { heap: { liveBytes: 60, limitBytes: 100 } } },
     ],
-    ['no capacity to spare', all({ busyShare: 0.6 }), ['capacity-low'], all({ busyShare: 0.5 })],
+    ['no capacity to spare', all({ utilization: 0.6 }), ['capacity-low'], all({ utilization: 0.5 })],
     ['no drill', all({ drillMsAgo: 91 * DAY_MS }), ['drill-overdue'], all({ drillMsAgo: 89 * DAY_MS })],
     ['a missing link', { n2: withoutLinksTo('n3'), n3: withoutLinksTo('n2') }, ['link-missing n2 n3'], {}],
     ['a link one way', { n3: withoutLinksTo('n2') }, ['link-one-way n2 n3'], { n3: withoutLinksTo() }],
@@ -350,9 +350,9 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'a disk that reaches its reserve within a day',
-      { n2: { freeBytesInADay: 255 * MIB } },
+      { n2: { projectedFreeBytes: 255 * MIB } },
       ['disk-filling n2'],
-      { n2: { freeBytesInADay: 256 * MIB } },
+      { n2: { projectedFreeBytes: 256 * MIB } },
     ],
     [
       'a disk that nobody watches',
@@ -445,9 +445,9 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'a backup job that has missed three runs',
-      all({ backupMsAgo: DAY_MS, backupEveryMs: DAY_MS / 4 }),
+      all({ backupMsAgo: DAY_MS, backupIntervalMs: DAY_MS / 4 }),
       ['backup-stopped'],
-      all({ backupMsAgo: 13 * DAY_MS, backupEveryMs: 7 * DAY_MS }),
+      all({ backupMsAgo: 13 * DAY_MS, backupIntervalMs: 7 * DAY_MS }),
     ],
     ['a backup job with a full disk', { n2: { backupFailure: 'IO_FAILED' } }, ['backup-failing'], {}],
     [
@@ -491,7 +491,10 @@ describe('the doctor reports no failure for learners, leaving nodes and removed 
   test.each<[string, Case, readonly string[]]>([
     [
       'a learner that fetches the data',
-      { ...leader({ ...voters, n4: 'learner' }), n4: { phase: 'starting', isBehind: true, appliedIndex: 0 } },
+      {
+        ...leader({ ...voters, n4: 'learner' }),
+        n4: { phase: 'starting', isCatchingUp: true, appliedIndex: 0 },
+      },
       ['node-joining n4'],
     ],
     ['a learner that is silent', { ...leader({ ...voters, n4: 'learner' }), n4: GONE }, ['node-joining n4']],

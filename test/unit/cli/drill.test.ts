@@ -224,7 +224,7 @@ test.each<[string, ClusterReport, RegExp | null]>([
   ['that does not agree', cluster(3, { n3: { leader: 'n2' } }), /n3 follows n2/],
   [
     'that is short of space',
-    cluster(3, { n3: { shortOfSpace: ['n3'] } }),
+    cluster(3, { n3: { lowDiskMembers: ['n3'] } }),
     /the disk of n3 has .* below its reserve/,
   ],
 ])(

@@ -84,7 +84,7 @@ test.each<[string, ClusterTracker, string, string, readonly string[]]>([
   [
     'the disks are full',
     clusterOf(
-      reportOf('n1', { rejectsGrowth: true, shortOfSpace: ['n1'], freeBytes: 5 * 2 ** 20 }),
+      reportOf('n1', { rejectsGrowth: true, lowDiskMembers: ['n1'], freeBytes: 5 * 2 ** 20 }),
       reportOf('n2'),
       reportOf('n3'),
     ),

@@ -21,7 +21,7 @@ export function reportOf(
   const { leader = 'n1' } = change;
   return knownStatus(id, {
     role: id === leader ? 'leader' : 'follower',
-    ledForMs: 5_000,
+    leaderUptimeMs: 5_000,
     members,
     ...change,
   });

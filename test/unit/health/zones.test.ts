@@ -45,7 +45,7 @@ function sitesOf(layout: string, situation: Situation = {}): ClusterReport {
       leader: leader !== null && reaches(leader) ? leader : null,
       hasVote: role === 'voter',
       stalenessMs: 200,
-      busyShare: 0.1,
+      utilization: 0.1,
       members: members.map((member) => ({ ...member, linked: reaches(member.id) })),
     };
     return [id, gone.includes(id) ? GONE : { ...status, ...all, ...only[id] }];
@@ -112,7 +112,7 @@ describe('what the loss of a zone means', () => {
 });
 
 test('the load of all nodes is spread over those that a lost zone leaves', () => {
-  const report = sitesOf('AABBC', { all: { busyShare: 0.5 } });
+  const report = sitesOf('AABBC', { all: { utilization: 0.5 } });
   expect(diagnose(report).zones.map(formatLoadIfLost)).toEqual([
     'may not fit (84 % busy)',
     'may not fit (84 % busy)',
@@ -144,9 +144,9 @@ describe('findings', () => {
 
   test.each([
     [{ stalenessMs: 5_000 }, 'replica-stale n4'],
-    [{ stalenessMs: null, isBehind: true }, 'replica-stale n4'],
+    [{ stalenessMs: null, isCatchingUp: true }, 'replica-stale n4'],
     [{ certificateValidMs: 1_000 }, 'certificate-expiring n4'],
-    [{ shortOfSpace: ['n4'] }, 'disk-low n4'],
+    [{ lowDiskMembers: ['n4'] }, 'disk-low n4'],
     [{ settings: { heartbeatMs: '70' } }, 'config-mismatch n4'],
   ])('a replica with %j is reported as %s', (change, expected) => {
     expect(causes(sitesOf('AAAb', { only: { n4: change } }))).toEqual([expected]);

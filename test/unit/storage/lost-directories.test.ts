@@ -68,7 +68,7 @@ test.for([
     expect(await lostIn(dir)).toEqual(['lost']);
     await directory.deleteLostData();
     expect(await lostIn(dir)).toHaveLength(indexes.length);
-    expect(directory.keptDirectories.map(({ fromIndex }) => fromIndex)).toEqual(indexes);
+    expect(directory.retainedDirectories.map(({ fromIndex }) => fromIndex)).toEqual(indexes);
     for (const index of indexes) {
       using state = await readLostState(path.join(dir, 'lost'), recoveredCluster.clusterId);
       expect(state).toMatchObject({ revision: 5, sharedRevision: index === null ? null : index - 1 });
@@ -114,9 +114,11 @@ test('a kept directory outlasts further losses, destroys no newer data, and is r
   });
   onTestFinished(() => again.close());
   await join(again, recoveredCluster, 300);
-  expect(again.keptDirectories).toMatchObject([{ fromIndex: 4 }, { fromIndex: null }]);
+  expect(again.retainedDirectories).toMatchObject([{ fromIndex: 4 }, { fromIndex: null }]);
   await rm(path.join(dir, 'lost'), { recursive: true });
-  await expect.poll(() => again.keptDirectories, { timeout: 20_000 }).toMatchObject([{ fromIndex: null }]);
+  await expect
+    .poll(() => again.retainedDirectories, { timeout: 20_000 })
+    .toMatchObject([{ fromIndex: null }]);
 });
 
 test('a start finishes an interrupted move and an interrupted deletion', async () => {

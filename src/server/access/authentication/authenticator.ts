@@ -93,7 +93,7 @@ export class Authenticator implements Authentication {
     return this.#nowMs < endsAtMs && !isRevoked(this.#rules, userNameOf(principal) ?? '', credential);
   }
 
-  get endingCredentials(): NodeStatus['endingCredentials'] {
+  get expiringCredentials(): NodeStatus['expiringCredentials'] {
     return this.#ending.list(this.#rules, this.#nowMs);
   }
 

@@ -31,7 +31,7 @@ export class EndingCredentials {
     return Math.min(endsAtMs, nowMs + USE_EVERY_MS);
   }
 
-  list(rules: AccessRules, nowMs: number): NodeStatus['endingCredentials'] {
+  list(rules: AccessRules, nowMs: number): NodeStatus['expiringCredentials'] {
     const ending = [...this.#uses.values()].flatMap(({ identity, atMs }) => {
       const { principal, address, credential, endsAtMs } = identity;
       const user = userNameOf(principal) ?? '';

@@ -24,7 +24,7 @@ import type { SnapshotInstaller } from './installer.ts';
 import { PartAssembler } from './transfer-parts.ts';
 
 /**
- * How long this node reports that it needs a snapshot (`isBehind`) after the last call of `requestSnapshot`. While it
+ * How long this node reports that it needs a snapshot (`isCatchingUp`) after the last call of `requestSnapshot`. While it
  * needs entries that the leader has compacted, each heartbeat from the leader causes such a call.
  */
 const BEHIND_EXPIRY_MS = 1_000;
@@ -94,7 +94,7 @@ export class SnapshotFetcher {
   }
 
   /** Whether this node needs a snapshot to catch up. */
-  get isBehind(): boolean {
+  get isCatchingUp(): boolean {
     return this.#options.clock.now() - this.#lastBehindAt < BEHIND_EXPIRY_MS;
   }
 

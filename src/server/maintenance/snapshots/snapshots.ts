@@ -145,7 +145,7 @@ export class Snapshots {
     this.#maker.beginIfDue(appliedState);
     const isWanted =
       store.hasLostSnapshot || this.#replacesLog || this.#onDemand.isAwaited || this.#source.hasWaitingPeers;
-    this.#isActive = isShort || isWanted || this.#maker.isRunning || this.#fetcher.isBehind;
+    this.#isActive = isShort || isWanted || this.#maker.isRunning || this.#fetcher.isCatchingUp;
     this.#timer.at = clock.now() + (this.#isActive ? ACTIVE_REVIEW_MS : IDLE_REVIEW_MS);
   }
 
@@ -169,8 +169,8 @@ export class Snapshots {
     return this.#maker.failure;
   }
 
-  get isBehind(): boolean {
-    return this.#fetcher.isBehind;
+  get isCatchingUp(): boolean {
+    return this.#fetcher.isCatchingUp;
   }
 
   requestSnapshot(leader: MemberId): void {

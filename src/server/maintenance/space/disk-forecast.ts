@@ -14,18 +14,18 @@ interface Sample {
 
 export class DiskForecast {
   #samples: readonly Sample[] = [];
-  #freeBytesInADay: number | null = null;
+  #projectedFreeBytes: number | null = null;
 
   /** Negative if the disk would be full earlier; null during the first six hours. */
-  get freeBytesInADay(): number | null {
-    return this.#freeBytesInADay;
+  get projectedFreeBytes(): number | null {
+    return this.#projectedFreeBytes;
   }
 
   observe(freeBytes: number, now: Millis): void {
     if (now - (this.#samples.at(-1)?.at ?? -Infinity) < SAMPLE_INTERVAL_MS) return;
     this.#samples = [...this.#samples, { at: now, freeBytes }].slice(-WINDOW_SAMPLES);
     const hasTrend = this.#samples.length === WINDOW_SAMPLES;
-    this.#freeBytesInADay = hasTrend ? extrapolate(this.#samples, now + FORECAST_AHEAD_MS) : null;
+    this.#projectedFreeBytes = hasTrend ? extrapolate(this.#samples, now + FORECAST_AHEAD_MS) : null;
   }
 }
 

@@ -71,8 +71,8 @@ export class DiskMonitor {
     return this.#freeBytes;
   }
 
-  get freeBytesInADay(): number | null {
-    return this.#forecast.freeBytesInADay;
+  get projectedFreeBytes(): number | null {
+    return this.#forecast.projectedFreeBytes;
   }
 
   /**

@@ -202,7 +202,7 @@ export class EtcdPort implements EtcdNode {
   cluster(): EtcdCluster {
     const status = this.#deps.status();
     const { term, leader, values } = status;
-    const full = status.rejectsGrowth ? new Set([...status.shortOfSpace, ...status.shortOfMemory]) : [];
+    const full = status.rejectsGrowth ? new Set([...status.lowDiskMembers, ...status.lowMemoryMembers]) : [];
     return {
       term,
       revision: status.revision,

@@ -288,12 +288,12 @@ function describeWayOn(nodeId: string, retired: NonNullable<IdentityRecord['reti
 /** Returns why a node with this identity is retired and what the operator can do, or null if it is not retired. */
 export function describeRetirement(
   { nodeId, retired, replaces }: IdentityRecord,
-  keptDirectories: readonly KeptDirectory[],
+  retainedDirectories: readonly KeptDirectory[],
 ): string | null {
   if (retired !== null) return `quorate recover has retired ${nodeId}. ${describeWayOn(nodeId, retired)}`;
   const recoveryOrigin = replaces?.recoveredCluster?.recoveryOrigin;
   if (replaces === null || recoveryOrigin === undefined) return null;
-  const kept = keptDirectories.map(
+  const kept = retainedDirectories.map(
     ({ path, fromIndex }) =>
       `${nodeId} keeps writes that may be lost${fromIndex === null ? '' : `, from index ${fromIndex} on`}: ` +
       `quorate export lost.jsonl --lost ${shellQuote(path)} saves them`,

@@ -69,7 +69,7 @@ export class LeaderView {
   }
 
   /** How long the current leader has led, as far as this node knows; -1 if there is none. */
-  ledForMs(now: Millis): Millis {
+  leaderUptimeMs(now: Millis): Millis {
     return this.#leader === null ? -1 : now - this.#ledSince;
   }
 

@@ -121,7 +121,7 @@ export type NodeDirectory = Pick<
   | 'bootstrapRecoveredCluster'
   | 'yieldToRecoveredCluster'
   | 'returnToCluster'
-  | 'keptDirectories'
+  | 'retainedDirectories'
   | 'hasRedundantData'
   | 'deleteLostData'
   | 'snapshots'

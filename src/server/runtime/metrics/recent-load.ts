@@ -26,7 +26,7 @@ export class RecentLoad {
   }
 
   /** Returns a share from 0 to 1, in whole per cent; null during the first interval. */
-  busyShare(now: Millis): number | null {
+  utilization(now: Millis): number | null {
     if (this.#busyMs === undefined || this.#older === null) return null;
     const share = (this.#busyMs() - this.#older.busyMs) / (now - this.#older.at);
     return Math.min(100, Math.round(100 * share)) / 100;

@@ -136,7 +136,7 @@ function reportsDataOf(former: MemberId, { running, disk }: SimulatedNode): bool
   return (
     running
       ?.status()
-      .keptDirectories.some(({ path }) => path.endsWith(`/${disk.lostDirectoryOf(former)}`)) === true
+      .retainedDirectories.some(({ path }) => path.endsWith(`/${disk.lostDirectoryOf(former)}`)) === true
   );
 }
 

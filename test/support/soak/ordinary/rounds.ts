@@ -111,8 +111,8 @@ async function allServe(nodes: readonly LocalNode[]): Promise<void> {
   for (const node of nodes) {
     const serves = async () => {
       await sleep(250);
-      const { phase, leader, isBehind } = await node.status();
-      return (phase === 'serving' && leader !== null && !isBehind) || undefined;
+      const { phase, leader, isCatchingUp } = await node.status();
+      return (phase === 'serving' && leader !== null && !isCatchingUp) || undefined;
     };
     await waitFor(`${node.id} serving`, serves, PATIENCE_MS);
   }

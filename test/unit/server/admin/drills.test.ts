@@ -22,7 +22,7 @@ const LEADER: Status = {
   role: 'leader',
   leader: 'n1',
   commitIndex: 5_000,
-  shortOfSpace: [],
+  lowDiskMembers: [],
   duplicateIds: [],
   members: ['n1', 'n2', 'n3'].map((id) => ({ id, role: 'voter', linked: true })),
 };
@@ -70,7 +70,7 @@ describe('a fault drill', () => {
       [follower('n2'), follower('n3', { state: 'snapshot' })],
       /up: n3$/,
     ],
-    ['is rejected while a disk is full', { shortOfSpace: ['n3'] }, others, /disk space: n3$/],
+    ['is rejected while a disk is full', { lowDiskMembers: ['n3'] }, others, /disk space: n3$/],
     ['is rejected if two processes share an id', { duplicateIds: ['n2'] }, others, /processes run as n2$/],
   ])('%s', (_when, but, followers, words) => {
     const why = checkDrillPreconditions({ ...LEADER, ...but }, followers, NOW, SILENT_MS);

@@ -6,7 +6,7 @@ const READY = {
   waitingFor: '',
   leader: 'n1',
   leaderContactMsAgo: 5,
-  isBehind: false,
+  isCatchingUp: false,
   stalenessMs: null,
   hasVote: true,
   isReplica: false,

@@ -14,11 +14,11 @@ test('a node that was far behind continues from the snapshot, and its clients ar
   const before = node.runtime;
   behind.tell();
   await node.run(1);
-  expect(before.isBehind).toBe(true);
+  expect(before.isCatchingUp).toBe(true);
   await tellUntil(behind, () => node.life.runtime !== null && node.life.runtime !== before);
   expect(node.runtime.machine.digest()).toBe(leader.machine.digest());
   expect(node.runtime.raft.status()).toMatchObject({ base: { index: 20, term: 1 }, applied: 20 });
-  expect([node.interruptions, node.failures, node.runtime.isBehind]).toEqual([1, [], false]);
+  expect([node.interruptions, node.failures, node.runtime.isCatchingUp]).toEqual([1, [], false]);
 });
 
 test('a node has released its old state when it builds the fetched one', async () => {

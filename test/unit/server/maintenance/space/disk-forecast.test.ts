@@ -12,6 +12,6 @@ test.each([359, 420])(
     for (let minute = 0; minute <= 360; minute++) forecast.observe(100 * GIB, minute * MINUTE_MS);
     forecast.observe(100 * GIB, (360 + pauseMinutes) * MINUTE_MS);
     forecast.observe(99 * GIB, (361 + pauseMinutes) * MINUTE_MS);
-    expect(forecast.freeBytesInADay).toBeGreaterThan(99 * GIB);
+    expect(forecast.projectedFreeBytes).toBeGreaterThan(99 * GIB);
   },
 );

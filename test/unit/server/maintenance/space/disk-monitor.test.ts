@@ -164,16 +164,16 @@ describe('the forecast', () => {
   test('begins after six hours, continues their trend, and forgets what is older', async () => {
     const one = await watched(FREE);
     runMinutes(one, 359, (minute) => FREE - minute * MIB);
-    expect(one.watch.freeBytesInADay).toBeNull();
+    expect(one.watch.projectedFreeBytes).toBeNull();
     runMinutes(one, 1, () => FREE - 360 * MIB);
-    expect(one.watch.freeBytesInADay).toBe(FREE - (360 + 1_440) * MIB);
+    expect(one.watch.projectedFreeBytes).toBe(FREE - (360 + 1_440) * MIB);
     runMinutes(one, 360, () => FREE - 360 * MIB);
-    expect(one.watch.freeBytesInADay).toBe(FREE - 360 * MIB);
+    expect(one.watch.projectedFreeBytes).toBe(FREE - 360 * MIB);
   });
 
   test('stays above the reserve for a log that grows and is compacted every half hour', async () => {
     const one = await watched(FREE);
     runMinutes(one, 389, (minute) => FREE - (minute % 30) * 10 * MIB);
-    expect(one.watch.freeBytesInADay).toBeGreaterThan(FREE / 2);
+    expect(one.watch.projectedFreeBytes).toBeGreaterThan(FREE / 2);
   });
 });

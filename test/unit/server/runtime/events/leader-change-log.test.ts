@@ -49,7 +49,7 @@ function narrate(...steps: readonly (readonly [string | null, number, 'transfer'
     reports.logLeaderChange(view, { error: say, warn: say, info: say, debug: say }, 1_000 * second);
   }
   const now = 1_000 * steps.length;
-  return { lines, changes: reports.changes(now), ledForMs: view.ledForMs(now) };
+  return { lines, changes: reports.changes(now), leaderUptimeMs: view.leaderUptimeMs(now) };
 }
 
 it('a leadership transfer is not reported as a lost leader, unless no successor is elected', () => {
@@ -74,7 +74,7 @@ it('a node that misses its leader and finds it again reports no change of leader
   expect(narrate(['n1', 1], [null, 1], ['n1', 1])).toEqual({
     lines: ['leader-lost', 'leader-regained'],
     changes: [{ leader: 'n1', term: 1, leaderlessMs: 0, msAgo: 3_000 }],
-    ledForMs: 3_000,
+    leaderUptimeMs: 3_000,
   });
 });
 
