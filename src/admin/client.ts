@@ -5,11 +5,11 @@ import { QuorateError } from '../wire/errors.ts';
 import { messageOf } from '../wire/thrown.ts';
 import { ADMIN_REQUEST_HEADER } from '../wire/versions.ts';
 import {
-  lateError,
+  responseTimeoutError,
   malformedError,
   responseError,
   unreachableError,
-  whyNoAnswer,
+  requestFailureKind,
   withOutcome,
 } from './failures.ts';
 import { formatQuery, MAX_TIMEOUT_MS, type ParamsInput } from './params.ts';
@@ -119,7 +119,7 @@ export class AdminClient {
         if (!QuorateError.is(error) || error.outcome === 'applied') throw error;
         this.#responder = null;
         mayBeApplied ||= error.outcome === 'unknown' && isChange(route, params);
-        const mayRepeat = isPassing(error) && (!mayBeApplied || route.isRepeatable?.(params) === true);
+        const mayRepeat = isTransient(error) && (!mayBeApplied || route.isRepeatable?.(params) === true);
         if (!mayRepeat || signal?.aborted === true || performance.now() >= giveUpAt)
           throw mayBeApplied
             ? withOutcome(error, 'unknown', route.unknownHint)
@@ -211,7 +211,9 @@ export class AdminClient {
       return parseResponse(route, node, text);
     } catch (cause) {
       const error = QuorateError.is(cause) ? cause : unreachableError(node, cause, 'unknown');
-      throw timeout.aborted && whyNoAnswer(error) === 'unreachable' ? lateError(node, error.outcome) : error;
+      throw timeout.aborted && requestFailureKind(error) === 'unreachable'
+        ? responseTimeoutError(node, error.outcome)
+        : error;
     }
   }
 
@@ -234,7 +236,7 @@ export class AdminClient {
 }
 
 /** An administrative route answers CONFLICT while another change is in progress, or a node has not caught up. */
-export function isPassing(error: QuorateError): boolean {
+export function isTransient(error: QuorateError): boolean {
   return error.retryable || error.code === 'CONFLICT';
 }
 

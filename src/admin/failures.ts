@@ -29,7 +29,7 @@ export const errorSchema = fields({
 const NO_ANSWER = ['unreachable', 'late', 'malformed'] as const;
 
 /** Returns why a request got no valid response. Returns null if a node sent the error, or TLS refused the connection. */
-export function whyNoAnswer({ details }: QuorateError): (typeof NO_ANSWER)[number] | null {
+export function requestFailureKind({ details }: QuorateError): (typeof NO_ANSWER)[number] | null {
   return NO_ANSWER.find((reason) => reason === details.reason) ?? null;
 }
 
@@ -38,7 +38,7 @@ export function unreachableError(node: string, cause: unknown, outcome: Outcome)
   return new QuorateError('UNAVAILABLE', message, { outcome, cause, details: { reason: 'unreachable' } });
 }
 
-export function lateError(node: string, outcome: Outcome): QuorateError {
+export function responseTimeoutError(node: string, outcome: Outcome): QuorateError {
   return new QuorateError('UNAVAILABLE', `${node}: no response in time`, {
     outcome,
     details: { reason: 'late' },

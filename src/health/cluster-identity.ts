@@ -3,7 +3,7 @@ import type { Finding } from './finding-causes.ts';
 import { type ClusterReport, type NodeReport, statusesOf } from './report.ts';
 import { isLinked, type NodeStatus } from '../admin/status.ts';
 
-export const TWO_CLUSTERS_HINT =
+export const SPLIT_BRAIN_HINT =
   'stop the nodes of the cluster that is not wanted, or leave them out of --endpoints. ' +
   'After a restore, the restored cluster has the higher revision: start the others on their restored directories';
 
@@ -11,7 +11,7 @@ export const TWO_CLUSTERS_HINT =
  * Returns a sentence that names each cluster with its nodes, as after a restore beside an old node that still runs;
  * null if the nodes that answer belong to at most one cluster.
  */
-export function describeTwoClusters(nodes: readonly NodeReport[]): string | null {
+export function describeSplitBrain(nodes: readonly NodeReport[]): string | null {
   const up = nodes.flatMap(({ client, status }) => (status === null ? [] : [{ ...status, client }]));
   const ids = [...new Set(up.flatMap(({ clusterId }) => clusterId ?? []))];
   if (ids.length < 2) return describeTwoLeaders(up);

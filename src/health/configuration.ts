@@ -36,7 +36,7 @@ export function checkSettingsMatch({ responding, unreachable }: ClusterFacts): r
  * Reports a host that runs so many voters that its failure would cost the cluster its quorum. Hosts are identified by
  * their peer address, so a machine with two addresses counts as two hosts.
  */
-export function checkSharedMachines({ present, size }: ClusterFacts): readonly Finding[] {
+export function checkSharedHosts({ present, size }: ClusterFacts): readonly Finding[] {
   const members = present[0]?.status.members.filter(({ role }) => role === 'voter') ?? [];
   const by = new Map<string, string[]>();
   for (const { id, peer } of members) by.set(hostOf(peer), [...(by.get(hostOf(peer)) ?? []), id]);

@@ -3,7 +3,7 @@
  */
 import { type FindingCause, CAUSES, type Finding, sortBySeverity } from './finding-causes.ts';
 import { availableVoters, type ClusterFacts, toClusterFacts, replicatingVoters } from './cluster-facts.ts';
-import { TWO_CLUSTERS_HINT, describeTwoClusters, checkInitialized } from './cluster-identity.ts';
+import { SPLIT_BRAIN_HINT, describeSplitBrain, checkInitialized } from './cluster-identity.ts';
 import {
   checkBackupDirectory,
   checkBackups,
@@ -11,7 +11,7 @@ import {
   checkClientCredentials,
   checkDrills,
   checkInsecureAccess,
-  checkSharedMachines,
+  checkSharedHosts,
   checkNodejsHooks,
   checkNodejsVersion,
   checkSettingsMatch,
@@ -22,7 +22,7 @@ import { checkImport } from './import.ts';
 import { checkLostWrites } from './lost-writes.ts';
 import { checkLinks, withoutEffectsOfPartition } from './links.ts';
 import { checkNextStart } from './next-start.ts';
-import { checkRecentPast } from './recent-past.ts';
+import { checkRecentIncidents } from './recent-incidents.ts';
 import { checkClockSkew, checkMemory, checkDiskSpace, checkLatencies, checkSnapshots } from './resources.ts';
 import {
   checkMembershipChanges,
@@ -32,7 +32,7 @@ import {
   checkRespondingNodes,
   checkStateIntegrity,
 } from './members.ts';
-import { checkCopies, checkRejectedNodes, withoutEffectsOf } from './rejections.ts';
+import { checkDuplicateNodes, checkRejectedNodes, withoutEffectsOf } from './rejections.ts';
 import { type ClusterReport, statusesOf } from './report.ts';
 import { checkTableQuotas, checkFencedWrites } from './table-quotas.ts';
 import { checkZones, describeZones, type ZoneHealth } from './zones.ts';
@@ -58,7 +58,7 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkRespondingNodes,
   checkImport,
   checkStateIntegrity,
-  checkCopies,
+  checkDuplicateNodes,
   checkMembershipChanges,
   checkLinks,
   checkZones,
@@ -76,7 +76,7 @@ const CHECKS: readonly ((facts: ClusterFacts) => readonly Finding[])[] = [
   checkVersions,
   checkNodejsHooks,
   checkNodejsVersion,
-  checkSharedMachines,
+  checkSharedHosts,
   checkInsecureAccess,
   checkBackupDirectory,
   checkBackups,
@@ -104,11 +104,11 @@ export function diagnose(report: ClusterReport): ClusterHealth {
 /** The checks assume one cluster. With several or none, they would blame the network for the missing connections. */
 function runChecks(facts: ClusterFacts): readonly Finding[] {
   const { report } = facts;
-  const conflict = describeTwoClusters(report.nodes);
+  const conflict = describeSplitBrain(report.nodes);
   if (conflict !== null) {
     const nodes = [...new Set(statusesOf(report.nodes).map(({ id }) => id))];
     return [
-      { cause: 'split-brain', nodes, what: `${conflict}. To mend it, ${TWO_CLUSTERS_HINT}`, command: null },
+      { cause: 'split-brain', nodes, what: `${conflict}. To mend it, ${SPLIT_BRAIN_HINT}`, command: null },
       ...checkForkedHistories(facts),
     ];
   }
@@ -119,7 +119,7 @@ function runChecks(facts: ClusterFacts): readonly Finding[] {
   return [
     ...rejected,
     ...withoutEffectsOfPartition(withoutEffectsOf(rejected, found)),
-    ...checkRecentPast(facts, found),
+    ...checkRecentIncidents(facts, found),
   ];
 }
 

@@ -116,10 +116,10 @@ export function formatPairs(pairs: readonly (readonly string[])[]): string {
 export function withoutEffectsOfPartition(findings: readonly Finding[]): readonly Finding[] {
   const nodesOf = (cause: Finding['cause']): readonly string[] =>
     findings.flatMap((finding) => (finding.cause === cause ? finding.nodes : []));
-  const inCutZones = nodesOf('zone-isolated');
-  const cutOff = new Set([...inCutZones, ...nodesOf('network-partition')]);
+  const inIsolatedZones = nodesOf('zone-isolated');
+  const cutOff = new Set([...inIsolatedZones, ...nodesOf('network-partition')]);
   return findings.filter(({ cause, nodes }) => {
-    if (cause === 'network-partition') return !nodes.every((id) => inCutZones.includes(id));
+    if (cause === 'network-partition') return !nodes.every((id) => inIsolatedZones.includes(id));
     return (
       !(cause === 'node-isolated' || cause === 'replication-lag') || !nodes.every((id) => cutOff.has(id))
     );

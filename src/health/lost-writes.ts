@@ -4,7 +4,7 @@ import type { ClusterFacts } from './cluster-facts.ts';
 import type { Finding } from './finding-causes.ts';
 import { currentMembers, statusesOf } from './report.ts';
 import type { NodeStatus } from '../admin/status.ts';
-import { withMachineComment } from './suggested-commands.ts';
+import { withHostComment } from './suggested-commands.ts';
 
 export function checkLostWrites({ report }: ClusterFacts): readonly Finding[] {
   const statuses = statusesOf(report.nodes);
@@ -52,7 +52,7 @@ function checkRetainedDirectories(
         cause: 'lost-writes',
         nodes: [id],
         what: `${id} keeps ${path}: ${why}.${joinAdvice(id, members)} Save the writes as a file for quorate import, and only then remove the directory:`,
-        command: withMachineComment(id, exportCommand(id, path)),
+        command: withHostComment(id, exportCommand(id, path)),
       };
     }),
   );

@@ -2,20 +2,15 @@
 import type { Finding } from './finding-causes.ts';
 import type { UnreachableNode, ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { availableVoters, isRejoining, rejectionBetween, replicatingVoters } from './cluster-facts.ts';
-import { TWO_CLUSTERS_HINT } from './cluster-identity.ts';
-import { adviceOnAbsentVoters, describeLostMajority, votersWithoutData } from './quorum-loss.ts';
-import {
-  withMachineComment,
-  probeCommand,
-  probePeerCommand,
-  startNodeCommand,
-} from './suggested-commands.ts';
+import { SPLIT_BRAIN_HINT } from './cluster-identity.ts';
+import { unreachableVotersHint, describeQuorumLoss, votersWithoutData } from './quorum-loss.ts';
+import { withHostComment, probeCommand, probePeerCommand, startNodeCommand } from './suggested-commands.ts';
 import { formatDuration } from './format.ts';
 import {
-  awaitedMembers,
+  pendingMembers,
   currentMembers,
   currentPlacement,
-  isLastingRole,
+  isStableRole,
   NO_RESPONSE,
   type NodeReport,
   statusesOf,
@@ -29,9 +24,9 @@ export function checkQuorum(facts: ClusterFacts): readonly Finding[] {
   const available = availableVoters(facts);
   const all = `${size} ${votersNoun(facts.report)}`;
   if (available.length < needed) {
-    const what = `no majority, so there are no writes: ${available.length} of ${all} are available, and ${needed} are needed${adviceOnAbsentVoters(facts)}`;
+    const what = `no majority, so there are no writes: ${available.length} of ${all} are available, and ${needed} are needed${unreachableVotersHint(facts)}`;
     const nodes = missingVoters(facts, available);
-    return [{ cause: 'no-quorum', nodes, ...(describeLostMajority(facts) ?? { what, command: null }) }];
+    return [{ cause: 'no-quorum', nodes, ...(describeQuorumLoss(facts) ?? { what, command: null }) }];
   }
   if (leader === null) {
     const what = `there is no leader, although ${available.length} of ${all} are available: their logs show which nodes are connected`;
@@ -83,7 +78,7 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
   const nodes = [id];
   const at = client === '' ? '' : ` at ${client}`;
   if (node.otherClusterId !== undefined) {
-    const what = `${id}${at} belongs to another cluster, ${node.otherClusterId}: ${TWO_CLUSTERS_HINT}`;
+    const what = `${id}${at} belongs to another cluster, ${node.otherClusterId}: ${SPLIT_BRAIN_HINT}`;
     return { cause: 'split-brain', nodes, what, command: null };
   }
   if (linkedBy.length > 0) {
@@ -125,14 +120,14 @@ function absentMemberFinding(facts: ClusterFacts, node: UnreachableNode): Findin
  */
 export function checkMembershipChanges({ report }: ClusterFacts): readonly Finding[] {
   const members = currentMembers(report);
-  const awaited = awaitedMembers(report).map(({ id, peerUrls }): Finding => {
+  const awaited = pendingMembers(report).map(({ id, peerUrls }): Finding => {
     const node = peerUrls.length === 0 ? 'its node' : `a node at ${peerUrls.join(' or ')}`;
     const what = `${id} was added and has not joined: start ${node}, or undo that with quorate member remove ${id}`;
     return { cause: 'node-joining', nodes: [id], what, command: 'quorate member list' };
   });
   const changing = report.nodes.flatMap(({ id, error }): readonly Finding[] => {
     const role = members.find((member) => member.id === id)?.role;
-    if (role === undefined || isLastingRole(role)) return [];
+    if (role === undefined || isStableRole(role)) return [];
     if (role !== 'learner') {
       const what = `${id} is being removed from the cluster`;
       return [{ cause: 'node-leaving', nodes: [id], what, command: 'quorate member list' }];
@@ -169,7 +164,7 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
         cause: 'disk-stalled',
         nodes: [id],
         what,
-        command: withMachineComment(id, 'dmesg | tail; iostat -x 1 3'),
+        command: withHostComment(id, 'dmesg | tail; iostat -x 1 3'),
       },
     ];
   }
@@ -193,7 +188,7 @@ function checkNodeLifecyclePhase(facts: ClusterFacts, { id, status }: Responding
   const what = `${id} has been starting for ${formatDuration(uptimeMs)}: ${waitingFor}`;
   const unlinked = status.members.find(({ linked }) => !linked);
   const command =
-    unlinked === undefined ? withMachineComment(id, 'df -h') : probePeerCommand(facts, id, unlinked.id);
+    unlinked === undefined ? withHostComment(id, 'df -h') : probePeerCommand(facts, id, unlinked.id);
   return [{ cause: 'node-starting', nodes: [id], what, command }];
 }
 
@@ -225,7 +220,7 @@ function checkReplicationLag(
   const committed = Math.max(...present.map((each) => each.status.commitIndex));
   const lag = committed - status.appliedIndex;
   const isStalled = lag > 0 && seenByLeader.some((member) => member.id === id && member.isStalled);
-  if (!status.isCatchingUp && !isStalled && lag < threshold('behindEntries')) return [];
+  if (!status.isCatchingUp && !isStalled && lag < threshold('replicationLagEntries')) return [];
   const how = status.isCatchingUp
     ? 'is fetching a snapshot'
     : `is ${lag} ${lag === 1 ? 'entry' : 'entries'} behind`;

@@ -21,7 +21,7 @@ function isEmpty({ clusterId, incarnation }: NodeStatus): boolean {
 }
 
 /** Returns the sentence and the command for a cluster that cannot have a majority again by itself; otherwise null. */
-export function describeLostMajority(facts: ClusterFacts): Pick<Finding, 'what' | 'command'> | null {
+export function describeQuorumLoss(facts: ClusterFacts): Pick<Finding, 'what' | 'command'> | null {
   const { report, size, needed } = facts;
   const lost = votersWithoutData(facts);
   const statuses = statusesOf(report.nodes);
@@ -63,7 +63,7 @@ function describeTotalLoss({ report }: ClusterFacts): Pick<Finding, 'what' | 'co
 }
 
 /** Returns what to add about voters that do not answer, if the majority depends on them. They may still run. */
-export function adviceOnAbsentVoters(facts: ClusterFacts): string {
+export function unreachableVotersHint(facts: ClusterFacts): string {
   const gone = facts.absent.flatMap(({ id, linkedBy }) => (linkedBy.length === 0 ? id : []));
   if (facts.size - votersWithoutData(facts).length - gone.length >= facts.needed) return '';
   const doubt =

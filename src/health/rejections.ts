@@ -66,7 +66,7 @@ export function withoutEffectsOf(
   );
 }
 
-export function checkCopies({ report }: ClusterFacts): readonly Finding[] {
+export function checkDuplicateNodes({ report }: ClusterFacts): readonly Finding[] {
   const statuses = statusesOf(report.nodes);
   return report.nodes.flatMap(({ id, copyAt }): readonly Finding[] => {
     if (copyAt === undefined && !statuses.some(({ duplicateIds }) => duplicateIds.includes(id))) return [];

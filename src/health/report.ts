@@ -66,7 +66,7 @@ export function currentMembers(report: ClusterReport): readonly MemberStatus[] {
   return newestStatus(report)?.members ?? [];
 }
 
-export interface AwaitedMember {
+export interface PendingMember {
   /** The name of the node, or the number of a member that was added by its peer address. */
   readonly id: string;
   readonly peerUrls: readonly string[];
@@ -74,10 +74,10 @@ export interface AwaitedMember {
 }
 
 /** Returns the members that were added and have not joined. */
-export function awaitedMembersOf({
+export function pendingMembersOf({
   invited,
   registrations,
-}: Pick<NodeStatus, 'invited' | 'registrations'>): readonly AwaitedMember[] {
+}: Pick<NodeStatus, 'invited' | 'registrations'>): readonly PendingMember[] {
   const named = invited.map((id) => {
     const { peerUrls = [], isReplica = false } = registrations.find(({ name }) => name === id) ?? {};
     return { id, peerUrls, isReplica };
@@ -88,8 +88,8 @@ export function awaitedMembersOf({
   return [...named, ...unnamed];
 }
 
-export function awaitedMembers(report: ClusterReport): readonly AwaitedMember[] {
-  return awaitedMembersOf(newestStatus(report) ?? { invited: [], registrations: [] });
+export function pendingMembers(report: ClusterReport): readonly PendingMember[] {
+  return pendingMembersOf(newestStatus(report) ?? { invited: [], registrations: [] });
 }
 
 /** Returns null if there is no placement. */
@@ -122,7 +122,7 @@ export function currentVoters(report: ClusterReport): readonly NodeReport[] {
  */
 export function displayStateOf(report: ClusterReport, { id, status }: NodeReport): string {
   const part = currentMembers(report).find((member) => member.id === id)?.role ?? 'voter';
-  if (!isLastingRole(part) && status?.role !== 'leader') return part;
+  if (!isStableRole(part) && status?.role !== 'leader') return part;
   if (status === null) return 'down';
   if (status.phase !== 'serving') return status.phase;
   if (isDeposed(report, status)) return 'deposed';
@@ -137,6 +137,6 @@ function isDeposed({ nodes }: ClusterReport, { role, term, clusterId, members }:
 }
 
 /** Whether a member with this role is neither joining nor leaving. */
-export function isLastingRole(role: string): boolean {
+export function isStableRole(role: string): boolean {
   return role === 'voter' || role === 'replica';
 }

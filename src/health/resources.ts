@@ -1,7 +1,7 @@
 /** Finds problems with the disks, processors, memory and clocks of the nodes. */
 import { SHORTAGE_END_SHARE } from '../wire/defaults.ts';
 import type { Finding } from './finding-causes.ts';
-import { withMachineComment } from './suggested-commands.ts';
+import { withHostComment } from './suggested-commands.ts';
 import { formatDuration, formatFreeSpace, formatSize } from './format.ts';
 import type { ClusterFacts, RespondingNode } from './cluster-facts.ts';
 import { isLowOnDisk, type NodeStatus } from '../admin/status.ts';
@@ -20,16 +20,16 @@ function checkDiskLatency(node: RespondingNode, middleMs: number): readonly Find
   const { id, status } = node;
   const slowestMs = status.recent.syncs.slowestMs;
   const what = `the disk of ${id} is slow: half of its syncs take ${ms} ms or more, the slowest took ${slowestMs} ms`;
-  return [{ cause: 'disk-slow', nodes: [id], what, command: withMachineComment(id, 'iostat -x 1 5') }];
+  return [{ cause: 'disk-slow', nodes: [id], what, command: withHostComment(id, 'iostat -x 1 5') }];
 }
 
 function checkEventLoopDelay(node: RespondingNode): readonly Finding[] {
   const { id } = node;
   const lateMs = eventLoopDelayMsOf(node);
-  if (lateMs < threshold('lateWakeMs')) return [];
+  if (lateMs < threshold('eventLoopLagMs')) return [];
   const what = `the process of ${id} is scheduled ${lateMs} ms late (median): its machine is short of CPU`;
   return [
-    { cause: 'event-loop-lag', nodes: [id], what, command: withMachineComment(id, 'top -b -n 1 | head -20') },
+    { cause: 'event-loop-lag', nodes: [id], what, command: withHostComment(id, 'top -b -n 1 | head -20') },
   ];
 }
 
@@ -67,7 +67,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
     );
     const what = `writes that grow the store are rejected: disks are full, ${listed}. Free space there, or lower --disk-reserve-bytes if it is too high. Only if the data directory itself fills the disk, delete keys and discard all history with quorate compact`;
     return [
-      { cause: 'disk-full', nodes, what, command: withMachineComment(nodes.join(', '), 'df -h') },
+      { cause: 'disk-full', nodes, what, command: withHostComment(nodes.join(', '), 'df -h') },
       ...checkCorruptFiles(facts),
     ];
   }
@@ -77,7 +77,7 @@ export function checkDiskSpace(facts: ClusterFacts): readonly Finding[] {
       cause: 'disk-low',
       nodes: [id],
       what,
-      command: withMachineComment(id, 'df -h'),
+      command: withHostComment(id, 'df -h'),
     };
   });
   return [
@@ -92,7 +92,7 @@ export function checkSnapshots({ responding }: ClusterFacts): readonly Finding[]
   return responding.flatMap(({ id, status }): readonly Finding[] => {
     if (status.snapshotFailure === null || isLowOnDisk(status)) return [];
     const what = `${id} reports: ${status.snapshotFailure}. Its log grows until a later attempt succeeds. Check its disk, and report a bug if the disk is healthy:`;
-    const command = withMachineComment(id, 'df -h; dmesg --level err,warn | tail');
+    const command = withHostComment(id, 'df -h; dmesg --level err,warn | tail');
     return [{ cause: 'snapshot-failing', nodes: [id], what, command }];
   });
 }
@@ -131,12 +131,12 @@ export function checkMemory(facts: ClusterFacts): readonly Finding[] {
   if (nodes.length > 0) {
     const listed = formatNodesWithDetail(facts, nodes, formatHeapUsage);
     const what = `writes that grow the store are rejected: memory is full of keys, ${listed}. Add memory, or delete keys and discard all history with quorate compact`;
-    return [{ cause: 'memory-full', nodes, what, command: withMachineComment(nodes.join(', '), 'free -m') }];
+    return [{ cause: 'memory-full', nodes, what, command: withHostComment(nodes.join(', '), 'free -m') }];
   }
   return facts.responding.flatMap(({ id, status }): Finding | readonly Finding[] => {
     if (!status.lowMemoryMembers.includes(id)) return checkMemoryHigh(status);
     const what = `${id} has little memory left for more keys: ${formatHeapUsage(status)}`;
-    return { cause: 'memory-pressure', nodes: [id], what, command: withMachineComment(id, 'free -m') };
+    return { cause: 'memory-pressure', nodes: [id], what, command: withHostComment(id, 'free -m') };
   });
 }
 
@@ -167,7 +167,7 @@ function checkDiskFilling(nodes: readonly RespondingNode[]): readonly Finding[] 
         cause: 'disk-filling',
         nodes: [id],
         what,
-        command: withMachineComment(id, 'df -h'),
+        command: withHostComment(id, 'df -h'),
       },
     ];
   });
@@ -182,7 +182,7 @@ function checkCorruptFiles({ responding }: ClusterFacts): readonly Finding[] {
         cause: 'disk-corrupt',
         nodes: [id],
         what,
-        command: withMachineComment(id, 'dmesg --level err,warn | tail'),
+        command: withHostComment(id, 'dmesg --level err,warn | tail'),
       },
     ];
   });
@@ -203,11 +203,11 @@ export function checkClockSkew({ responding }: ClusterFacts): readonly Finding[]
   if (middle === undefined) return [];
   return offsets.flatMap(({ id, aheadMs, withinMs, status }): readonly Finding[] => {
     const offMs = aheadMs - middle.aheadMs;
-    if (Math.abs(offMs) - withinMs - middle.withinMs < threshold('clockOffMs')) return [];
+    if (Math.abs(offMs) - withinMs - middle.withinMs < threshold('clockSkewMs')) return [];
     const setMs = status.wallClock?.adjustedByMs ?? 0;
-    const wasSet = Math.abs(setMs) >= threshold('clockOffMs');
+    const wasSet = Math.abs(setMs) >= threshold('clockSkewMs');
     const why = wasSet ? 'it was set while the node was running' : 'check that NTP is running';
     const what = `the clock of ${id} is ${formatDuration(Math.abs(offMs))} ${offMs > 0 ? 'ahead of' : 'behind'} the others: ${why}`;
-    return [{ cause: 'clock-skew', nodes: [id], what, command: withMachineComment(id, 'date -u') }];
+    return [{ cause: 'clock-skew', nodes: [id], what, command: withHostComment(id, 'date -u') }];
   });
 }

@@ -14,15 +14,15 @@ export function startNodeCommand({ responding }: ClusterFacts, id: string): stri
   return isDemo ? `restart ${id}   # in the shell of quorate demo, if it was started there` : null;
 }
 
-const MACHINE_COMMENT = '   # on the machine of ';
+const HOST_COMMENT = '   # on the machine of ';
 
-export function withMachineComment(id: string, command: string): string {
-  return `${command}${MACHINE_COMMENT}${id}`;
+export function withHostComment(id: string, command: string): string {
+  return `${command}${HOST_COMMENT}${id}`;
 }
 
 /** Appends `flags` to a command, before its comment if it has one. */
 export function withFlags(command: string, flags: string): string {
-  const end = command.lastIndexOf(MACHINE_COMMENT);
+  const end = command.lastIndexOf(HOST_COMMENT);
   return end === -1 ? command + flags : command.slice(0, end) + flags + command.slice(end);
 }
 
@@ -40,7 +40,7 @@ export function probePeerCommand({ responding }: ClusterFacts, one: string, othe
   const [from, to] = one < other ? [one, other] : [other, one];
   const member = responding.flatMap(({ status }) => status.members).find(({ id }) => id === to);
   const probe = probeCommand(member?.peer ?? '');
-  return probe === null ? null : withMachineComment(from, probe);
+  return probe === null ? null : withHostComment(from, probe);
 }
 
 /** Says how to renew certificates. */

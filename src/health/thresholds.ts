@@ -33,7 +33,7 @@ const THRESHOLDS = {
     unit: 'ms',
     why: 'A commit takes milliseconds, and less than half a second with a slow disk or between continents.',
   },
-  behindEntries: {
+  replicationLagEntries: {
     what: 'a node is behind',
     value: 10_000,
     unit: 'entries',
@@ -69,7 +69,7 @@ const THRESHOLDS = {
     unit: 'ms, median',
     why: 'Half of the minimum election timeout.',
   },
-  lateWakeMs: {
+  eventLoopLagMs: {
     what: 'a process runs too late',
     value: 100,
     unit: 'ms, median',
@@ -147,7 +147,7 @@ const THRESHOLDS = {
     unit: 'ms',
     why: 'A program that lacks its token tries again within it.',
   },
-  clockOffMs: {
+  clockSkewMs: {
     what: 'a clock is wrong',
     value: 5_000,
     unit: 'ms',

@@ -15,7 +15,7 @@ import { probePeerCommand, startNodeCommand } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
 
 /** How many members of one role a zone has, and how many of them work with the rest of the cluster. */
-export interface WorkingCount {
+export interface HealthyCount {
   readonly working: number;
   readonly all: number;
 }
@@ -25,8 +25,8 @@ export interface ZoneHealth {
   readonly nodes: readonly string[];
   /** `down`: none of its nodes runs, as far as the statuses show. `cut off`: they run, but reach no other zone. */
   readonly state: 'up' | 'down' | 'cut off';
-  readonly voters: WorkingCount;
-  readonly replicas: WorkingCount;
+  readonly voters: HealthyCount;
+  readonly replicas: HealthyCount;
   /** The share of all voters that would be missing without this zone, counting those that are missing already. */
   readonly missingShare: VoterShare;
   /** What happens without this zone, as a clause. */
@@ -50,7 +50,7 @@ function describeZone(facts: ClusterFacts, zone: string, members: readonly Membe
   const nodes = own.map(({ id }) => id);
   const isOutside = ({ id }: { readonly id: string }): boolean => !nodes.includes(id);
   const working = workingMembers(facts);
-  const count = (role: string): WorkingCount => {
+  const count = (role: string): HealthyCount => {
     const ids = own.filter((member) => member.role === role).map(({ id }) => id);
     return { working: ids.filter((id) => working.includes(id)).length, all: ids.length };
   };
@@ -133,7 +133,7 @@ function spreadLoad(all: readonly RespondingNode[], left: readonly RespondingNod
   return (mean * all.length) / left.length;
 }
 
-export function formatWorkingCount({ working, all }: WorkingCount): string {
+export function formatHealthyCount({ working, all }: HealthyCount): string {
   return working === all ? String(all) : `${working} of ${all}`;
 }
 

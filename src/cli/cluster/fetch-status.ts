@@ -1,6 +1,6 @@
 /** Requests the status of every node over HTTP. This works even if the cluster has no quorum. */
-import { whyNoAnswer } from '../../admin/failures.ts';
-import { TWO_CLUSTERS_HINT, describeTwoClusters } from '../../health/cluster-identity.ts';
+import { requestFailureKind } from '../../admin/failures.ts';
+import { SPLIT_BRAIN_HINT, describeSplitBrain } from '../../health/cluster-identity.ts';
 import { clusterReportOf, currentMembers, NO_RESPONSE } from '../../health/report.ts';
 import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import type { MemberStatus } from '../../admin/status.ts';
@@ -30,7 +30,7 @@ export async function fetchNodeStatus(
     return { client, status, error: null, requestTime: { fromMs, untilMs: Date.now() } };
   } catch (error) {
     if (!QuorateError.is(error)) throw error;
-    const rejection = whyNoAnswer(error) === null ? error : null;
+    const rejection = requestFailureKind(error) === null ? error : null;
     // A node that denies this principal its status, or disagrees about TLS, has still shown that it runs. An error
     // with a cause comes from this side of the connection.
     const isDenied = error.cause === undefined && ACCESS_DENIED_CODES.has(error.code);
@@ -42,7 +42,7 @@ export async function fetchNodeStatus(
 
 function describeError(error: QuorateError): string {
   const { cause } = error;
-  switch (whyNoAnswer(error)) {
+  switch (requestFailureKind(error)) {
     case null:
       return error.message;
     case 'late':
@@ -97,11 +97,11 @@ export function reportOfOneCluster(
   const endpoints = listEndpoints(connection);
   const given = responses.filter(({ client }) => endpoints.includes(client));
   const [own, ...others] = new Set(given.flatMap(({ status }) => status?.clusterId ?? []));
-  const conflict = describeTwoClusters(distinctNodes(responses));
+  const conflict = describeSplitBrain(distinctNodes(responses));
   if (conflict === null) return buildReport(responses, nodeIdsByAddress);
   const hasOneId = responses.every(({ status }) => (status?.clusterId ?? own) === own);
   if (own === undefined || others.length > 0 || hasOneId) {
-    throw new QuorateError('WRONG_CLUSTER', conflict, { details: { hint: TWO_CLUSTERS_HINT } });
+    throw new QuorateError('WRONG_CLUSTER', conflict, { details: { hint: SPLIT_BRAIN_HINT } });
   }
   const ofOwn = responses.map((response): StatusResult => {
     const clusterId = response.status?.clusterId ?? own;

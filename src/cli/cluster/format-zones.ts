@@ -1,5 +1,5 @@
 /** Formats the table of zones for a terminal, in the same way for `status` and `doctor`. */
-import { formatLoadIfLost, formatWorkingCount, type ZoneHealth } from '../../health/zones.ts';
+import { formatLoadIfLost, formatHealthyCount, type ZoneHealth } from '../../health/zones.ts';
 import { colorize } from '../terminal/format-error.ts';
 import type { Output } from '../terminal/output.ts';
 import { columnWidths, formatTableRow } from '../terminal/table.ts';
@@ -14,8 +14,8 @@ export function formatZones(
   const rows = zones.map((health) => [
     health.zone,
     health.state === 'up' ? health.state : colorize(color, 'red', health.state),
-    formatWorkingCount(health.voters),
-    formatWorkingCount(health.replicas),
+    formatHealthyCount(health.voters),
+    formatHealthyCount(health.replicas),
     formatLoadIfLost(health),
     health.missingShare === 'minority' ? health.ifLost : colorize(color, 'yellow', health.ifLost),
   ]);

@@ -1,6 +1,6 @@
 /** `doctor`: lists what is wrong with a cluster, the worst first, each with its remedy. */
 import { CAUSES, type Finding, needsAction } from '../../health/finding-causes.ts';
-import { describeTwoClusters } from '../../health/cluster-identity.ts';
+import { describeSplitBrain } from '../../health/cluster-identity.ts';
 import { diagnose, type ClusterHealth } from '../../health/diagnose.ts';
 import { type ClusterReport, statusesOf, currentVoters, votersNoun } from '../../health/report.ts';
 import { threshold } from '../../health/thresholds.ts';
@@ -32,7 +32,7 @@ export async function pollUntilFindingsRepeat(
   for (let polls = 1; ; polls += 1) {
     const report = await poll();
     const { findings, leader, zones } = diagnose(report);
-    if (describeTwoClusters(report.nodes) !== null) return { report, leader, zones, findings };
+    if (describeSplitBrain(report.nodes) !== null) return { report, leader, zones, findings };
     const isLasting = findings.every((finding) => !needsAction(finding) || before.has(findingKey(finding)));
     const isSure = isLasting && (areVotersPastStartup(report) || !findings.some(mayComeFromStartup));
     // A cluster that has had some problem at every poll is not healthy, even if the problem keeps changing.
@@ -76,7 +76,7 @@ export async function printDiagnosis(out: Output, diagnosis: Diagnosis): Promise
 }
 
 function formatSummary({ report, leader, findings }: Diagnosis): string {
-  if (describeTwoClusters(report.nodes) !== null) return 'Nodes of more than one cluster answer: 1 problem.';
+  if (describeSplitBrain(report.nodes) !== null) return 'Nodes of more than one cluster answer: 1 problem.';
   const nodes = currentVoters(report);
   const answered = nodes.filter(({ status }) => status !== null).length;
   const alarms = findings.filter(needsAction).length;

@@ -1,13 +1,13 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
 import { setTimeout as wait } from 'node:timers/promises';
-import { type ArgumentsOf, isPassing } from '../../admin/client.ts';
+import { type ArgumentsOf, isTransient } from '../../admin/client.ts';
 import type { ResponseOf } from '../../admin/routes.ts';
 import { STATUS_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, hasTlsScheme, parseEndpoints } from '../../wire/names/endpoints.ts';
 import { clusterClient } from '../cluster/cluster-client.ts';
 import { fetchClusterReport } from '../cluster/fetch-status.ts';
-import { awaitedMembersOf, currentMembers, currentPlacement, statusesOf } from '../../health/report.ts';
+import { pendingMembersOf, currentMembers, currentPlacement, statusesOf } from '../../health/report.ts';
 import type { ClusterReport } from '../../health/report.ts';
 import type { MemberStatus } from '../../admin/status.ts';
 import { nodeClient } from '../cluster/node-client.ts';
@@ -52,7 +52,7 @@ export async function listMembers(
   const list = await fetchCommittedMembers(connection, report, timeoutMs).catch((error: unknown) =>
     newestKnownMembers(report, error, warn),
   );
-  const awaited = awaitedMembersOf(list).map(({ id, peerUrls, isReplica }) => ({
+  const awaited = pendingMembersOf(list).map(({ id, peerUrls, isReplica }) => ({
     id,
     role: isReplica ? 'invited-replica' : 'invited',
     peer: peerUrls.map((url) => url.replace(/^https?:\/\//u, '')).join(),
@@ -169,7 +169,7 @@ export async function changeMembers(
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
       // The client has repeated the request already, and a further call would not know that it may be applied.
-      if (timeout.aborted || !isPassing(error) || error.outcome === 'unknown')
+      if (timeout.aborted || !isTransient(error) || error.outcome === 'unknown')
         throw acceptedAt === null ? error : errorAfterCommit(error);
       onRetry(error);
     }

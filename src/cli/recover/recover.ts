@@ -1,6 +1,6 @@
 /** `runRecover`: runs the procedure of a recovery over HTTP. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { whyNoAnswer } from '../../admin/failures.ts';
+import { requestFailureKind } from '../../admin/failures.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint, parseEndpoints } from '../../wire/names/endpoints.ts';
 import type { Assessment } from '../../server/restore/recovery/assessment.ts';
@@ -56,7 +56,7 @@ export async function askNode(
     const params = { step, request: JSON.stringify(request) };
     return await nodeClient(connection).call('recover', params, { node: client, timeoutMs });
   } catch (error) {
-    if (!QuorateError.is(error) || whyNoAnswer(error) === 'malformed') throw error;
+    if (!QuorateError.is(error) || requestFailureKind(error) === 'malformed') throw error;
     // A node that rejects this principal, or whose certificate is not accepted, runs. It must not count as lost.
     if (error.code === 'UNAVAILABLE') return null;
     const { code, message, details, outcome } = error;

@@ -2,7 +2,7 @@
  * Combines the events of all nodes into one list. An event that several nodes report is listed once. That a node misses
  * its leader is only its view: the list says that the leader was lost if that has ended the leader's term.
  */
-import { agreedLeaderlessMs, SAME_MOMENT_MS } from '../../health/leaderless.ts';
+import { agreedLeaderlessMs, SAME_EVENT_WINDOW_MS } from '../../health/leaderless.ts';
 import type { NodeEvent } from './events-report.ts';
 import { formatList, formatMilliseconds } from './format.ts';
 
@@ -20,7 +20,7 @@ export function mergeEvents(events: readonly NodeEvent[]): readonly ClusterEvent
     const subject = groupingKeyOf(event);
     const same = groups.findLast((each) => each.subject === subject);
     // A term has one election, however late a node learns of it.
-    if (same !== undefined && (kindOf(event) === 'leader' || event.at - same.first.at < SAME_MOMENT_MS))
+    if (same !== undefined && (kindOf(event) === 'leader' || event.at - same.first.at < SAME_EVENT_WINDOW_MS))
       same.reports.push(event);
     else groups.push({ subject, first: event, reports: [event] });
   }

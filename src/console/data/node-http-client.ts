@@ -1,6 +1,6 @@
 /** Sends all HTTP requests of the page, with the login if the user has entered one. */
 import { AdminClient, type ArgumentsOf, type SendRequest } from '../../admin/client.ts';
-import { whyNoAnswer } from '../../admin/failures.ts';
+import { requestFailureKind } from '../../admin/failures.ts';
 import { type ResponseOf, ROUTES, type RouteName } from '../../admin/routes.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { PollFailure } from './cluster-tracker.ts';
@@ -49,8 +49,8 @@ export class NodeHttpClient {
       return { json, via: node, times: { sentAt, receivedAt: performance.now() } };
     } catch (error) {
       if (!QuorateError.is(error)) throw error;
-      if (whyNoAnswer(error) === 'late') return { failure: 'late' };
-      if (whyNoAnswer(error) === 'unreachable')
+      if (requestFailureKind(error) === 'late') return { failure: 'late' };
+      if (requestFailureKind(error) === 'unreachable')
         return { failure: (await isReachable(node)) ? 'rejecting' : 'silent' };
       if (error.code === 'UNAUTHENTICATED' && node === HOME_NODE) this.#onRejected();
       return { failure: AUTH_ERROR_CODES.has(error.code) ? 'locked' : 'rejecting' };

@@ -7,7 +7,7 @@ import { useLive, useSession } from '../parts/live.ts';
 import { Pager } from '../parts/table.tsx';
 import { Name } from '../parts/text.tsx';
 import { type Address, linkTo } from '../store/address.ts';
-import { listDirectory, SEARCHED_KEYS, searchKeys } from '../store/key-listing.ts';
+import { listDirectory, MAX_SEARCHED_KEYS, searchKeys } from '../store/key-listing.ts';
 import { readOptions } from '../store/session.ts';
 import { KeyChanges } from './key-changes.tsx';
 import { KeyDetails } from './key-details.tsx';
@@ -222,7 +222,7 @@ function Matches({ params }: Props): VNode {
             <p class="empty">
               {next === null
                 ? 'No key matches.'
-                : `None of these ${formatCount(SEARCHED_KEYS)} keys matches. The next page searches further.`}
+                : `None of these ${formatCount(MAX_SEARCHED_KEYS)} keys matches. The next page searches further.`}
             </p>
           )}
           <ul>

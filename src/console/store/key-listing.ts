@@ -27,7 +27,7 @@ const PAGE_ITEMS = 100;
 /** The keys that are read after a jump over a directory, because the next directory is probably large, too. */
 const KEYS_AFTER_JUMP = 8;
 /** The keys that one search looks at. */
-export const SEARCHED_KEYS = 200_000;
+export const MAX_SEARCHED_KEYS = 200_000;
 
 /** Returns one page of the keys and directories directly below a prefix. It jumps over the contents of directories. */
 export async function listDirectory(
@@ -69,8 +69,12 @@ export async function searchKeys(
   const wanted = text.toLowerCase();
   const range = { start: from.startsWith(prefix) ? from : prefix, end: endOf(prefix), includeInternal: true };
   let count = 0;
-  for await (const { key } of store.scan(range, { ...options, limit: SEARCHED_KEYS + 1, keysOnly: true })) {
-    if (count === SEARCHED_KEYS) return { items, next: key };
+  for await (const { key } of store.scan(range, {
+    ...options,
+    limit: MAX_SEARCHED_KEYS + 1,
+    keysOnly: true,
+  })) {
+    if (count === MAX_SEARCHED_KEYS) return { items, next: key };
     count += 1;
     if (!key.toLowerCase().includes(wanted)) continue;
     if (items.length === PAGE_ITEMS) return { items, next: key };

@@ -1,5 +1,5 @@
 import { formatDuration as formatAge } from '../../health/format.ts';
-import { isLastingRole } from '../../health/report.ts';
+import { isStableRole } from '../../health/report.ts';
 import { isLinked, type NodeStatus } from '../../admin/status.ts';
 import type { MemberView } from '../data/cluster-tracker.ts';
 import type { VNode } from 'preact';
@@ -58,7 +58,7 @@ function nodeRow(member: MemberView, leader: string | null, now: number): VNode 
   ];
   const state = stateBadgeOf(member, leader);
   return (
-    <tr key={id} role="row" class={isLastingRole(member.role) ? condition : member.role}>
+    <tr key={id} role="row" class={isStableRole(member.role) ? condition : member.role}>
       <th scope="row" role="rowheader">
         {id} {member.zone !== null && <small>in {member.zone}</small>}
       </th>
@@ -89,7 +89,7 @@ function lagText({ role, behind }: MemberView, { stalenessMs }: NodeStatus): str
 
 /** Returns the text for a node's uptime, or for a failed node's downtime. Returns an empty string in other cases. */
 function uptimeText({ role, condition, since, report }: MemberView, now: number): string {
-  if (condition === 'down') return isLastingRole(role) ? `for ${formatDuration(now - since)}` : '';
+  if (condition === 'down') return isStableRole(role) ? `for ${formatDuration(now - since)}` : '';
   return condition === 'responding' && report !== null ? `up ${formatDuration(report.uptimeMs)}` : '';
 }
 
@@ -97,7 +97,7 @@ function stateBadgeOf(
   { id, role, condition, report }: MemberView,
   leader: string | null,
 ): { readonly kind: string; readonly name: string } {
-  if (!isLastingRole(role) && id !== leader) return { kind: 'plain', name: capitalized(role) };
+  if (!isStableRole(role) && id !== leader) return { kind: 'plain', name: capitalized(role) };
   if (condition === 'down') return { kind: 'bad', name: 'Down' };
   if (condition === 'responding' && report?.phase === 'forked') return { kind: 'bad', name: 'Forked' };
   if (id === leader) return { kind: 'leader', name: 'Leader' };

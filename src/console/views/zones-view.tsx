@@ -1,4 +1,4 @@
-import { formatLoadIfLost, formatWorkingCount, type ZoneHealth } from '../../health/zones.ts';
+import { formatLoadIfLost, formatHealthyCount, type ZoneHealth } from '../../health/zones.ts';
 import type { VNode } from 'preact';
 
 const COLUMNS = [
@@ -41,8 +41,8 @@ function zoneRow(health: ZoneHealth): VNode {
         <span class={`state ${state === 'up' ? 'plain' : 'bad'}`}>{STATE_NAMES[state]}</span>
       </td>
       <td>{nodes.join(', ')}</td>
-      <td>{formatWorkingCount(voters)}</td>
-      <td>{formatWorkingCount(replicas)}</td>
+      <td>{formatHealthyCount(voters)}</td>
+      <td>{formatHealthyCount(replicas)}</td>
       <td class={missingShare === 'minority' ? 'outcome' : 'outcome warn'}>{ifLost}</td>
       <td>{formatLoadIfLost(health)}</td>
     </tr>

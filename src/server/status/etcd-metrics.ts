@@ -32,7 +32,7 @@ const GRPC_CODE_NAMES = [
 const PRESET_CODES: ReadonlySet<string> = new Set(['OK', 'Unavailable']);
 
 /** While the heap is emptier than this, the program itself may be most of it, so it says little about the keys. */
-const MIN_TELLING_HEAP_SHARE = 0.5;
+const MIN_SIGNIFICANT_HEAP_SHARE = 0.5;
 
 /** A metric of Quorate's own table under a second name. */
 interface Alias {
@@ -208,7 +208,8 @@ export function quotaBytes(
   const bytes = storeBytes(status);
   const byDisk = freeBytes === null ? Infinity : bytes + Math.max(0, freeBytes - reserveBytes);
   const heapShare = heap === null ? 0 : heap.liveBytes / (SHORTAGE_START_SHARE * heap.limitBytes);
-  const byHeap = heapShare < MIN_TELLING_HEAP_SHARE ? Infinity : Math.round(bytes / Math.min(1, heapShare));
+  const byHeap =
+    heapShare < MIN_SIGNIFICANT_HEAP_SHARE ? Infinity : Math.round(bytes / Math.min(1, heapShare));
   const quota = Math.min(byDisk, byHeap);
   return quota === Infinity ? null : quota;
 }

@@ -64,9 +64,9 @@ test('every critical finding has a critical alert, except split-brain, and every
 });
 
 test.each([
-  ['ReplicationLag', `quorate_applied_index > ${threshold('behindEntries')}\n`],
+  ['ReplicationLag', `quorate_applied_index > ${threshold('replicationLagEntries')}\n`],
   ['StateStale', `age_seconds > ${threshold('stalenessMs') / 1_000}\n`],
-  ['EventLoopLag', `delay_seconds > ${threshold('lateWakeMs') / 1_000}\n`],
+  ['EventLoopLag', `delay_seconds > ${threshold('eventLoopLagMs') / 1_000}\n`],
   ['CapacityLow', `> ${threshold('utilization')}\n`],
   ['DiskFilling', `< ${threshold('fillingReserves')} * quorate_disk_reserve_bytes`],
   [
@@ -77,7 +77,7 @@ test.each([
   ['EventLoopLag', `[5m]) > ${threshold('saturatedUtilization')}\n`],
   ['MemoryHigh', `> ${threshold('heapShare')}\n`],
   ['DrillOverdue', `> ${threshold('drillMs') / DAY_MS} * 86400`],
-  ['ClockSkew', `> ${threshold('clockOffMs') / 1_000}\n`],
+  ['ClockSkew', `> ${threshold('clockSkewMs') / 1_000}\n`],
   ['CertificateExpiring', `< ${threshold('certificateMs') / DAY_MS} * 86400`],
   ['BackupOverdue', `> ${threshold('missedBackups')} * max by (job) (quorate_backup_interval_seconds`],
   ['BackupOverdue', `> ${threshold('backupMs') / DAY_MS} * 86400`],

@@ -4,7 +4,7 @@ import type { ClusterFacts } from './cluster-facts.ts';
 import type { Finding } from './finding-causes.ts';
 import { formatDuration } from './format.ts';
 import { formatPairs } from './links.ts';
-import { withMachineComment } from './suggested-commands.ts';
+import { withHostComment } from './suggested-commands.ts';
 import { threshold } from './thresholds.ts';
 
 /** The incidents that the node `by` has counted. */
@@ -16,7 +16,7 @@ interface Counted extends Incidents {
 type Select = (kind: IncidentKind, minCount?: number) => readonly Counted[];
 
 /** `present` has the findings about the present. A slow process or disk explains late messages, and is named instead. */
-export function checkRecentPast(facts: ClusterFacts, present: readonly Finding[]): readonly Finding[] {
+export function checkRecentIncidents(facts: ClusterFacts, present: readonly Finding[]): readonly Finding[] {
   const members = new Set([...facts.responding, ...facts.unreachable].map(({ id }) => id));
   const all = facts.responding
     .flatMap(({ id, status }) => status.incidents.map((each) => ({ ...each, by: id })))
@@ -61,13 +61,13 @@ function checkRestarts(select: Select): readonly Finding[] {
 }
 
 function checkElections(select: Select): readonly Finding[] {
-  const lost = fullestAccount(select('failover'));
+  const lost = mostCompleteReport(select('failover'));
   if (sumOf(lost) >= threshold('repeats')) {
     const leaders = lost.map(({ peer, count }) => `${peer} ${times(count)}`).join(', ');
     const what = `the leader was lost ${times(sumOf(lost))} ${period(lost)}: ${leaders}. The longest election took ${longest(lost)}. Unless another finding has the cause, look for lost packets, or election timeouts that are too short for this network`;
     return [{ cause: 'elections-frequent', nodes: [], what, command: 'quorate report' }];
   }
-  const changes = fullestAccount(select('leader-change'));
+  const changes = mostCompleteReport(select('leader-change'));
   if (sumOf(changes) <= threshold('leaderChanges')) return [];
   const what = `the leader has changed ${times(sumOf(changes))} ${period(changes)}, mostly by transfers: if they were not planned, the audit trail shows who has asked for them`;
   return [{ cause: 'transfers-frequent', nodes: [], what, command: null }];
@@ -85,7 +85,7 @@ function checkPauses(select: Select): readonly Finding[] {
     cause: 'node-pauses',
     nodes: [each.by],
     what: `the process of ${each.by} stood still ${times(each.count)} ${period([each])}, for up to ${longest([each])}: look for a CPU limit, swapping, a nearly full heap, or a program that freezes it or its machine`,
-    command: withMachineComment(each.by, 'vmstat 1 5'),
+    command: withHostComment(each.by, 'vmstat 1 5'),
   }));
 }
 
@@ -94,7 +94,7 @@ function checkSyncs(select: Select): readonly Finding[] {
     cause: 'disk-pauses',
     nodes: [each.by],
     what: `the disk of ${each.by} took ${SLOW_MS} ms or more for a sync ${times(each.count)} ${period([each])}, and up to ${longest([each])}: find what else uses it, or whether its provider limits it`,
-    command: withMachineComment(each.by, 'iostat -x 1 5'),
+    command: withHostComment(each.by, 'iostat -x 1 5'),
   }));
 }
 
@@ -134,12 +134,12 @@ function repairFinding({ by, lastMsAgo }: Counted): Finding {
     cause: 'node-repaired',
     nodes: [by],
     what,
-    command: withMachineComment(by, 'dmesg --level err,warn | tail'),
+    command: withHostComment(by, 'dmesg --level err,warn | tail'),
   };
 }
 
 /** Of incidents that every node counts, returns those of the node that has missed the fewest. */
-function fullestAccount(all: readonly Counted[]): readonly Counted[] {
+function mostCompleteReport(all: readonly Counted[]): readonly Counted[] {
   const accounts = all.map(({ by }) => all.filter((each) => each.by === by));
   return accounts.toSorted((a, b) => sumOf(b) - sumOf(a))[0] ?? [];
 }
