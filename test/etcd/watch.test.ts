@@ -95,6 +95,7 @@ test('all events of a large revision are in one response, unless the client acce
   expect(parts.reduce((sum, count) => sum + count, 0)).toBe(12);
 });
 
+// Guarantees: PARTITION-5
 test.each(['killed', 'paused'])(
   'only a watch that requires a leader ends while the majority is %s',
   { tags: ['long'] },

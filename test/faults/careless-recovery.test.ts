@@ -69,6 +69,7 @@ test(
   },
 );
 
+// Guarantees: RECOVERY-4
 test(
   'a node that is cut off and restarted leads the command to the majority, whatever the flags',
   SLOW,
@@ -86,6 +87,7 @@ test(
   },
 );
 
+// Guarantees: RECOVERY-5
 test('two recovered clusters raise an alarm on both sides, until a person has chosen one', SLOW, async () => {
   await using sites = await startZones('aabb', { roundTripMs: 0, clientZone: 'b' });
   const [a, b] = [sites.nodesIn('a'), sites.nodesIn('b')];

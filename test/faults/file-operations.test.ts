@@ -135,6 +135,7 @@ test('an error in the first start does not prevent the second', TIMEOUT, async (
   await checkCases([...kinds].flatMap(errorsIn), startWith);
 });
 
+// Guarantees: SAFETY-8
 test('an error during a restart loses no acknowledged write', TIMEOUT, async () => {
   const kinds = new Set(await traceStart(used));
   expect(kinds).toContain('read snapshots/*-????????');
@@ -154,6 +155,7 @@ test('a crash at any step of opening the log loses no acknowledged write', TIMEO
   await checkCases(crashes, startWith, used);
 });
 
+// Guarantees: SAFETY-8
 test('an error while the node serves loses no acknowledged write', TIMEOUT, async () => {
   await using traced = await TracedNode.create(group, library);
   await traced.start();

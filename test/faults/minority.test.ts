@@ -11,6 +11,7 @@ const DEADLINE = { timeoutMs: 2_000 };
 /** Time from the deadline until the principal gets the error on a busy machine. */
 const SLACK_MS = 300;
 
+// Guarantees: READ-1, READ-3
 testOverTrials(
   'two of five nodes without the leader reject writes and serve labeled local reads',
   {},
@@ -27,6 +28,7 @@ testOverTrials(
   },
 );
 
+// Guarantees: READ-1, READ-3
 testOverTrials('a leader with only one follower of four stops committing', {}, async (bound) => {
   await using cluster = await startCluster({ nodes: 5 });
   const db = await cluster.connect();

@@ -9,6 +9,7 @@ import { get, put, valueIn } from '../support/wire-requests.ts';
 
 const REQUESTS = 50;
 
+// Guarantees: SAFETY-1, READ-1, ENV-32
 test('a leader that resumes after its replacement returns no stale read and acknowledges no lost write', async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const old = await cluster.leader();

@@ -17,12 +17,14 @@ const SCRIPT = fileURLToPath(new URL('../../scripts/campaigns/powercuts.mjs', im
 /** Three cuts after less than a second each. The second one is followed by another while the nodes restart. */
 const SEED = 75;
 
+// Guarantees: SAFETY-2
 test('after three power cuts of all nodes under load, every acknowledged write exists', async () => {
   const verdicts = await play({ cuts: 3, nodes: 3, seed: SEED });
   expect(verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);
   expect(verdicts.map(({ againAfterMs }) => againAfterMs !== null)).toEqual([false, true, false]);
 });
 
+// Guarantees: LIMIT-2
 test('nodes whose syncs do nothing lose acknowledged writes in the same power cuts', {
   tags: ['long', 'cc'],
 }, async () => {

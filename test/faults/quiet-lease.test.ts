@@ -12,6 +12,7 @@ const QUIET_MS = 2_000;
 const MAX_LATE_MS = 1_000;
 const LOOK_EVERY_MS = 20;
 
+// Guarantees: LEASE-3
 test('a lease that is not renewed ends on time while one leader after the other is killed', {
   timeout: 120_000,
 }, async () => {

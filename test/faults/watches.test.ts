@@ -19,6 +19,7 @@ function expectTruth({ revisions, untruths, figures }: Outcome): void {
   expect(untruths).toEqual([]);
 }
 
+// Guarantees: SAFETY-6, WATCH-1
 testOverTrials(
   'while serving nodes are killed and paused, each watch receives every revision once, complete and in order',
   {},
@@ -46,6 +47,7 @@ test('of a thousand watches on one node, each receives only its own events, once
   expectTruth(await crowded(cluster, 10, 100));
 });
 
+// Guarantees: WATCH-1
 test('a snapshot and the stream after it have no gap between them while writes continue', async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const db = await cluster.connect();

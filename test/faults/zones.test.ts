@@ -90,6 +90,7 @@ for (const fault of ['kill', 'cut'] as const) {
   }
 }
 
+// Guarantees: MEMBER-7
 testOverTrials(
   'a spare takes the vote of a killed follower, and a rolling restart changes no voter',
   {},

@@ -59,6 +59,7 @@ const DOWN_MS = 1_000;
 const SESSION_TTL_MS = 60_000;
 /** The virtual time allowed for each increment before the audit fails: about twenty times what an increment needs. */
 const MAX_MS_PER_INCREMENT = 400;
+// Guarantees: SAFETY-3, SESSION-1
 const INVARIANT = 'each increment takes effect once';
 
 /**

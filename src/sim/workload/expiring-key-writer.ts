@@ -164,6 +164,7 @@ export class ExpiringKeyWriter {
     await this.#pauseUntil(removed, 2 * LAST_MOMENT_MS);
     if (!this.#loop.shouldRun) return false;
     if ((await this.#read()) === null)
+      // Guarantees: TTL-1, TTL-2
       this.#fail('a key never expires early', 'is gone, although a put removed its time');
     const target = { start: this.#key, end: null };
     return (

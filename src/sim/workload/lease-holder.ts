@@ -196,6 +196,7 @@ export class LeaseHolder {
     if (there === 0 || there === held.keys.length) return there > 0;
     const detail = `${there} of ${held.keys.length} keys of lease ${held.id} still exist`;
     throw new InvariantViolation(
+      // Guarantees: LEASE-1
       'all keys of a lease are deleted together',
       null,
       this.#runtime.now(),
@@ -222,6 +223,7 @@ export class LeaseHolder {
     const earlyMs = renewedAt + ttlMs - nowMs - this.#world.aheadMs(renewedAt, nowMs);
     if (earlyMs <= 0 || keys.length === 0) return;
     const detail = `${how}: lease ${id} of ${ttlMs} ms ended ${earlyMs.toFixed(1)} ms early`;
+    // Guarantees: SAFETY-7, LEASE-2, LEASE-6
     throw new InvariantViolation('a lease never expires early', null, nowMs, detail);
   }
 

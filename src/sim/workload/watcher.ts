@@ -206,6 +206,7 @@ export class WatchClient implements WatchHistory {
     const { kernel } = this.#world;
     this.#recording.fail(
       new InvariantViolation(
+        // Guarantees: SAFETY-6, WATCH-1
         'watches report each revision once and in order',
         null,
         kernel.now(),

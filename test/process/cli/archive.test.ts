@@ -159,6 +159,7 @@ async function marksIn(directoryPath: string): Promise<readonly ArchiveMark[]> {
   );
 }
 
+// Guarantees: RESTORE-3
 testOverTrials(
   'under load, with kills of nodes and of the job, a restore equals a scan at its revision, and a flipped bit is rejected',
   { tags: ['long'], timeout: 400_000 },

@@ -13,6 +13,7 @@ import { planRestored } from './restored-cluster.ts';
 
 const SLOW = { timeout: 150_000 };
 
+// Guarantees: RESTORE-6
 test.each([
   ['an archive job', ['--log']],
   ['a backup job', []],
@@ -55,6 +56,7 @@ test.each([
   },
 );
 
+// Guarantees: RESTORE-4
 test(
   'the age of a file, an archive or a data directory counts for expiring keys and delayed jobs',
   SLOW,

@@ -16,6 +16,7 @@ import { waitFor } from '../../support/harness/wait-for.mjs';
 const MAIN = fileURLToPath(new URL('../../../dist/bin/quorate.js', import.meta.url));
 const PATIENCE_MS = 30_000;
 
+// Guarantees: ENV-30
 test('a node whose terminal closes stops gracefully, without an abort at the end', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'quorate-terminal-'));
   const ending = path.join(dir, 'exit-code');

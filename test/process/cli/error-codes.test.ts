@@ -106,6 +106,7 @@ test('every rejection of a healthy cluster reaches the principal under its own c
   await expectCode('UNAVAILABLE', connect(cluster.endpoints, { timeoutMs: 300 }));
 });
 
+// Guarantees: WRITE-3
 test('if a node hangs, sent requests are unknown and unsent ones are not, and both can be resolved', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
@@ -129,6 +130,7 @@ test('if a node hangs, sent requests are unknown and unsent ones are not, and bo
   await expectCode('TOO_MANY_UNACKNOWLEDGED', db.resolve(`${session}/100000`));
 });
 
+// Guarantees: SAFETY-8
 test('a node that ends because of a corrupt or failing disk reports that', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();

@@ -36,6 +36,7 @@ async function recoverStandby(sites: Zones): Promise<void> {
   );
 }
 
+// Guarantees: RECOVERY-8
 test.each([
   ['an archive job', ['--log'], ['a', 'b']],
   ['a backup job that was given only the old site', [], ['a']],
@@ -85,6 +86,7 @@ test.each([
   expect(await quorate([...restore, '--history', recoveredCluster])).toMatchObject({ code: 0 });
 });
 
+// Guarantees: RECOVERY-8
 test('a leader, an observer, a worker and a cache continue in the successor', SLOW, async () => {
   await using sites = await startSites();
   await using db = await connect(direct(sites, 'a', 'b'), { discover: false });

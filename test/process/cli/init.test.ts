@@ -42,6 +42,7 @@ async function clusterIds({ nodes }: Cluster): Promise<readonly (string | null)[
   return [...new Set(await Promise.all(nodes.map(async (node) => (await node.status()).clusterId)))];
 }
 
+// Guarantees: MEMBER-1
 test('empty nodes wait and print both cases, two inits at once found one cluster, and a third changes nothing', async () => {
   await using cluster = await planCluster();
   const { nodes } = cluster;
@@ -195,6 +196,7 @@ test('without TLS, init rejects first rules that nobody could change', async () 
   expect(await clusterIds(cluster)).toEqual([null]);
 });
 
+// Guarantees: MEMBER-1
 test.for([
   { id: 'n1', when: 'before', loses: false },
   { id: 'n1', when: 'after', loses: false },

@@ -26,6 +26,7 @@ const rejected = (code: number, name: string, hint: string) => ({
   err: expect.stringMatching(new RegExp(`^error\\[${name}\\]: .*\\nhint: .*${hint}`)),
 });
 
+// Guarantees: LIMIT-1
 test('if two of three disks are lost, the third one becomes a cluster with every acknowledged write', async () => {
   await using old = await startCluster({ args: OFTEN });
   const db = await old.connect();

@@ -26,6 +26,7 @@ async function launchUntil(node: LocalNode, phase: string): Promise<void> {
   );
 }
 
+// Guarantees: RECOVERY-9
 test('old nodes that are added before they boot keep the lost writes, which can be imported after compaction', async () => {
   await using cluster = await startCluster({ args: ['--snapshot-log-bytes', '65536'] });
   const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];

@@ -46,6 +46,7 @@ async function etcdIdOf(node: LocalNode, name: string | undefined): Promise<stri
   return typeof response === 'number' ? undefined : response.members.find((each) => each.name === name)?.ID;
 }
 
+// Guarantees: MEMBER-5
 test('a change of members is answered when it is committed, and every node lists it from then on', async () => {
   await using cluster = await startCluster({ nodes: 4 });
   const leader = await cluster.leader();
@@ -107,6 +108,7 @@ test('member list warns if no leader confirms the list, and a removed node gives
   expect(alone.out).toContain(`${left.id}\tvoter`);
 });
 
+// Guarantees: MEMBER-4
 test('every node is emptied in turn, as soon as the ready line, /readyz or status --check says so of the one before', async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect();

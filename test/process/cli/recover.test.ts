@@ -35,6 +35,7 @@ async function reachesPhase(node: LocalNode, phase: string): Promise<void> {
   );
 }
 
+// Guarantees: RECOVERY-1
 test('one survivor of three becomes a cluster, which a running client follows', async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect();
@@ -54,6 +55,7 @@ test('one survivor of three becomes a cluster, which a running client follows', 
   expect((await db.get('before'))?.text()).toBe('the loss');
 });
 
+// Guarantees: TTL-6
 test.for(['uninterrupted', 'resumed after a crash'])(
   'a recovery subtracts the outage from TTLs and job delays, but not from leases: %s',
   { tags: ['long'] },

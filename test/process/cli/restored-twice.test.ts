@@ -37,6 +37,7 @@ async function etcd(cluster: Cluster, method: string, request: object, wanted = 
   return JSON.parse(text.split('\n').find((line) => line.includes(wanted)) ?? text);
 }
 
+// Guarantees: DATA-2, RESTORE-1
 test('a second restore of one file issues higher tokens and other lease ids, and ends the watches of the first', async () => {
   await using old = await startCluster({ nodes: 1 });
   const file = await saved(old);
@@ -60,6 +61,7 @@ test('a second restore of one file issues higher tokens and other lease ids, and
   }
 });
 
+// Guarantees: RESTORE-2
 test('no holder from before a restore can use its token or its lease, also after a restart', async () => {
   await using old = await startCluster({ nodes: 1 });
   const db = await old.connect();

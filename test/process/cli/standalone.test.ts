@@ -73,6 +73,7 @@ async function createEmptyDirectory(): Promise<void> {
   await node.stop();
 }
 
+// Guarantees: MEMBER-2
 test('a standalone node keeps its data, and says that an empty directory makes a new cluster', async () => {
   expect(await countOnce()).toEqual({ count: 1, log: expect.stringMatching(NEW_CLUSTER) });
   expect(await countOnce()).toEqual({ count: 2, log: expect.not.stringMatching(NEW_CLUSTER) });
@@ -99,6 +100,7 @@ test.each(['before', 'after'])(
   },
 );
 
+// Guarantees: MEMBER-2
 test('a standalone node opens no peer port, and takes no member through any protocol', async () => {
   expect(await failedStart('--peers', 'n1=127.0.0.1:1')).toMatchObject(
     rejection('standalone and peers exclude each other'),
@@ -124,6 +126,7 @@ test('a standalone node opens no peer port, and takes no member through any prot
   expect((await etcd.cluster.memberList({})).members).toHaveLength(1);
 });
 
+// Guarantees: MEMBER-2
 test('without the flag the node takes members, and from then on the flag is rejected', async () => {
   {
     // A zone makes the node write its peer address to the log.

@@ -37,6 +37,7 @@ async function place(): Promise<Place> {
   return { dir, data, client, peer, args, [Symbol.asyncDispose]: () => rm(dir, { recursive: true }) };
 }
 
+// Guarantees: ENV-29
 test('a node prints one line on standard output when it is ready, logs to standard error, and stops with 0', async () => {
   await using there = await place();
   await using node = new Running(there.args);
@@ -53,6 +54,7 @@ test('a node prints one line on standard output when it is ready, logs to standa
   for (const line of err.trimEnd().split('\n')) expect(JSON.parse(line)).toMatchObject({ node: 'n1' });
 });
 
+// Guarantees: ENV-29
 test('all settings can be in a file or in variables, and a node with log level silent logs nothing', async () => {
   await using there = await place();
   const file = path.join(there.dir, 'n1.json');
@@ -84,6 +86,7 @@ test('a node that waits for others names them, and also stops with 0', async () 
   expect(await node.ended).toMatchObject({ code: 0, out: '' });
 });
 
+// Guarantees: ENV-28
 test('a node continues if its ready line cannot be written', async () => {
   await using there = await place();
   await using node = new Running(there.args);
@@ -93,6 +96,7 @@ test('a node continues if its ready line cannot be written', async () => {
   expect(await node.ended).toMatchObject({ code: 0, err: expect.stringContaining('"signal":"SIGTERM"') });
 });
 
+// Guarantees: ENV-30
 test('without a terminal, as with nohup, a hangup does not stop a node', async () => {
   await using there = await place();
   await using node = new Running(there.args);
@@ -104,6 +108,7 @@ test('without a terminal, as with nohup, a hangup does not stop a node', async (
 });
 
 describe('invalid input ends with a code, an error message and a hint, and changes no data', () => {
+  // Guarantees: ENV-8
   test('a port in use', { tags: ['long'] }, async () => {
     await using there = await place();
     for (const address of [there.client, there.peer]) {
@@ -121,6 +126,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     }
   });
 
+  // Guarantees: ENV-19
   test('a second process on the same data directory', { tags: ['long'] }, async () => {
     await using there = await place();
     await using node = new Running(there.args);
@@ -131,6 +137,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     expect(second).toMatchObject({ code: 1, out: '' });
   });
 
+  // Guarantees: ENV-19
   test('a data directory of another program', async () => {
     await using there = await place();
     await mkdir(there.data);
@@ -141,6 +148,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     expect(await readdir(there.data)).toEqual(['letter.txt']);
   });
 
+  // Guarantees: ENV-19
   test('a data directory that is a file or below one', { tags: ['long'] }, async () => {
     await using there = await place();
     await writeFile(there.data, 'mine');
@@ -187,6 +195,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
     expect({ code, out }).toEqual({ code: 1, out: '' });
   });
 
+  // Guarantees: ENV-10
   test('misspelled, missing or insecure settings', async () => {
     await using there = await place();
     const file = path.join(there.dir, 'n1.json');

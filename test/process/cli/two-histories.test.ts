@@ -23,6 +23,7 @@ async function conflictOf(url: string): Promise<unknown> {
   }
 }
 
+// Guarantees: RESTORE-8
 test('no client or command chooses between a restored cluster and an old node that still runs', async () => {
   await using old = await startCluster();
   const file = path.join(old.backend.dir, 'saved');
@@ -68,6 +69,7 @@ test('no client or command chooses between a restored cluster and an old node th
   expect(out, 'the only finding').toMatch(/^critical\ttwo-clusters\t[^\n]*\n$/);
 });
 
+// Guarantees: RESTORE-9
 test('a client loses its lock and writes nothing if its cluster returns with an older copy of its data', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const node = await cluster.leader();

@@ -61,6 +61,7 @@ test("a node does not start from a copy of another node's directory", async () =
   expect((await copy.exit).code).not.toBe(0);
 });
 
+// Guarantees: SAFETY-8
 test('a copy that runs beside its original is detected and reported, and no acknowledged write is lost', async () => {
   await using cluster = await startCluster({ name: 'copied' });
   await using elsewhere = await planCluster();

@@ -14,6 +14,7 @@ const LANES = 64;
 const KEY = 'hits';
 const PATIENCE_MS = 20_000;
 
+// Guarantees: SAFETY-1, READ-1
 test('after each of ten thousand acknowledged increments, a linearizable get through another node returns the new value', async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const nodes = new Connections(cluster.nodes);

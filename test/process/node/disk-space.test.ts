@@ -34,6 +34,7 @@ const MINUTE_MS = 60_000;
 /** The limit of row 31 in docs/internals/fault-matrix.md. */
 const BACK_MS = 10_000;
 
+// Guarantees: ENV-23
 test('on small disks, the history of a large value is compacted before a write is rejected', async () => {
   await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
   const { cluster } = disks;
@@ -45,6 +46,7 @@ test('on small disks, the history of a large value is compacted before a write i
   await expect(db.get('large', { atRevision: revision })).rejects.toMatchObject({ code: 'COMPACTED' });
 });
 
+// Guarantees: SAFETY-8
 testOverTrials(
   'one, two and then three disks fill up: no acknowledged write is lost, deletes work, and puts resume by themselves',
   {},
@@ -182,6 +184,7 @@ test.for<readonly [string, boolean]>([
   },
 );
 
+// Guarantees: ENV-20
 test('a node stops before its disk is full, waits when it is started again, and resumes by itself', async () => {
   await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(LARGE_RESERVE));
   const { cluster } = disks;

@@ -29,12 +29,14 @@ const FORKS: readonly Fork[] = [
   { name: 'keys of two of five nodes', nodes: 5, lostKeys: 50, away: 'stop', reusesTerm: false },
 ];
 
+// Guarantees: FORK-1
 test('a node that meets a leader without its committed entries stops, and all nodes raise the alarm', async () => {
   await using cluster = await startCluster();
   const { behind, ahead } = await fork(cluster, { lostKeys: 1, away: 'stop', reusesTerm: false });
   await expectStopped(cluster, ahead, behind);
 });
 
+// Guarantees: FORK-3
 test('a node that has stopped because of a fork has kept its data, and rejoins when it is emptied', async () => {
   await using cluster = await startCluster();
   const { behind, ahead } = await fork(cluster, { lostKeys: 50, away: 'stop', reusesTerm: false });
@@ -63,12 +65,14 @@ test('a node that has stopped because of a fork has kept its data, and rejoins w
   expect(statuses.flatMap(({ forks }) => forks)).toEqual([]);
 });
 
+// Guarantees: FORK-2
 test.each(FORKS)('after an older copy has lost $name, the nodes that have them stop', async (plan) => {
   await using cluster = await startCluster(withFaults({ nodes: plan.nodes }));
   const { behind, ahead } = await fork(cluster, plan);
   await expectStopped(cluster, ahead, behind);
 });
 
+// Guarantees: FORK-3
 test.each(['a1', 'z1'])(
   'an old copy of the initial member from when it was alone stops for good when the members, named %s and the like, reach it',
   async (name) => {

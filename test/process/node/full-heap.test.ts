@@ -38,6 +38,7 @@ async function fill(db: Database, from: number, until: number): Promise<number> 
   return next;
 }
 
+// Guarantees: MEMBER-6
 test('a follower whose keys nearly fill its heap catches up from a snapshot of a full cluster, and restarts', {
   timeout: 180_000,
 }, async () => {

@@ -55,6 +55,7 @@ test('a node detects a flipped bit in a LevelDB table by itself, and its log is 
   expect(node.status().phase).toBe('serving');
 });
 
+// Guarantees: SAFETY-8
 test('a node with a wrong state in memory is not ready, logs the reason, and soon has the correct state', async () => {
   await using nodes = await Nodes.start();
   await using db = await connect(nodes.plan.endpoints);
@@ -85,6 +86,7 @@ test('a node with a wrong state in memory is not ready, logs the reason, and soo
   });
 });
 
+// Guarantees: LIMIT-3
 test('while two nodes have different states, a third node gets neither, and later it gets the remaining one', async () => {
   await using nodes = await Nodes.start();
   await using db = await connect(nodes.plan.endpoints);

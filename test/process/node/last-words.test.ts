@@ -29,6 +29,7 @@ const READS_LATE = '{ until [ -e "$GO" ]; do sleep 0.1; done; tr -d "\\000" >&2;
 const SLOW_LOG_READER = `{ { ${FULL}; "$@" 2>&1 >&3; echo "exit code $?"; } | ${READS_LATE}; } 3>&1`;
 const SLOW_READER = `{ ${FULL}; "$@"; } | ${READS_LATE}`;
 
+// Guarantees: ENV-21
 test.for([
   ['silent', /^error\[IO_FAILED\]: .*\n.*\nhint: .*\nexit code 7\n$/u],
   [
@@ -66,6 +67,7 @@ test('a slow reader receives the whole result', async () => {
   expect(await said).toMatch(/^\d+\.\d+\.\d+\n$/u);
 });
 
+// Guarantees: ENV-28
 test('a node whose log cannot be written, as on a full disk, continues to serve', {
   tags: ['linux'],
 }, async () => {

@@ -6,6 +6,7 @@ import { startCluster } from '../../support/cluster.ts';
 const MAX_KEY_BYTES = 4 * 1024;
 const MAX_VALUE_BYTES = 1024 * 1024;
 
+// Guarantees: DATA-1
 test('keys and values up to the limit are stored, and larger ones are rejected with a specific error and no change', async () => {
   await using cluster = await startCluster({
     // A failover on a busy machine is recorded in the state, and would change its digest.

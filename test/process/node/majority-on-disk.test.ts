@@ -10,6 +10,7 @@ import { put } from '../../support/wire-requests.ts';
 
 const RECORDS = 200;
 
+// Guarantees: SAFETY-2
 test("a write is acknowledged without the leader's disk, and is not acknowledged with only that disk", async () => {
   await using cluster = await startCluster({ nodes: 3 });
   const leader = await cluster.leader();

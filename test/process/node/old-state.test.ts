@@ -20,6 +20,7 @@ function spoil(node: RunningNode): WeakRef<object> {
   return new WeakRef(machine.changes);
 }
 
+// Guarantees: MEMBER-6
 test('a node that has followed, led, compacted its log and served every API releases its old state for a fetched one', async () => {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');

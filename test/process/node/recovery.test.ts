@@ -108,6 +108,7 @@ const COPIES: readonly {
   },
 ];
 
+// Guarantees: SAFETY-2
 test.each(COPIES)(
   'an older copy $name is detected, and no acknowledged write is lost',
   async ({ since, says }) => {

@@ -73,6 +73,7 @@ async function opened(nodes: readonly LocalNode[]): Promise<void> {
   }
 }
 
+// Guarantees: MEMBER-3
 test.for(['n1', 'n3'])(
   'the only initial member %s loses its data, and rejoins although it lists only itself',
   async (id) => {
@@ -119,6 +120,7 @@ test('the only initial member of two nodes loses its data: it serves nothing, an
   await staysDown(cluster, ['n2']);
 });
 
+// Guarantees: MEMBER-3
 test('three initial members of five nodes lose their data: they serve nothing, reject init, and the doctor raises an alarm', async () => {
   await using cluster = await planCluster({ nodes: 5 });
   const { initialMembers } = await staysDown(cluster, ['n1', 'n2', 'n3']);

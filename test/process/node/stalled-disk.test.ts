@@ -12,6 +12,7 @@ import { withFaults } from '../../support/faults/with-faults.ts';
 
 const LONGER_THAN_THE_TEST_MS = 600_000;
 
+// Guarantees: ENV-22
 test('a follower whose syncs do not return is unhealthy, closes its clients, and serves again when they return', async () => {
   await using cluster = await startCluster(withFaults());
   const [leader, [stalled]] = [await cluster.leader(), await cluster.followers()];
@@ -48,6 +49,7 @@ test('a follower whose syncs do not return is unhealthy, closes its clients, and
   expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
 });
 
+// Guarantees: ENV-22
 test('a watch on a follower whose syncs do not return continues at another node', async () => {
   await using cluster = await startCluster(withFaults());
   const [leader, [stalled, other]] = [await cluster.leader(), await cluster.followers()];

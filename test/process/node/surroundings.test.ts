@@ -99,6 +99,7 @@ async function crowd(client: string, kind: 'silent' | 'HTTP' | 'WebSocket', coun
   }
 }
 
+// Guarantees: ENV-1
 test('connections of every kind leave descriptors for files, and metrics and the log show the limit', {
   tags: ['long', 'linux'],
 }, async () => {
@@ -120,6 +121,7 @@ test('connections of every kind leave descriptors for files, and metrics and the
   expect(metrics).toMatch(/^quorate_connections_over_limit_total [1-9]/mu);
 });
 
+// Guarantees: ENV-2
 test('a node follows a limit of open files that is lowered below its connections, and raised again', {
   tags: ['linux', 'long'],
 }, async () => {
@@ -134,6 +136,7 @@ test('a node follows a limit of open files that is lowered below its connections
   await node.logs(/the limit of 1000 open files allows only 558 connections/u);
 });
 
+// Guarantees: ENV-3
 test.for([
   ['the log', []],
   ['a snapshot', ['--snapshot-log-bytes', '1048576']],
@@ -174,6 +177,7 @@ async function nameService({ dir, client }: Pick<Place, 'dir' | 'client'>): Prom
   };
 }
 
+// Guarantees: ENV-4
 test.for([
   ['n3', 'n2'],
   ['n1', 'n3'],
@@ -214,6 +218,7 @@ test.for([
   },
 );
 
+// Guarantees: ENV-5
 test('a node that starts while the names of two members get no response reaches the other members', {
   tags: ['cc', 'long'],
 }, async () => {
@@ -244,6 +249,7 @@ test('a node that starts while the names of two members get no response reaches 
   await takesWrite(client);
 });
 
+// Guarantees: ENV-4
 test('in a program that uses the SDK, a name without a response delays no other look-up', {
   tags: ['cc'],
 }, async () => {
@@ -263,6 +269,7 @@ test('in a program that uses the SDK, a name without a response delays no other 
   await running.prints(/^127\./u);
 });
 
+// Guarantees: ENV-16
 test('a running node needs none of its program files', { tags: ['long'] }, async () => {
   const there = await place();
   const installed = path.join(there.dir, 'package');
@@ -289,6 +296,7 @@ test('a running node needs none of its program files', { tags: ['long'] }, async
   expect(await node.ended).toMatchObject({ code: 0 });
 });
 
+// Guarantees: ENV-13, ENV-24
 test('a node waits for its certificates and the directory of its audit file', {
   tags: ['long'],
 }, async () => {
@@ -307,6 +315,7 @@ test('a node waits for its certificates and the directory of its audit file', {
   await node.logs(/"msg":"listening"/u);
 });
 
+// Guarantees: ENV-7
 test('a node waits for its own host name', { tags: ['cc', 'long'] }, async () => {
   const there = await place();
   const absent = path.join(there.dir, 'n1.quorate.test.absent');
@@ -318,6 +327,7 @@ test('a node waits for its own host name', { tags: ['cc', 'long'] }, async () =>
   await initWhile(there, node.prints(READY));
 });
 
+// Guarantees: ENV-7
 test('a node waits for its address until it is stopped; on a terminal it exits with 1 at once', {
   tags: ['linux'],
 }, async () => {
@@ -334,6 +344,7 @@ test('a node waits for its address until it is stopped; on a terminal it exits w
 });
 
 // Only root can give a file to another user. The tag `mount` implies root.
+// Guarantees: ENV-18, ENV-25
 test('a node uses a volume and an audit file that belong to another user and to its group', {
   tags: ['mount', 'long'],
 }, async () => {
@@ -360,6 +371,7 @@ test('a node uses a volume and an audit file that belong to another user and to 
     expect((await stat(path.join(there.data, name))).mode & 0o077, name).toBe(0);
 });
 
+// Guarantees: ENV-27
 test('a node whose output is not read serves, and exits when it is stopped', {
   tags: ['linux', 'long'],
 }, async () => {
@@ -372,6 +384,7 @@ test('a node whose output is not read serves, and exits when it is stopped', {
   expect(await node.ended).toMatchObject({ code: 0 });
 });
 
+// Guarantees: ENV-27
 test('a node whose terminal is halted serves, and prints its lines when the terminal continues', {
   tags: ['linux', 'long'],
 }, async () => {
@@ -388,6 +401,7 @@ test('a node whose terminal is halted serves, and prints its lines when the term
   expect(await node.ended).toMatchObject({ code: 0 });
 });
 
+// Guarantees: ENV-27
 test('a node whose log file hangs serves, and writes its lines later', { tags: ['cc', 'long'] }, async () => {
   const there = await place();
   const log = path.join(there.dir, 'log');
@@ -417,6 +431,7 @@ test('the lines before an uncaught exception reach a log file', { tags: ['long']
   expect(await readFile(log, 'utf8')).toMatch(/second\nthird\n/u);
 });
 
+// Guarantees: ENV-28
 test('a node whose standard streams are closed serves', { tags: ['long'] }, async () => {
   const there = await place();
   await using node = new Running(there.args, {}, MAIN, shell('exec "$@" <&- >&- 2>&-'));
@@ -425,6 +440,7 @@ test('a node whose standard streams are closed serves', { tags: ['long'] }, asyn
   expect(await node.ended).toMatchObject({ code: 0 });
 });
 
+// Guarantees: ENV-28
 test('a node whose log has lost its reader serves', { tags: ['linux', 'long'] }, async () => {
   const there = await place();
   const pipe = path.join(there.dir, 'pipe');
@@ -435,6 +451,7 @@ test('a node whose log has lost its reader serves', { tags: ['linux', 'long'] },
   expect(await node.ended).toMatchObject({ code: 0 });
 });
 
+// Guarantees: ENV-31
 test('SIGUSR1, SIGUSR2 and SIGPIPE neither end a node nor open its debugger', async () => {
   await using node = new Running((await place()).args);
   await node.logs(/"msg":"listening"/u);

@@ -27,6 +27,7 @@ const weighted: readonly (readonly [number, fc.Arbitrary<Event>])[] = [
   [1, fc.record({ type: fc.constant('abort' as const), write: fc.nat(200) })],
 ];
 
+// Guarantees: WRITE-5
 test('writes of one key keep their order, and none is left waiting when the cluster is healthy again', () => {
   let applied = 0;
   fc.assert(

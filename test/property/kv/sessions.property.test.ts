@@ -76,6 +76,7 @@ test('sessions give the same responses and digest as the reference model', () =>
  * Compares a client's requests, sent once and in order, with the same requests repeated, delayed and reordered by a
  * network.
  */
+// Guarantees: SAFETY-3, SESSION-1
 test('requests that arrive repeatedly, late and out of order have the same effect as each of them once', () => {
   const writes = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 12 });
   fc.assert(

@@ -16,6 +16,7 @@ function request(operation: Operation): CommittedRequest {
   return { session: 0n, sequence: 0, acknowledgedThrough: 0, principal: 'node', operation };
 }
 
+// Guarantees: DATA-2
 test('a transaction creates one revision or none, and a failed one changes nothing', () => {
   fc.assert(
     fc.property(anyHistory, fc.array(anyTxn, { minLength: 1, maxLength: 5 }), (before, txns) => {

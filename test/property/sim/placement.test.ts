@@ -46,6 +46,7 @@ class PlacedCluster extends LinkedCluster {
   }
 }
 
+// Guarantees: MEMBER-9
 test('a preferred node that is cut for 1 s every 15 s gets the leadership at most 6 times in 10 minutes', {
   tags: ['long'],
 }, async () => {
@@ -90,6 +91,7 @@ test('a stopping leader chooses a successor in the most preferred zone', async (
   expect([...cluster.transfers.values()]).toEqual(['n3']);
 });
 
+// Guarantees: MEMBER-10
 test('a replica with a wrong state repairs itself', async () => {
   const cluster = await PlacedCluster.start('aaab', 'a=3', 'a');
   cluster.suspended.add('equal digests');

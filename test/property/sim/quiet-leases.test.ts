@@ -102,6 +102,7 @@ const FAULTS: readonly ((
   },
 ];
 
+// Guarantees: LEASE-3
 test.each([
   [1, 3],
   [2, 3],
@@ -154,6 +155,7 @@ test.each([1, 2, 3])(
   },
 );
 
+// Guarantees: LEASE-4
 test('a restart of all nodes adds at most ten seconds to a lease', async () => {
   const cluster = new QuietCluster(1, 3);
   const leader = await cluster.elected();
@@ -167,6 +169,7 @@ test('a restart of all nodes adds at most ten seconds to a lease', async () => {
   expect((await cluster.lateMs(lease)) - downMs).toBeLessThan(TIME_CHECKPOINT_INTERVAL_MS);
 });
 
+// Guarantees: LEASE-3
 test.each([1, 2, 3])(
   'a lease ends on time if a new leader restarts before its no-op has reached a follower (seed %i)',
   async (seed) => {

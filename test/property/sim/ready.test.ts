@@ -48,10 +48,12 @@ async function roll(seed: number, size: number, prefers: string): Promise<void> 
   expect(cluster.leadership).not.toBeNull();
 }
 
+// Guarantees: MEMBER-4
 test('three nodes are emptied in turn, the leader too, each at the moment when the one before is ready', async () => {
   await roll(1, 3, 'leader');
 });
 
+// Guarantees: MEMBER-4
 test.each([
   { seed: 2, size: 3, prefers: 'follower' },
   { seed: 3, size: 4, prefers: 'leader' },

@@ -80,6 +80,7 @@ function saysSo({ running }: SimulatedNode): boolean {
 }
 
 describe.each([1, 2].slice(0, runs(2)))('seed %i', (seed) => {
+  // Guarantees: LIMIT-3
   test.each(['follower', 'leader'])(
     'a %s with a corrupted state stops serving, gets a new state, and works normally again',
     async (who) => {

@@ -75,6 +75,7 @@ export const leasesAcrossFailover: Scenario = {
 
 export const leasesUnderAll: Scenario = {
   row: 64,
+  // Guarantees: LEASE-1
   name: 'leases while leaders are killed, stopped for 1500 ms, and moved by an hour, in turns',
   promise: 'no lease expires early or more than 2200 ms late, plus 1200 ms for each further failover',
   nodes: 3,

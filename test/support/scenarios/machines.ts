@@ -13,6 +13,7 @@ const EXIT_UNHEALTHY = 7;
 
 export const clocksJump: Scenario = {
   row: 26,
+  // Guarantees: ENV-33
   name: 'all wall clocks jump by an hour, forth and back, ten times a second',
   promise:
     'no effect at all: no change of leader, no write waits longer than 600 ms, no lease ends early or late',

@@ -35,6 +35,7 @@ export const leaderIsolated: Scenario = {
 
 export const leaderInMinority: Scenario = {
   row: 11,
+  // Guarantees: PARTITION-2
   name: 'the leader in a minority of two of five',
   promise:
     'the minority rejects reads and writes in time and never hangs; the majority serves within 1200 ms',

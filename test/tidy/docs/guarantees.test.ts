@@ -1,39 +1,39 @@
+/** With -u, this file rewrites the table of docs/internals/evidence.md. */
 import { expect, test } from 'vitest';
 
-import { missingEvidence, unheldClaims } from './guarantees.ts';
-import { readText } from '../repository.ts';
+import { codeFiles, readText } from '../repository.ts';
+import { checkGuarantees, evidenceTable, findCitations } from './guarantees.ts';
 
-const EVIDENCE = readText('docs/internals/evidence.md');
+const BEHAVIOR = readText('docs/operate/node-behavior.md');
+const CLAIMS = `${readText('docs/reference/guarantees.md')}\n${BEHAVIOR.slice(BEHAVIOR.indexOf('## Its environment'))}`;
+const CITATIONS = findCitations([...codeFiles('src/sim'), ...codeFiles('test')]);
 
-test.each([
-  ['docs/reference/guarantees.md', '# Guarantees'],
-  ['docs/operate/node-behavior.md', '## Its surroundings'],
-])('every claim of %s from "%s" on has evidence', (name, heading) => {
-  const page = readText(name);
-  const evidence = EVIDENCE.split(/^## /mu).find((section) => section.startsWith(name)) ?? '';
-  expect(unheldClaims(page.slice(page.indexOf(heading)), evidence)).toEqual([]);
+test('every guarantee has a unique ID that a test or invariant cites', () => {
+  expect(checkGuarantees(CLAIMS, CITATIONS)).toEqual([]);
 });
 
-test('every file, title and invariant that the evidence names exists', () => {
-  expect(missingEvidence(EVIDENCE)).toEqual([]);
-});
-
-test.each([
-  ['One.\n\nIt holds.\n', 'no evidence: It holds.'],
-  ['- One.\n- Two.\n', 'no evidence: - Two.'],
-  ['| a |\n|---|\n| One |\n| b |\n', 'no evidence: | b |'],
-  ['## One\n', '0 claims say: One'],
-  ['- One.\n- One more.\n', '2 claims say: One'],
-])('the page %j is rejected', (page, complaint) => {
-  expect(unheldClaims(page, '> One\n\nIts test.\n')).toEqual([complaint]);
+test('docs/internals/evidence.md matches the citations', async () => {
+  const [introduction = ''] = readText('docs/internals/evidence.md').split(/^\|/mu);
+  await expect(introduction + evidenceTable(CLAIMS, CITATIONS)).toMatchFileSnapshot(
+    '../../../docs/internals/evidence.md',
+  );
 });
 
 test.each([
-  ['`test/nowhere.test.ts` "a title"', 'test/nowhere.test.ts has no "a title"'],
-  ['`test/tidy/purity.test.ts` "no such title"', 'test/tidy/purity.test.ts has no "no such title"'],
-  ['Invariants "election safety", "no such invariant"', 'the simulator has no "no such invariant"'],
-  ['', 'names no test and no invariant'],
-  ['It is obvious.', 'names no test and no invariant'],
-])('the evidence %j is rejected', (body, complaint) => {
-  expect(missingEvidence(`> One\n\n${body}\n`)).toEqual([`> One: ${complaint}`]);
+  ['[A-1] One.\n\nIt holds.\n', 'claim without an ID: It holds.'],
+  ['- [A-1] One.\n- Two.\n', 'claim without an ID: - Two.'],
+  ['| ID |\n|---|\n| A-1 |\n| b |\n', 'claim without an ID: | b |'],
+  ['- [A-1] One.\n- [A-1] Two.\n', 'duplicate ID A-1'],
+  ['- [A-1] One.\n- [A-2] Two.\n', 'A-2 has no test or invariant'],
+  ['## A-1\n', 'test/a.ts: unknown ID A-1'],
+])('the page %j is rejected', (page, problem) => {
+  const citations = findCitations([{ path: 'test/a.ts', text: "// Guarantees: A-1\ntest('one', run);\n" }]);
+  expect(checkGuarantees(page, citations)).toEqual([problem]);
+});
+
+test.each(['test/a.ts', 'src/sim/a.ts'])('a misplaced citation in %s is rejected', (path) => {
+  const citations = findCitations([{ path, text: "// Guarantees: A-1\nconst one = 'one';\n" }]);
+  expect(checkGuarantees('[A-1] One.\n', citations)).toEqual([
+    `${path}: A-1 is not directly above a test or invariant`,
+  ]);
 });

@@ -1,62 +1,78 @@
-/** Checks docs/internals/evidence.md, which names the tests that hold each claim of a page for users. */
-import { existsSync } from 'node:fs';
-import path from 'node:path';
+/** Matches guarantee IDs in the documentation with the tests and simulator invariants that cite them. */
+import type { SourceFile } from '../repository.ts';
 
-import { codeFiles, readText, ROOT } from '../repository.ts';
-
-/** Matches a block of quotes, and the paragraph below it. */
-const ENTRY = /^((?:>.*\n)+)\n?((?:[^>\n].*\n)*)/gmu;
-const QUOTE = /(?<=^> ).+/gmu;
-const PART = /`(?<file>test\/[^`]+)`|"(?<title>[^"]+)"|\bInvariants?\b/gu;
-/** The sections that list limits. They promise nothing. */
-const WITHOUT_CLAIMS = /^## What (?:is not|cannot)/u;
-
-/** Finds entries that name nothing, or a file, a title or an invariant that does not exist. */
-export function missingEvidence(evidence: string): readonly string[] {
-  const invariants = codeFiles('src/sim').filter((file) => file.text.includes('InvariantViolation'));
-  const isInvariant = (name: string): boolean =>
-    invariants.some((file) => file.text.includes(`'${name}'`) || file.text.includes(`\`${name} (`));
-  return [...evidence.matchAll(ENTRY)].flatMap(([, quotes = '', body = '']) => {
-    const missing = body.includes('"') ? [] : ['names no test and no invariant'];
-    let file: string | undefined;
-    for (const { groups: { title, file: named } = {} } of body.replaceAll(/\s+/gu, ' ').matchAll(PART)) {
-      if (title === undefined) file = named;
-      else if (file === undefined ? !isInvariant(title) : !hasTitle(file, title))
-        missing.push(`${file ?? 'the simulator'} has no "${title}"`);
-    }
-    return missing.map((what) => `${quotes.trim()}: ${what}`);
-  });
+/** One ID in a `Guarantees:` comment. */
+export interface Citation {
+  readonly id: string;
+  readonly path: string;
+  /** What the comment is directly above. */
+  readonly target: 'test' | 'invariant' | 'other';
 }
 
-function hasTitle(file: string, title: string): boolean {
-  if (!existsSync(path.join(ROOT, file))) return false;
-  const text = readText(file);
-  return ["'", '"', '`'].some((quote) => text.includes(`${quote}${title}`));
+const CLAIM_ID = /(?<=^(?:- )?\[)[A-Z]+-\d+(?=\] )|(?<=^\| )[A-Z]+-\d+(?= \|)/u;
+const CITATION = /^ *\/\/ Guarantees: (.+)\n(?=(.*))/gmu;
+/** The first line of a test, of a suite, or of a fault matrix scenario. */
+const TEST = /^ *(?:(?:test|describe)[.(]|name: )/u;
+/** Sections that list limitations, where IDs are optional. */
+const LIMITATIONS = /^## What (?:is not|cannot)/u;
+
+export function findCitations(files: readonly SourceFile[]): readonly Citation[] {
+  return files.flatMap((file) =>
+    [...file.text.matchAll(CITATION)].flatMap(([, ids = '', nextLine = '']) =>
+      ids.split(', ').map((id) => ({ id, path: file.path, target: targetOf(file, nextLine) })),
+    ),
+  );
 }
 
-/** Finds paragraphs, list items and table rows that the evidence does not quote, and quotes that fit none or several. */
-export function unheldClaims(page: string, evidence: string): readonly string[] {
-  const quotes = [...evidence.matchAll(ENTRY)].flatMap(([, lines = '']) => lines.match(QUOTE) ?? []);
-  const sections = page.split(/^(?=## )/mu);
-  const all = sections.flatMap(claimsOf);
-  const promised = sections.filter((section) => !WITHOUT_CLAIMS.test(section)).flatMap(claimsOf);
+function targetOf({ path, text }: SourceFile, line: string): Citation['target'] {
+  if (path.startsWith('test/')) return TEST.test(line) ? 'test' : 'other';
+  return text.includes('InvariantViolation') && /['"`]/u.test(line) ? 'invariant' : 'other';
+}
+
+/** Finds claims without an ID, duplicate, unknown and uncited IDs, and misplaced citations. */
+export function checkGuarantees(page: string, citations: readonly Citation[]): readonly string[] {
+  const ids = idsOf(page);
+  const cited = new Set(citations.map(({ id }) => id));
+  const promises = page
+    .split(/^(?=## )/mu)
+    .filter((section) => !LIMITATIONS.test(section))
+    .flatMap(claimsOf);
   return [
-    ...promised
-      .filter((claim) => !quotes.some((quote) => claim.includes(quote)))
-      .map((claim) => `no evidence: ${claim}`),
-    ...quotes.flatMap((quote) => {
-      const count = all.filter((claim) => claim.includes(quote)).length;
-      return count === 1 ? [] : [`${count} claims say: ${quote}`];
-    }),
+    ...promises.filter((claim) => !CLAIM_ID.test(claim)).map((claim) => `claim without an ID: ${claim}`),
+    ...ids.filter((id, index) => ids.indexOf(id) !== index).map((id) => `duplicate ID ${id}`),
+    ...ids.filter((id) => !cited.has(id)).map((id) => `${id} has no test or invariant`),
+    ...citations.filter(({ id }) => !ids.includes(id)).map(({ id, path }) => `${path}: unknown ID ${id}`),
+    ...citations
+      .filter(({ target }) => target === 'other')
+      .map(({ id, path }) => `${path}: ${id} is not directly above a test or invariant`),
   ];
 }
 
-/** Returns each claim as one line, without the markup of links and bold text. */
+/** Returns the table of docs/internals/evidence.md. */
+export function evidenceTable(page: string, citations: readonly Citation[]): string {
+  const cell = (id: string, target: Citation['target']): string =>
+    fileList(citations.filter((each) => each.id === id && each.target === target));
+  const rows = idsOf(page).map((id) => `| ${id} | ${cell(id, 'invariant')} | ${cell(id, 'test')} |\n`);
+  return `| ID | invariants | tests |\n|---|---|---|\n${rows.join('')}`;
+}
+
+function fileList(citations: readonly Citation[]): string {
+  const counts = new Map<string, number>();
+  for (const { path } of citations) counts.set(path, (counts.get(path) ?? 0) + 1);
+  return [...counts]
+    .map(([path, count]) => (count === 1 ? `\`${path}\`` : `\`${path}\` (${count})`))
+    .join(', ');
+}
+
+function idsOf(page: string): readonly string[] {
+  return claimsOf(page).flatMap((claim) => CLAIM_ID.exec(claim)?.[0] ?? []);
+}
+
+/** Returns each paragraph, list item and table row as one line. */
 function claimsOf(section: string): readonly string[] {
-  // Leave out the title with the paragraph below it, headings, and the heads of tables.
+  // Skip the title and its introduction, headings, and table headers.
   const body = section.replace(/^# .*\n\n(?:.+\n)+/u, '').replaceAll(/^#.*$|^\|.*\n\|-.*$/gmu, '');
   return body
-    .replaceAll(/\[([^\]]+)\]\([^)]+\)|\*\*/gu, '$1')
     .split(/\n\n|\n(?=- |\|)/u)
     .map((claim) => claim.replaceAll(/\s+/gu, ' ').trim())
     .filter((claim) => claim !== '');

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import { createLogger } from '../../../src/server/runtime/host/json-logger.ts';
 
+// Guarantees: ENV-27
 test('a log that is not read keeps a limited number of lines, and later says how many it dropped', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');

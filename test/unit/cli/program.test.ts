@@ -140,6 +140,7 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
 });
 
 describe('settings of a node', () => {
+  // Guarantees: ENV-9
   test('a missing configuration file ends the start with 1, after which a supervisor tries again', async () => {
     const { code, out, err } = await quorate('start --config /nowhere.json');
     expect(err).toMatch(/^error\[RESOURCE_UNAVAILABLE\]: the configuration file cannot be read/);

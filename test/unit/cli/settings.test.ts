@@ -35,6 +35,7 @@ function rejected(flags: Record<string, unknown>): string {
   return `${error.message}${error.details.hint === undefined ? '' : ` | ${error.details.hint}`}`;
 }
 
+// Guarantees: DATA-4
 test('a node with only the required settings has the documented defaults', () => {
   const { settings } = resolveSettings({ flags: ENOUGH });
   expect(settings).toEqual({
@@ -401,6 +402,7 @@ test('a configuration file that cannot be read or is not a JSON object is reject
   }
 });
 
+// Guarantees: DATA-4
 test('a small machine keeps less history by default, and its peers do not warn of that', () => {
   const small = { flags: ENOUGH, memoryBytes: 1 << 30 };
   const { settings } = resolveSettings(small);

@@ -40,6 +40,7 @@ test('input that is empty, cut short or too long is rejected, and nothing is res
   expect(await readdir(dir)).toEqual([]);
 });
 
+// Guarantees: RESTORE-7
 test('a download that breaks after its last byte leaves no valid snapshot on standard output', async () => {
   const whole = await savedToStandardOutput();
   async function* download(): AsyncGenerator<Uint8Array> {

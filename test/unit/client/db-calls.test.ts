@@ -80,6 +80,7 @@ test('increment adds one by default, and returns the sum', async () => {
   expect(node.writes.map(operationOf)).toMatchObject([{ by: 1n }, { by: -5n }]);
 });
 
+// Guarantees: READ-4
 test('get, read and getMany return entries with their own copy of the data, and undefined for missing keys', async () => {
   const stored = { ...record('a', '{"n":1}', 5), createRevision: 3, version: 2, lease: 8n };
   await using node = await ScriptedNode.start({

@@ -45,6 +45,7 @@ describe('a client whose addresses lead to two clusters', () => {
     expect(bench.warnings).toEqual([]);
   });
 
+  // Guarantees: RESTORE-8
   test('keeps to its own and warns once, if the second one answers late', () => {
     const bench = new EngineBench({ seeds: ['a:1', 'c:1'], discover: false });
     const write = bench.submit(WRITE, 60_000);

@@ -40,6 +40,7 @@ test('a read whose connection breaks is sent to another node in the same turn', 
   expect(bench.result(read)).toBe('ok');
 });
 
+// Guarantees: PARTITION-7
 test.each(['NO_QUORUM', 'SHUTTING_DOWN', 'OVERLOADED', 'UNAVAILABLE', 'REPAIRING'] as const)(
   'a write that is rejected with %s is repeated only if it was not applied',
   (code) => {
@@ -128,6 +129,7 @@ test('a write that was rejected with NO_QUORUM is repeated at once when a new le
   expect(bench.sentTo('c:1')).toEqual([`write ${write}`]);
 });
 
+// Guarantees: PARTITION-7
 test('at the deadline, the caller gets the last error of a node instead of a timeout', () => {
   const bench = EngineBench.threeNodes();
   const [write, read] = [bench.submit(WRITE, 1_000), bench.submit(READ, 1_000)];

@@ -62,6 +62,7 @@ function withSession(limits = LIMITS): EngineBench {
 }
 
 describe('a session', () => {
+  // Guarantees: SESSION-1
   it('is opened once by the first write, and the waiting writes are then sent with consecutive sequence numbers', () => {
     const bench = EngineBench.threeNodes({ sessions: true });
     const ids = [bench.submit(INCREMENT), bench.submit(INCREMENT), bench.submit(INCREMENT)];
@@ -112,6 +113,7 @@ describe('a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${fifth} 9/5 back 2 increment`]);
   });
 
+  // Guarantees: SESSION-1
   it('is renewed while the client is open, and closed with it', () => {
     const bench = withSession();
     bench.passAlive(19_900);
@@ -163,6 +165,7 @@ describe('a client that is rejected a session because its principal has too many
     return { bench, first };
   }
 
+  // Guarantees: SESSION-3
   it('sends its writes without a session, and shows the rejection in its status', () => {
     const { bench, first } = withoutSession();
     const second = bench.submit(INCREMENT);
@@ -175,6 +178,7 @@ describe('a client that is rejected a session because its principal has too many
     });
   });
 
+  // Guarantees: SESSION-3
   it('repeats no write, and explains why a result is unknown', () => {
     const { bench, first } = withoutSession();
     bench.cut('a:1');
@@ -287,6 +291,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${last} 9/4 back 1 increment`]);
   });
 
+  // Guarantees: WRITE-2
   it('stays unknown if a later attempt was rejected, because the first one may still be applied', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT, 2_000);
@@ -308,6 +313,7 @@ describe('a write in a session', () => {
     expect(bench.result(id)).toBe('NO_QUORUM unknown');
   });
 
+  // Guarantees: SESSION-2
   it('that was sent once to an expired session was not applied, and is repeated in the next session', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT);
@@ -493,6 +499,7 @@ it('a write that waits for a session at a node without a leader fails with NO_QU
   expect(bench.result(id)).toBe('NO_QUORUM not-applied');
 });
 
+// Guarantees: SESSION-3
 it('without sessions, an interrupted write is unknown at once and is not repeated', () => {
   const bench = EngineBench.threeNodes({ sessions: false });
   const id = bench.submit(INCREMENT);

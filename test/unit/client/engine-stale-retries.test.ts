@@ -30,6 +30,7 @@ function writesTo(bench: EngineBench): string[] {
   return ALL.flatMap((address) => bench.sentTo(address)).filter((sent) => sent.startsWith('write'));
 }
 
+// Guarantees: WRITE-5
 test.for<readonly [string, Operation, Operation]>([
   ['a put, by a deletion', putA, deleteA],
   ['a put, by a put', putA, { ...putA, value: Buffer.from('2') }],
@@ -47,6 +48,7 @@ test.for<readonly [string, Operation, Operation]>([
   },
 );
 
+// Guarantees: WRITE-5
 test.for<readonly [string, Operation, Operation]>([
   ['of other keys', putA, putB],
   ['transactions', txn(putA), txn(deleteA)],

@@ -32,6 +32,7 @@ function told(news: readonly WatchUpdate[]): readonly string[] {
   return news.map((each) => (each.type === 'ended' ? each.error.code : `${each.type} ${each.revision}`));
 }
 
+// Guarantees: WATCH-2
 test('a watch whose connection breaks continues at another node after the last received revision', () => {
   const bench = EngineBench.threeNodes();
   bench.watch({ from: 5 });
@@ -132,6 +133,7 @@ test('a node that announces its stop is left at once', () => {
   expect(asked(bench).address).not.toBe(address);
 });
 
+// Guarantees: PARTITION-5
 test('a watch that is rejected with NO_QUORUM moves to a node that knows a leader', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();

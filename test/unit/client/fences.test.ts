@@ -108,6 +108,7 @@ test('a repeated request that removes a fence does not remove a newer one', asyn
   expect(left).toEqual(['~lock/others#']);
 });
 
+// Guarantees: LOCK-4
 test('verify tells whether a fencing token is that of the current lock holder', async () => {
   await withHolder(async (db, held, waits) => {
     expect(await db.verify(held)).toEqual({ holds: true, current: 2 });

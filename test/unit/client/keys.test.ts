@@ -29,6 +29,7 @@ test('the text form of a key addresses the same key, whatever its bytes are', ()
   );
 });
 
+// Guarantees: DATA-1
 test('every well-formed text is encoded as UTF-8', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme', minLength: 1, maxLength: 40 }), (text) => {

@@ -89,6 +89,7 @@ test('a failed renewal is repeated, and if none succeeds within the TTL the leas
   expect(cluster.time).toBeLessThanOrEqual(4_010);
 });
 
+// Guarantees: LEASE-5
 test('the TTL begins when a renewal is sent, not when it is answered', async () => {
   const cluster = new Cluster();
   cluster.responseMs = 700;
@@ -157,6 +158,7 @@ test('the TTL of a lease can be longer than the maximum timeout of a request', a
   expect([cluster.renewals, lease.lost.aborted]).toEqual([[2 ** 31], false]);
 });
 
+// Guarantees: LEASE-5
 test('the time that the machine sleeps counts, although its monotonic clock stands still', async () => {
   const cluster = new Cluster();
   const lease = cluster.hold(3_000);
@@ -167,6 +169,7 @@ test('the time that the machine sleeps counts, although its monotonic clock stan
   expect([lease.remainingMs, lease.lost.aborted]).toEqual([0, true]);
 });
 
+// Guarantees: LEASE-5
 test('a time of day that is set back does not prolong a lease', async () => {
   const cluster = new Cluster();
   cluster.word = NO_QUORUM;

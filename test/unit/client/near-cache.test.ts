@@ -31,6 +31,7 @@ test('a cache contains the existing keys and all later writes, and knows its rev
   });
 });
 
+// Guarantees: WATCH-4
 test('while a cache lacks a write, its reported age reaches back to before that write', async () => {
   await withStore(async (db, store) => {
     await using cache = await db.cache({ prefix: '' }, { confirmMs: 100 });
@@ -69,6 +70,7 @@ test('the age of a cache counts from when its freshness check was sent, not from
   expect(cache.get('a')).toBeUndefined();
 });
 
+// Guarantees: WATCH-4
 test('the time that the machine sleeps counts toward the age of a cache, and a clock that is set back does not', async () => {
   await using store = await StoreNode.start();
   let aheadMs = 0;

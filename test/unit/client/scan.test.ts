@@ -103,6 +103,7 @@ test('no request is sent before the first entry is needed, and at most one page 
   });
 });
 
+// Guarantees: READ-5
 test('the first page determines the revision of all others, and a node that is behind waits for it', async () => {
   await scanning(async (db, node) => {
     await keysOf(db.scan({ prefix: '' }, { level: 'local', minRevision: 5 }));

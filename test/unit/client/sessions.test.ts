@@ -33,6 +33,7 @@ async function unheardOf(
   return await failureOf(ask({ signal: controller.signal }));
 }
 
+// Guarantees: WRITE-3, WRITE-4
 test('resolve reports an unanswered write as applied with its response, or as not applied if it never arrived', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
@@ -65,6 +66,7 @@ test('resolve returns the reason for a rejection whose response was lost, and re
   });
 });
 
+// Guarantees: SESSION-2
 test('a write that was sent twice to an expired session has an unknown result', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
@@ -79,6 +81,7 @@ test('a write that was sent twice to an expired session has an unknown result', 
   expect(await db.increment('n')).toMatchObject({ value: 3n });
 });
 
+// Guarantees: WRITE-3, WRITE-4
 test('resolving a write of an expired session fails with an explanation and the next step', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
@@ -176,6 +179,7 @@ test('a lease whose grant is answered after its TTL has passed is revoked and gr
   expect([lease.lost.aborted, done]).toEqual([false, ['leaseGrant', 'leaseRevoke', 'leaseGrant']]);
 });
 
+// Guarantees: LEASE-5
 test('after the machine has slept, a listener hears that the lease is lost without waiting for a renewal', async () => {
   await using store = await StoreNode.start();
   let sleptMs = 0;

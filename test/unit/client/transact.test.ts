@@ -43,6 +43,7 @@ async function count(tx: Transaction): Promise<void> {
   tx.put('n', String(Number(entry?.text() ?? 0) + 1));
 }
 
+// Guarantees: WRITE-1
 test('fifty concurrent changes of one key all succeed at their second attempt, also through namespaces', async () => {
   await withStore(async (db) => {
     const views = [db.namespace('a/b/'), db.namespace('a/').namespace('b/')];
@@ -203,6 +204,7 @@ test('a put in transact can attach a lease, keep the existing lease, or detach i
   });
 });
 
+// Guarantees: READ-5
 test('all reads in one transact call see the same revision, also concurrent ones', async () => {
   await withStore(async (db, store) => {
     store.put('a', '1');

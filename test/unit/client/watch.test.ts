@@ -38,6 +38,7 @@ test('a watch without the from option gets all writes after the call, even in th
   });
 });
 
+// Guarantees: DATA-4, READ-4
 test('a watch from a past revision returns the history since then, with one batch per revision', async () => {
   await withStore(async (db) => {
     await db.put('a', '1');
@@ -192,6 +193,7 @@ test('a watch that is closed before it is iterated is cancelled on its node', as
   });
 });
 
+// Guarantees: SAFETY-6, DATA-4, WATCH-3
 test('if the history was removed, the loop fails with the compact revision and an instruction for starting again', async () => {
   await withStore(async (db) => {
     for (const value of ['1', '2', '3']) await db.put('a', value);

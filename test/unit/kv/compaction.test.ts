@@ -12,6 +12,7 @@ function afterSeconds(seconds: number): Store {
   return store;
 }
 
+// Guarantees: DATA-4
 test.each([
   [
     'nothing, when neither bound is reached',
@@ -58,6 +59,7 @@ test('by default, a small history is kept however old it is', () => {
   expect(dueCompactRevision(store.machine.history, DEFAULT_HISTORY)).toBe(null);
 });
 
+// Guarantees: DATA-4
 test('after a month without a compaction, a full store still finds the revision of half a minute ago', () => {
   const times = new RevisionTimes();
   const seconds = 30 * 24 * 3_600;

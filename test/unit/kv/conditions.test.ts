@@ -37,6 +37,7 @@ const TABLE: readonly (readonly [
   ],
 ];
 
+// Guarantees: WRITE-1
 test.each(TABLE)(
   'a put or delete of an existing key succeeds only if its conditions hold: %s (case %#)',
   (_what, conditions, onPresent) => {

@@ -44,6 +44,7 @@ function jobAt(startMs: number): string {
 }
 
 describe('a key with a time to live', () => {
+  // Guarantees: TTL-4
   test('is deleted at its deadline, not a millisecond before, and stays readable until then', () => {
     const store = new Store();
     store.runAt(1_000, expiring('a', 500));
@@ -55,6 +56,7 @@ describe('a key with a time to live', () => {
     expect([store.get('a'), store.machine.earliestDeadlineMs]).toEqual([null, Infinity]);
   });
 
+  // Guarantees: TTL-1, TTL-2
   test('survives an expiry that was proposed before the key was put again', () => {
     const store = new Store();
     store.run(grant(7n), ...['longer', 'for ever', 'leased', 'kept'].map((key) => expiring(key, 500)));
@@ -112,6 +114,7 @@ describe('a key with a time to live', () => {
     expect(store.machine.digest()).toBe(digest);
   });
 
+  // Guarantees: TTL-4
   test('expires under a fenced prefix', () => {
     const store = new Store();
     store.run(expiring('jobs/a', 500), {
@@ -135,6 +138,7 @@ describe('a key with a time to live', () => {
     expect(copy.keys(ALL)).toEqual(['b']);
   });
 
+  // Guarantees: RESTORE-4
   test('loses the age of the backup in a restore, unlike a lease', () => {
     const store = new Store();
     store.runAt(1_000, expiring('a', 5_000), expiring('b', 5_001), {

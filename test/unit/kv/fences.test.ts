@@ -183,6 +183,7 @@ describe('a prefix that requires a fencing token', () => {
     );
   });
 
+  // Guarantees: LOCK-3
   test('accepts only the token of the lock that it was set for', () => {
     const store = guarded();
     store.run({ ...sequentialPut(), key: bytes('~lock/c#') });
@@ -193,6 +194,7 @@ describe('a prefix that requires a fencing token', () => {
     expect(told(store.response(fenced(erase('jobs/', 'jobs0'), 2)))).toBe('FENCED null');
   });
 
+  // Guarantees: LOCK-3
   test('does not prevent the deletion of keys whose lease ends', () => {
     const store = new Store();
     store.run({ type: 'leaseGrant', id: 5n, ttlMs: 100 });

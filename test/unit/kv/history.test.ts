@@ -19,6 +19,7 @@ function stateAt(store: Store, revision: number): string {
   return response.result.records.map(({ key, value }) => `${text(key)}=${text(value)}`).join(' ');
 }
 
+// Guarantees: DATA-4, READ-4
 test('a read at an earlier revision returns the state at that revision, and the empty store at revision 1', () => {
   const store = history();
   const states = [1, 2, 3, 4, 5, 6, 7].map((revision) => stateAt(store, revision));

@@ -77,6 +77,7 @@ describe('a lease', () => {
     expect(store.machine.revision).toBe(1);
   });
 
+  // Guarantees: LEASE-1
   test('is revoked with its keys, in key order and in one revision', () => {
     const store = new Leases();
     for (const key of ['b', 'c', 'a']) store.put(key);
@@ -102,6 +103,7 @@ describe('a lease', () => {
     expect(store.machine.digest()).toBe(without.machine.digest());
   });
 
+  // Guarantees: SAFETY-7, LEASE-2, LEASE-6
   test('ends at its deadline, not a millisecond before', () => {
     const store = new Leases();
     store.put('a');

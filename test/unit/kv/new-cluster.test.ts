@@ -28,6 +28,7 @@ function copyOf(machine: StateMachine): StateMachine {
   return copy;
 }
 
+// Guarantees: DATA-2, RESTORE-1
 test('a cluster restored from a backup has the same records, and begins at the given revision', () => {
   const old = store();
   const before = old.scan(ALL);
@@ -55,6 +56,7 @@ test('a cluster restored from a backup can be read from its first revision on, a
   expect(begun.historical(revision, read)).toMatchObject({ result: { records: [{ modRevision: 4 }] } });
 });
 
+// Guarantees: RESTORE-2
 test('in a cluster restored from a backup, a lease gets its whole TTL again, and revoking it deletes its keys', () => {
   const { machine } = store();
   expect(machine.leasesDue(6_000, 10)).toEqual([7n]);
@@ -87,6 +89,7 @@ function restored({ machine }: Store, beginning = BEGINNING): Store {
   return new Store(copyOf(loaded));
 }
 
+// Guarantees: RESTORE-2
 test('a lease from a backup cannot be renewed and takes no keys, also after a snapshot or another restore', () => {
   const once = restored(store());
   once.run({ type: 'leaseGrant', id: 8n, ttlMs: 3_000 });
@@ -129,6 +132,7 @@ test('the old cluster and each restore of one backup generate different ids, all
   expect(ids.filter((id) => id <= 0n || id >= 2n ** 63n)).toEqual([]);
 });
 
+// Guarantees: RESTORE-2
 test('a cluster restored from a backup keeps its fences, and accepts only the tokens that it has issued', () => {
   const waitQueue = bytes('~lock/a#');
   const plain = { value: bytes(''), conditions: [], returnPrevious: false } as const;

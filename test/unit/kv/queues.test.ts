@@ -28,6 +28,7 @@ function count(store: Store, dir: string): number {
   return store.keys(between(`${QUEUE}${dir}/`, `${QUEUE}${dir}0`)).length;
 }
 
+// Guarantees: QUEUE-4
 test('due and abandoned jobs move without a worker', () => {
   const store = withLeases(1n);
   store.run(push({ delayMs: 10 }));
@@ -51,6 +52,7 @@ test.each([
   expect(store.get(`${QUEUE}delayed/${FIRST}`)?.remainingMs).toBe(delayMs + 1);
 });
 
+// Guarantees: QUEUE-5
 test('a job wakes one idle worker, and the others if that one does not react', () => {
   const store = withLeases(1n, 2n, 3n, 4n);
   store.run(...[1n, 2n, 3n, 4n].map((lease) => take(lease, 1)), push());

@@ -9,6 +9,7 @@ function storeOf(...keys: readonly string[]): Store {
   return store;
 }
 
+// Guarantees: DATA-3
 test('a get returns all fields of a record, and the value is a copy of the buffer that was put', () => {
   const block = bytes('....the value....');
   const value = block.subarray(4, 13);
@@ -59,6 +60,7 @@ test('a range includes its start and not its end', () => {
   expect(store.keys(one('bb'))).toEqual([]);
 });
 
+// Guarantees: DATA-1
 test('keys are sorted by their bytes, not by their meaning as text', () => {
   const store = storeOf('\xff', 'a', '\x80', '\xc3\xa9', '\xff\xff', '\0', 'Z', '\x7f', 'aa', '\xff\0');
   const order = ['\0', 'Z', 'a', 'aa', '\x7f', '\x80', '\xc3\xa9', '\xff', '\xff\0', '\xff\xff'];

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { KvState } from '../../../src/kv/state/state.ts';
 import { ALL, between, increment, one, put, remove, Store } from './store.ts';
 
+// Guarantees: DATA-2
 test('an empty store is at revision 1, and its first write creates revision 2', () => {
   const store = new Store();
   expect(store.machine.revision).toBe(1);
@@ -10,6 +11,7 @@ test('an empty store is at revision 1, and its first write creates revision 2', 
   expect(store.machine.revision).toBe(2);
 });
 
+// Guarantees: DATA-2
 test('each operation that changes something creates one revision, also for a range of many keys', () => {
   const store = new Store();
   const responses = store.run(
@@ -34,6 +36,7 @@ test('an operation with several changes creates one revision for all of them', (
   ]);
 });
 
+// Guarantees: DATA-2
 test('an operation without changes creates no revision, and returns the current one', () => {
   const store = new Store();
   store.run(put('n', '7'), put('t', 'text'));
@@ -59,6 +62,7 @@ test('a put of the value that a key already has creates a new revision and versi
   expect(store.get('a')).toMatchObject({ createRevision: 2, modRevision: 3, version: 2 });
 });
 
+// Guarantees: DATA-3
 test('the version of a key counts its puts and increments, and starts at 1 again after a deletion', () => {
   const store = new Store();
   store.run(put('n', '1'), increment('n', 1n), put('n', '5'));

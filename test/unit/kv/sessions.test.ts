@@ -8,6 +8,7 @@ const expire = (sessions: Sessions, atMs: number, term = TERM): OperationRespons
   sessions.outside({ type: 'sessionExpire', ids: [sessions.id], term: TERM }, atMs, term);
 
 describe('a retried request', () => {
+  // Guarantees: SESSION-1
   test('gets its original response, and changes nothing', () => {
     const sessions = new Sessions();
     const first = sessions.write(1, increment('n', 5n));

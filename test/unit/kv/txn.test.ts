@@ -89,6 +89,7 @@ describe('a comparison', () => {
   });
 });
 
+// Guarantees: READ-5
 test('all changes of a transaction have the same revision, and each step sees the changes of the earlier steps', () => {
   const store = filled();
   const response = store.response(

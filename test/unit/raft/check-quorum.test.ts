@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Message } from '../../../src/raft/index.ts';
 import { Cluster } from './cluster.ts';
 
+// Guarantees: SAFETY-4, PARTITION-2
 test('a leader without a quorum steps down and rejects its reads, and the majority elects another leader', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
@@ -42,6 +43,7 @@ test('a leader without a quorum steps down and rejects its reads, and the majori
   `);
 });
 
+// Guarantees: SAFETY-4, PARTITION-2
 test('a leader that can send but not receive steps down, and its followers are free to elect another one', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);

@@ -36,6 +36,7 @@ describe('after three short network outages that caused no election', () => {
     expect(cluster.story()).toMatch('B leads term 2');
   });
 
+  // Guarantees: SAFETY-4, PARTITION-2
   test('a leader continues three times as long without a quorum', () => {
     const cluster = unsettled('A-B', 'A-C');
     cluster.cut('B>A', 'C>A');

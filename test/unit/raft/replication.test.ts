@@ -301,6 +301,7 @@ test('invalid messages are counted and ignored, and cause no exception', () => {
   expect(cluster.status('B')).toMatchObject({ malformed: 3, last: { index: 1, term: 1 } });
 });
 
+// Guarantees: FORK-2
 test('a node stores nothing from a leader that has another entry at a committed index', () => {
   const cluster = new Cluster('AB').start();
   cluster.run(300);

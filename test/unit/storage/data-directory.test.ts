@@ -79,6 +79,7 @@ describe('a data directory', () => {
     expect((await openDirectory(dir)).identity.genesis).toEqual(genesis);
   });
 
+  // Guarantees: ENV-17
   it('is restricted to its owner with a warning if other users had access to it', async () => {
     const dir = await madeDirectory();
     await chmod(dir, 0o755);

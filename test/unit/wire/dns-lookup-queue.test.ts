@@ -43,6 +43,7 @@ test('dials of one name share one look-up, and the next dial asks again', async 
   expect(names.running).toEqual(['a']);
 });
 
+// Guarantees: ENV-5
 test('names that have timed out are looked up one after the other, and other names do not wait for them', () => {
   const names = new Names();
   for (const host of ['a', 'b', 'absent']) void names.dial(host);
@@ -55,6 +56,7 @@ test('names that have timed out are looked up one after the other, and other nam
   expect(names.running).toEqual(['absent', 'c', 'b']);
 });
 
+// Guarantees: ENV-6
 test('the last addresses of a name are used while the name service fails, but not after it denies the name', async () => {
   const names = new Names();
   void names.dial('a');

@@ -12,6 +12,7 @@ import { type Invariant, InvariantViolation, type Observation } from '../model/i
 import type { ShadowLogs } from '../model/shadow-logs.ts';
 
 export class Durability implements Invariant {
+  // Guarantees: SAFETY-8
   readonly name = 'durability';
   readonly eventTypes = ['started', 'persist'] as const;
   readonly #shadows: ShadowLogs;

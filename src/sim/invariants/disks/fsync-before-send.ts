@@ -16,6 +16,7 @@ import { type Invariant, InvariantViolation, type Observation } from '../model/i
 import type { NodeShadow, ShadowLogs } from '../model/shadow-logs.ts';
 
 export class FsyncBeforeSend implements Invariant {
+  // Guarantees: SAFETY-2
   readonly name = 'no promise before fsync';
   readonly eventTypes = ['sent'] as const;
   readonly #shadows: ShadowLogs;

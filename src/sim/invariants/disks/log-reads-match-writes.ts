@@ -10,6 +10,7 @@
 import { type Invariant, InvariantViolation, type Observation } from '../model/invariant.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';
 
+// Guarantees: SAFETY-8
 export const READS_AS_WRITTEN = 'a log reads back as it was written';
 
 export class LogReadsMatchWrites implements Invariant {

@@ -9,6 +9,7 @@ import type { Revision } from '../../../kv/contract/operation-and-query-types.ts
 import type { ClientOperation } from '../../linearizability/index.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 
+// Guarantees: RESTORE-9
 const INVARIANT = 'a client never goes back or to another cluster';
 
 export class MonotonicClientViews {

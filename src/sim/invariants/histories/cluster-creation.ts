@@ -15,6 +15,7 @@ export interface ClusterCreationFacts {
 }
 
 export class ClusterCreation implements Invariant {
+  // Guarantees: MEMBER-1
   readonly name = 'a cluster begins only by init or a restore';
   readonly eventTypes = ['bootstrapped'] as const;
   readonly #facts: ClusterCreationFacts;

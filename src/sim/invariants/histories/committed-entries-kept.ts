@@ -24,6 +24,7 @@ class TrackedNode {
 }
 
 export class CommittedEntriesKept implements Invariant {
+  // Guarantees: FORK-2
   readonly name = 'a node keeps its committed entries';
   readonly eventTypes = ['opened', 'bootstrapped', 'started', 'restored', 'applied', 'ended'] as const;
   readonly #tree = new HistoryTree();

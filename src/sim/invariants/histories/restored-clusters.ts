@@ -13,11 +13,16 @@
 import type { KvRecord, Revision } from '../../../kv/contract/operation-and-query-types.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 
+// Guarantees: DATA-2, RESTORE-1
 export const REVISIONS_ABOVE_OLD = 'a restored cluster begins above all earlier revisions';
+// Guarantees: DATA-2, RESTORE-1
 export const NEW_LEASE_IDS = 'a restored cluster repeats no lease id';
+// Guarantees: RESTORE-2, RECOVERY-7
 export const NO_OLD_TOKEN = 'a restored cluster accepts no earlier token';
+// Guarantees: RESTORE-2
 export const NO_EARLY_EXPIRY = 'a restored cluster ends no lease early';
 
+// Guarantees: TTL-5
 export const KEYS_KEEP_THEIR_TIME = 'a restored cluster gives each key the time that it had left';
 
 export class RestoreInvariants {

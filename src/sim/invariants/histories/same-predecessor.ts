@@ -19,6 +19,7 @@ interface NodeEntries {
 }
 
 export class SamePredecessor implements Invariant {
+  // Guarantees: FORK-2
   readonly name = 'a node never appends to a different past';
   readonly eventTypes = ['started', 'sent', 'persist'] as const;
   readonly #hashes = new PayloadHashes();

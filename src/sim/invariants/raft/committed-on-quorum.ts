@@ -25,6 +25,7 @@ interface MissingQuorum {
 }
 
 export class CommittedOnQuorum implements Invariant {
+  // Guarantees: SAFETY-2, MEMBER-8
   readonly name = 'committed on a durable quorum';
   readonly eventTypes = ['started', 'persist', 'sent', 'applied', 'turned'] as const;
   readonly #voterSets: VoterSets;

@@ -17,6 +17,7 @@ interface TermLeader {
 }
 
 export class ElectionSafety implements Invariant {
+  // Guarantees: SAFETY-4
   readonly name = 'election safety';
   readonly eventTypes = ['turned', 'sent'] as const;
   readonly #shadows: ShadowLogs;

@@ -15,6 +15,7 @@ import { PerNode } from '../model/per-node.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';
 
 export class LeaderCompleteness implements Invariant {
+  // Guarantees: SAFETY-2
   readonly name = 'leader completeness';
   readonly eventTypes = ['turned', 'sent'] as const;
   readonly #shadows: ShadowLogs;

@@ -24,6 +24,7 @@ interface EntryVersion {
 }
 
 export class LogMatching implements Invariant {
+  // Guarantees: PARTITION-8
   readonly name = 'log matching';
   readonly eventTypes = ['started', 'persist', 'sent'] as const;
   readonly #shadows: ShadowLogs;

@@ -15,6 +15,7 @@ import { InvariantViolation, type Invariant, type Observation } from '../model/i
 const TOLERANCE_MS = 0.01;
 
 export class BoundedStaleness implements Invariant {
+  // Guarantees: READ-2, READ-6, MEMBER-10, PARTITION-4
   readonly name = 'a bounded read is as fresh as it says';
   readonly eventTypes = ['applied', 'answered'] as const;
   readonly #behindMs: (fromMs: number, toMs: number) => number;

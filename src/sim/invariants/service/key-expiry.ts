@@ -7,6 +7,7 @@ import { createStateMachine, type StateLimits } from '../../../kv/index.ts';
 import { InvariantViolation } from '../model/invariant.ts';
 import { MAX_LATE_MS, type ProposedEntry } from './lease-expiry.ts';
 
+// Guarantees: TTL-3
 export const KEY_EXPIRES_ON_TIME = 'a key expires on time';
 
 /**

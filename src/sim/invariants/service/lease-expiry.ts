@@ -93,6 +93,7 @@ export function checkLeaseExpiry(
 function checkLateness(id: bigint, ttlMs: number, lateMs: number, nowMs: number): void {
   if (lateMs <= MAX_LATE_MS) return;
   const detail = `lease ${id} of ${ttlMs} ms ended ${lateMs.toFixed(1)} ms late, while there was a leader`;
+  // Guarantees: LEASE-3
   throw new InvariantViolation('a lease expires on time', null, nowMs, detail);
 }
 

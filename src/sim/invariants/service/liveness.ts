@@ -48,6 +48,7 @@ interface ObservedNode {
 const LEADER = 'a leader after healing';
 const STABLE = 'a stable leader';
 const PROGRESS = 'progress after healing';
+// Guarantees: PARTITION-8
 const CONVERGE = 'convergence';
 /** The time allowed for the last commit to reach all nodes. It exceeds a heartbeat interval plus a normal disk sync. */
 const IN_FLIGHT_MS = 500;

@@ -19,9 +19,13 @@ export interface ObservedLockState {
   readonly isFenced: boolean;
 }
 
+// Guarantees: LOCK-1
 export const TOKENS_INCREASE = 'each lock holder gets a larger token';
+// Guarantees: SAFETY-5, LOCK-2, LOCK-4
 export const STALE_TOKEN_REJECTED = 'a replaced token is rejected';
+// Guarantees: LOCK-3
 export const TOKEN_REQUIRED = 'writes under a fenced prefix need its token';
+// Guarantees: SAFETY-5, LOCK-2
 export const NO_LOST_UPDATE = 'no update under a lock is lost';
 export const LOCK_RELEASED = 'a lock is free when its holders are gone';
 

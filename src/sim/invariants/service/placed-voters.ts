@@ -20,6 +20,7 @@ export interface PlacedVotersOptions {
 }
 
 export class PlacedVoters implements Invariant {
+  // Guarantees: MEMBER-7
   readonly name = 'each zone keeps its voters';
   readonly eventTypes = ['applied'] as const;
   readonly #options: PlacedVotersOptions;

@@ -43,6 +43,7 @@ export interface RevisionEvents {
   readonly events: readonly WireWatchEvent[];
 }
 
+// Guarantees: SAFETY-6, WATCH-1
 const INVARIANT = 'watches report each revision once and in order';
 const EVERYTHING: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) };
 const PAGE = { maxPageRecords: 1_000_000, maxPageBytes: Number.MAX_SAFE_INTEGER };

@@ -23,6 +23,7 @@ import { NEXT_LEVEL } from '../plan/draw-fault.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { SingleHistoryChecks } from './single-history-checks.ts';
 
+// Guarantees: RESTORE-3
 const RESTORES = 'a restore to a revision has the records of that revision';
 const ONLY_COMMITTED = 'the archive gets only committed entries';
 const IS_CURRENT = 'the archive catches up';

@@ -71,6 +71,7 @@ export function runFinalChecks(
     maxSessions: stateLimits.maxSessions,
     rejectionAt,
   });
+  // Guarantees: SAFETY-1, READ-1, WRITE-1, WRITE-2
   if (verdict !== 'legal') throw new InvariantViolation(`linearizability (${verdict})`, null, nowMs, report);
   const replicas = nodes.flatMap(({ id, running }): ReplicaState[] => {
     const machine = running?.runtime?.machine;
@@ -104,6 +105,7 @@ export function checkAllLeasesEnded(nodes: readonly SimulatedNode[], nowMs: numb
   for (const { id, running } of nodes) {
     const left = running?.runtime?.machine.leaseCount ?? 0;
     if (left > 0)
+      // Guarantees: LEASE-3
       throw new InvariantViolation('a lease expires on time', id, nowMs, `${left} leases have not ended`);
     const keys = running?.runtime?.machine.expiringKeyCount ?? 0;
     if (keys > 0)

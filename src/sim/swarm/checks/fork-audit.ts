@@ -15,7 +15,9 @@ import { InvariantViolation } from '../../invariants/model/invariant.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { settledMembersOf } from './committed-archive.ts';
 
+// Guarantees: FORK-3
 const STOPS = 'one of two histories stops';
+// Guarantees: FORK-3
 const ALARM = 'a fork raises the alarm';
 const CONVERGES = 'a majority of one history recovers';
 const POLL_MS = 500;

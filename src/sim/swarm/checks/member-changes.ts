@@ -50,6 +50,7 @@ export function checkReadyNodeIsVoter(
   if (archive.wasEverSettled(member)) return;
   const detail =
     'it reports that it is ready, but no final membership with it as a voter or replica is committed';
+  // Guarantees: MEMBER-4
   throw new InvariantViolation('a ready node has a committed vote', member, nowMs, detail);
 }
 

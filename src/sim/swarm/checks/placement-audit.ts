@@ -40,6 +40,7 @@ export async function awaitPlacement(
     if (voters === null && leader === null) return;
     if (kernel.now() - sinceMs >= (voters === null ? LEADER_WITHIN_MS : VOTERS_WITHIN_MS))
       throw new InvariantViolation(
+        // Guarantees: MEMBER-9
         'a healed cluster follows its placement',
         null,
         kernel.now(),

@@ -84,6 +84,7 @@ export class RolledBackNodes {
     const node = members.find((each) => this.has(each));
     if (node === undefined) return;
     const detail = 'it runs on an older copy of its directory and has not detected it';
+    // Guarantees: SAFETY-2
     throw new InvariantViolation('a node detects an older copy of its directory', node.member, nowMs, detail);
   }
 }

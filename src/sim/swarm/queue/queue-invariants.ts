@@ -6,14 +6,20 @@ import { InvariantViolation } from '../../invariants/model/invariant.ts';
 export const MAX_ATTEMPTS = 3;
 export const BACKOFF_MS = 150;
 
+// Guarantees: QUEUE-9
 const COUNTED = 'every attempt at a job is counted';
+// Guarantees: QUEUE-7
 const ONE_HOLDER = 'a job has one holder at a time';
+// Guarantees: QUEUE-7
 const ENDS_ONCE = 'a job ends once';
+// Guarantees: QUEUE-3
 const CANCELLED = 'a cancelled job does not run';
 /** The invariant that says which jobs may exist, by the way in which a job was pushed. */
 const EXISTENCE = {
   alone: 'a queue has only the jobs that were pushed',
+  // Guarantees: QUEUE-2
   repeated: 'a repeated push adds no job',
+  // Guarantees: QUEUE-2
   transaction: 'a job exists exactly if its transaction committed',
 } as const;
 
@@ -110,6 +116,7 @@ export class QueueInvariants {
     if (!wasAbandoned && (job.last?.end === 'handled' || job.last?.end === 'failedForGood'))
       this.violated(ENDS_ONCE, `${what} began after the end ${job.last.end}`);
     if (this.#now() < job.earliestMs)
+      // Guarantees: QUEUE-8
       this.violated('a job never starts early', `${what} began ${job.earliestMs - this.#now()} ms early`);
     if (wasAbandoned) this.count('jobs taken over from a lost worker');
     job.last = { held };
@@ -149,6 +156,7 @@ export class QueueInvariants {
     if (ends > 1)
       this.violated(ENDS_ONCE, `${name} has ${results} results; dead: ${isDead}; cancel: ${cancel}`);
     if (ends === 0 && !wasHandled && cancel === 'none')
+      // Guarantees: QUEUE-1
       this.violated('each job is finished, cancelled or dead', `${name} is lost`);
     if (isDead && last?.end === 'failedForGood' && deadAfter === last.held.attempt)
       this.count('jobs failed for good');

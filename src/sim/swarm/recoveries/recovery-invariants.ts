@@ -18,12 +18,18 @@ import type { AcknowledgedWrite } from './recovery-writer.ts';
 import { hasKey, keysOfEntry, keysOfState } from './written-keys.ts';
 
 const MAJORITY_STAYS = 'a reachable majority is never replaced';
+// Guarantees: RECOVERY-2
 const RETIRED_FOR_GOOD = 'a retired node never runs in its old cluster again';
+// Guarantees: RECOVERY-6
 const ONE_RECOVERED_CLUSTER = 'the same survivors found one recovered cluster';
+// Guarantees: RECOVERY-2
 const LOSSLESS = 'a recovery that reports no loss keeps every committed entry';
+// Guarantees: RECOVERY-3
 const KEEPS_SURVIVORS_WRITES = 'a recovered cluster has every committed write that a survivor had';
+// Guarantees: RECOVERY-3
 const WITHIN_AGE = 'a recovered cluster has every write from before the reported time';
 const WRITES_KEPT = 'a cluster keeps the writes that it has acknowledged or taken over';
+// Guarantees: RECOVERY-7
 export const NEVER_RETURNS = 'a client never returns to an original cluster';
 
 /** The circumstances in which a command has told a node to bootstrap a recovered cluster. */
@@ -188,6 +194,7 @@ export class RecoveryInvariants {
       const verdict = checkBlackBox(calls);
       if (verdict.type !== 'legal')
         this.fail(
+          // Guarantees: SAFETY-1, READ-1, WRITE-1, WRITE-2
           `linearizability (${verdict.type})`,
           verdict.type === 'illegal' ? verdict.refutation.report : `cluster ${id}`,
         );

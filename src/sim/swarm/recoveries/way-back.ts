@@ -10,6 +10,7 @@ import type { CarelessOperator } from './careless-operator.ts';
 import type { ClusterHistories, ClusterHistory } from './cluster-histories.ts';
 import type { CommandOutcome, CommandWorld } from './recover-command.ts';
 
+// Guarantees: RECOVERY-10
 const OLD_NODES_STOP = 'an old node stops soon after it can reach the recovered cluster';
 const RIVALS_NOTICE = 'two recovered clusters of one cluster both raise the alarm';
 export const RECOVERS = 'a recovery ends, and all nodes and clients follow it';

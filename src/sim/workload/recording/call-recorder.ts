@@ -198,6 +198,7 @@ export class CallRecorder {
     if (response.type !== 'failure' || !DISCARDED_CODES.has(response.failure.code)) return;
     const detail = `a client requests a response that it has acknowledged: ${response.failure.code}`;
     throw new InvariantViolation(
+      // Guarantees: SESSION-1
       'a response is kept until its client has it',
       null,
       this.#recording.kernel.now(),
@@ -209,6 +210,7 @@ export class CallRecorder {
     if (typeof level === 'string' || (ageMs >= 0 && ageMs <= level.maxStalenessMs)) return;
     const detail = `a read that allowed ${level.maxStalenessMs} ms was answered with an age of ${ageMs}`;
     throw new InvariantViolation(
+      // Guarantees: READ-2, READ-6, PARTITION-4
       'a bounded read keeps its bound',
       null,
       this.#recording.kernel.now(),

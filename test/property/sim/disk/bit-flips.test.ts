@@ -95,6 +95,7 @@ function range(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i);
 }
 
+// Guarantees: SAFETY-8
 describe('every single flipped bit of a directory', () => {
   it('in the log is rejected with a specific error, except in keys of obsolete data', async () => {
     const image = await smallDirectory();
@@ -151,6 +152,7 @@ async function directoryWithSnapshots(): Promise<Snapshotted> {
   return { image: life.disk.snapshot(), ids };
 }
 
+// Guarantees: SAFETY-8
 describe('every single flipped bit of a snapshot', () => {
   it('in its manifest makes the snapshot invalid, and the other one is used', {
     tags: ['long'],

@@ -105,6 +105,7 @@ describe('corruption to a closed directory', () => {
     }
   });
 
+  // Guarantees: LIMIT-2
   it('goes undetected only if the lost writes are the newest ones, which the watermark does not cover yet', async () => {
     const single = fc.record({ cut: fc.constant(0), sizes: fc.constant([7]), newTerm: fc.constant(false) });
     const steps = fc.oneof(anySteps, fc.array(single, { minLength: 8, maxLength: 20 }));
@@ -179,6 +180,7 @@ describe('corruption to a closed directory', () => {
     );
   });
 
+  // Guarantees: SAFETY-8
   it('is always detected if it removes batches that the watermark covers, however old that is', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), anySteps, fc.integer({ min: 1, max: 3 }), async (seed, steps, behind) => {

@@ -26,6 +26,7 @@ function hasSequentialPut(operation: Operation): boolean {
   );
 }
 
+// Guarantees: LOCK-5
 test('one client holds the lock, and the others get it in their order with increasing tokens', async () => {
   await withStore(async (db) => {
     const order: string[] = [];
@@ -50,6 +51,7 @@ test('one client holds the lock, and the others get it in their order with incre
   });
 });
 
+// Guarantees: SAFETY-5, LOCK-2
 test('writes with the token of the holder are applied, until another client has the lock', async () => {
   await withStore(async (db) => {
     const stale = await db.lock('jobs');
@@ -160,6 +162,7 @@ test('a waiting client whose lease was revoked returns the lock only with a toke
   });
 });
 
+// Guarantees: LOCK-5
 test('a client that loses its lease while it waits joins the queue again at the end', async () => {
   ignoreStalls();
   await withStore(async (db, store) => {

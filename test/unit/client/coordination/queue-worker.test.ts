@@ -85,6 +85,7 @@ test('handlers that compute after a read keep their jobs, although together they
   });
 });
 
+// Guarantees: QUEUE-6
 test('a worker that has lost its lease starts none of its jobs, and reports each', async () => {
   await withJobs(3, async (db, store) => {
     const [attempts, lost, stop] = [[] as number[], [] as unknown[], new AbortController()];

@@ -165,6 +165,7 @@ test('the attempt of a worker that dies is counted', async () => {
   });
 });
 
+// Guarantees: QUEUE-10
 test('after a worker has died, the last attempts at its jobs run alone', async () => {
   await withStore(async (db, store) => {
     const queue = db.queue('mails', { ...AT_ONCE, maxAttempts: 2 });
@@ -292,6 +293,7 @@ test('bad options are rejected, and change nothing', async () => {
   });
 });
 
+// Guarantees: QUEUE-11
 test('a full store rejects only pushes, so workers can drain it', async () => {
   await withStore(async (db, store) => {
     const queue = db.queue('mails', { maxAttempts: 3, backoffMs: 1, maxBackoffMs: 1 });

@@ -185,6 +185,7 @@ test("after its token is revoked, a client's messages are ignored, also if it ne
   expect(node.received).toEqual(['before']);
 });
 
+// Guarantees: ENV-34
 test('a connection closes when its client certificate expires, but not when its node certificate expires', async () => {
   await using node = await openPorts('expiring');
   const sockets = [
@@ -275,6 +276,7 @@ test('300 idle connections to a node with TLS do not block health checks', { tag
   for (const socket of idle) socket.destroy();
 });
 
+// Guarantees: ENV-15
 test('a world-writable CA file is rejected, and a world-readable private key causes a warning', async () => {
   const tls = await writeKeys(path.join(dir, 'modes'), ours.keys('n1'));
   const said: string[] = [];

@@ -258,6 +258,7 @@ test('an expiring certificate is logged once a day: as a warning before it expir
   expect(told).toEqual(['warn', 'warn', 'error', 'error']);
 });
 
+// Guarantees: ENV-14
 test('a renewed certificate is used without a restart, and an invalid one is not', async () => {
   const renewing = await writeKeys(path.join(dir, 'renewing'), ours.keys('n1'));
   const warned: object[] = [];

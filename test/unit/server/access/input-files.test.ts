@@ -41,6 +41,7 @@ async function readAll(): Promise<object> {
   };
 }
 
+// Guarantees: ENV-12
 test.for([
   ['a byte order mark', (text: string) => `\uFEFF${text}`],
   ['CRLF', (text: string) => text.replaceAll('\n', '\r\n')],
@@ -51,6 +52,7 @@ test.for([
   expect(await readAll()).toEqual(plain);
 });
 
+// Guarantees: ENV-9, ENV-13, ENV-24
 test.for([
   ['node.json', 0],
   ['node.json', TEXTS['node.json'].indexOf('}') + 1],
@@ -65,6 +67,7 @@ test.for([
   await expect(readAll()).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });
 
+// Guarantees: ENV-15
 test('a named pipe in place of a file is rejected without blocking', async () => {
   execFileSync('mkfifo', ['-m', '600', at('pipe')]);
   await rm(at('ca.crt'));
@@ -74,6 +77,7 @@ test('a named pipe in place of a file is rejected without blocking', async () =>
   await expect(audit).rejects.toThrow('the audit trail cannot be written');
 });
 
+// Guarantees: ENV-11
 test('a line break at the end of a variable is not part of its value', () => {
   const env = { QUORATE_ID: 'n1\n', QUORATE_DATA: '/data\r', QUORATE_TLS: '\r\n' };
   const { settings } = resolveSettings({ env, flags: { cluster: 'one', peers: 'n1=127.0.0.1:7401' } });

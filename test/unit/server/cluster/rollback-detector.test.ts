@@ -96,6 +96,7 @@ test('on a slow disk, the write counts of peers are saved one save at a time, ea
   expect(n1.saved).toEqual([{ n2: 20 }, { n2: 22 }]);
 });
 
+// Guarantees: ENV-3
 test('a save that finds no free file descriptor is repeated later', async () => {
   const n1 = new CountingNode(1);
   n1.stores = Promise.reject(Object.assign(new Error('too many open files'), { code: 'EMFILE' }));

@@ -197,6 +197,7 @@ describe('a leader', () => {
     expect(response?.results).toMatchObject([0, 1, 2].map((ordinal) => ({ accepted: true, ordinal })));
   });
 
+  // Guarantees: READ-1
   it('answers no write or read until a quorum has confirmed it', () => {
     const fixture = leader();
     fixture.say(increment(1), 610);

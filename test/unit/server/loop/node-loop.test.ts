@@ -321,6 +321,7 @@ describe('a follower', () => {
     expect(fixture.settle(11 + HEARTBEAT_MS)).toBeGreaterThan(11 + HEARTBEAT_MS);
   });
 
+  // Guarantees: PARTITION-3
   it('without a leader, fails a write with NO_QUORUM at its deadline or after two election timeouts', () => {
     const fixture = new Fixture(['n1', 'n2', 'n3']);
     fixture.say(increment(1, 500), 0);

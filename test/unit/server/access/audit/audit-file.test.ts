@@ -42,6 +42,7 @@ async function written(file: string, count: number): Promise<readonly unknown[]>
   });
 }
 
+// Guarantees: ENV-25
 test('the audit file is continued after a rotation, and only its owner can read it', async () => {
   const file = path.join(dir, 'audit.log');
   const trail = await openAt(file);
@@ -59,6 +60,7 @@ test('the audit file is continued after a rotation, and only its owner can read 
   expect(clock.pending).toBe(0);
 });
 
+// Guarantees: ENV-26
 test('while the file cannot be written, a limited number of records is kept and the others are counted', async () => {
   const place = path.join(dir, 'logs');
   const file = path.join(place, 'audit.log');

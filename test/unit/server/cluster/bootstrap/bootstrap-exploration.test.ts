@@ -98,6 +98,7 @@ function hold(world: World, invariants: readonly ((world: World) => void)[], his
   }
 }
 
+// Guarantees: MEMBER-1
 test('two voters form only one cluster, whichever of them crashes, is wiped or hangs at any moment', () => {
   const { states, bootstrapped } = exploreAll(2, 2, 2);
   // Ensures that clusters were formed in the exploration.
@@ -189,6 +190,7 @@ test('one set of data directories never gets two cluster ids, despite copies and
   expect(bootstrapped).toBeGreaterThan(20);
 });
 
+// Guarantees: MEMBER-1
 test('no order of events forms a cluster without init', () => {
   assert(
     property(picks, (choices) => {

@@ -93,6 +93,7 @@ test('a node that applies much log in a turn frees as much more of the expired h
   expect(left).toEqual([1_500, 500]);
 });
 
+// Guarantees: MEMBER-6
 test.each([40, 2])(
   'a follower frees compacted history while it works through a backlog of transactions, committed %i at a time',
   (atOnce) => {
@@ -154,6 +155,7 @@ test('the leader compacts the history every ten seconds to the configured length
 
 const WRITE_BYTES = 512 * 1_024;
 
+// Guarantees: DATA-4, ENV-23
 test.each([
   ['its limit of bytes', true, { keptBytes: 80 * WRITE_BYTES }, [80, 89]],
   ['an eighth of the room on the disk', true, { usableDiskBytes: () => 640 * WRITE_BYTES }, [80, 89]],
@@ -181,6 +183,7 @@ test.each([
   expect([Math.min(...later), Math.max(...later)]).toEqual(expected);
 });
 
+// Guarantees: DATA-4
 test.each([
   ['an hour', false, 3_600_000],
   ['half a minute while disks are full', true, 30_000],
@@ -207,6 +210,7 @@ test.each([
   },
 );
 
+// Guarantees: DATA-4
 test('compactions by the leader go through the log, and reads below the new compact revision are rejected', () => {
   const fixture = new Fixture(['n1']);
   fixture.settle(600);

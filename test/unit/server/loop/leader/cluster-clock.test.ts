@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { ClusterClock } from '../../../../../src/server/loop/leader/cluster-clock.ts';
 
+// Guarantees: LEASE-1, LEASE-2
 test('a new leader continues cluster time from the highest timestamp in its log, and never turns it back', () => {
   const clock = new ClusterClock(5_000, 3);
   clock.appended(4, 5_120);
@@ -48,6 +49,7 @@ test('a leader that was isolated and restarted does not end leases of its succes
   expect(clock.stamp(80)).toBe(4_460);
 });
 
+// Guarantees: LEASE-2, ENV-32
 test('time during which the leader was paused does not count', () => {
   const clock = new ClusterClock(100, 1);
   clock.leadershipBegan(0, 0);

@@ -279,6 +279,7 @@ describe('a key with a time to live on a leader', () => {
     expect(node.took('leaseRenew')).toBe(3);
   });
 
+  // Guarantees: TTL-3
   it('expires among very many in short turns, between the writes of others and the end of a lease', {
     tags: ['long'],
   }, () => {
@@ -397,6 +398,7 @@ it('renewals are combined in one entry every 50 ms, and each is answered when it
   expect(node.took('leaseRenew')).toBe(2);
 });
 
+// Guarantees: SESSION-2
 it('a session without renewals ends by itself', () => {
   const node = new Node();
   const opened = node.responseTo(node.ask({ type: 'sessionOpen', ttlMs: 500 }));

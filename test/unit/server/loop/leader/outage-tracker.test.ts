@@ -11,6 +11,7 @@ function lastStamp(fixture: Fixture): number {
   return last?.kind === 'command' ? decodeEnvelope(last.data).clusterTimeMs : Number.NaN;
 }
 
+// Guarantees: LEASE-2
 test('while a leader hears from no quorum, cluster time advances by at most one election timeout', () => {
   const fixture = new Fixture(['n1', 'n2', 'n3']);
   fixture.lead(600);

@@ -25,6 +25,7 @@ function informed(index = 0): Fixture {
 }
 
 describe('a read with bounded staleness on a follower', () => {
+  // Guarantees: READ-2, READ-6, PARTITION-4
   it('reports an age measured from when the read index request was sent, not from its response', () => {
     const fixture = informed();
     expect(fixture.responses()).toMatchObject([{ type: 'readResponse', id: 1, level: 'bounded', ageMs: 31 }]);
@@ -63,6 +64,7 @@ describe('a read with bounded staleness on a follower', () => {
     expect(fixture.sent('readIndex')).toHaveLength(2);
   });
 
+  // Guarantees: READ-2, PARTITION-4
   it('is rejected at once, with the age, if its bound has passed and the leader is silent', () => {
     const fixture = informed();
     fixture.say(bounded(2, 300), 309);
@@ -109,6 +111,7 @@ describe('a read with bounded staleness on a follower', () => {
   });
 });
 
+// Guarantees: READ-4
 it.each<RequestedReadLevel>(['linearizable', 'local', { maxStalenessMs: 1_000 }])(
   'a read of level %j waits until the node has reached its minRevision',
   (level) => {

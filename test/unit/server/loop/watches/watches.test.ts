@@ -90,6 +90,7 @@ describe('a watch', () => {
 });
 
 describe('the flow control credit of a watch', () => {
+  // Guarantees: WATCH-3
   it('pauses only that watch when it runs out, until the client grants more', () => {
     const fixture = new WatchFixture();
     fixture.watch(1, { creditBytes: 1 });
@@ -159,6 +160,7 @@ describe('a change for many watches', () => {
 });
 
 describe('a periodic progress notification', () => {
+  // Guarantees: WATCH-4
   it('is sent to watches without events for the requested time, and never covers unsent changes', () => {
     const fixture = new WatchFixture();
     fixture.watch(1, { range: one('a'), progressMs: 1_000 });
@@ -225,6 +227,7 @@ describe('after history is compacted, a node', () => {
     expect(fixture.watches.count).toBe(1);
   });
 
+  // Guarantees: WATCH-3
   it('ends only the watches that still need the removed revisions', () => {
     const fixture = new WatchFixture();
     fixture.watch(1, { creditBytes: 1 });

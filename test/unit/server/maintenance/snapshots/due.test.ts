@@ -24,6 +24,7 @@ test('a snapshot is due each time the log since the last one would take long to 
   expect(due).toEqual([false, true, false, true]);
 });
 
+// Guarantees: MEMBER-6
 test.each([
   { what: 'is begun again', isShortOfMemory: true, compacts: true, rounds: 1, indexes: [22] },
   {

@@ -43,6 +43,7 @@ test('a node has released its old state when it builds the fetched one', async (
   expect(kept).toEqual([false]);
 });
 
+// Guarantees: MEMBER-6
 test('a fetched snapshot with a wrong digest leaves the node with its own snapshot, and is retried after a pause', async () => {
   const behind = await nodeFarBehind();
   const { node, leader } = behind;

@@ -71,6 +71,7 @@ test('a clock that is set back neither breaks the archive nor adds later writes 
   expect(await cluster.restore(at(afterA))).toBe('a');
 });
 
+// Guarantees: RESTORE-3
 test('every flipped bit and every cut of a closed log file is found, and no restore has wrong records', {
   tags: ['long'],
 }, async () => {
@@ -137,6 +138,7 @@ test('a revision that two clusters have is rejected, unless a snapshot says whic
   expect(await Promise.all(snapshots.map((name) => cluster.restore(2, name)))).toEqual(['old', 'new']);
 });
 
+// Guarantees: RESTORE-5
 test('a directory with two clusters is restored only by a choice', async () => {
   const cluster = await ArchivedCluster.start();
   await cluster.archiveInFile('old');
