@@ -1,4 +1,4 @@
-/** The settings of the audit trail. They are rows of the table in table.ts. */
+/** The settings of the audit log. They are rows of the table in table.ts. */
 import { parseKeyRange } from './key-patterns.ts';
 import * as kinds from './setting-kinds.ts';
 import type { Setting } from './setting-types.ts';
@@ -17,9 +17,9 @@ export const AUDIT_FILE: Setting<string> = {
   kind: kinds.file,
   group: 'security',
   about:
-    'File for the audit trail: administrative actions, logins and rejected requests, each with the client’s identity. ' +
+    'Path to the audit log, which records administrative actions, logins and rejected requests, each with the client’s identity. ' +
     'The node appends to the file, and creates a new one if the file is moved away.',
-  fallback: { type: 'derived', from: 'none: the audit trail is in the log, at level info' },
+  fallback: { type: 'derived', from: 'none: audit events go to the server log at level info' },
 };
 
 export const AUDIT_WRITES: Setting<readonly string[]> = {
@@ -27,8 +27,8 @@ export const AUDIT_WRITES: Setting<readonly string[]> = {
   kind: kinds.listOf(keys, 'KEYS,…'),
   group: 'security',
   about:
-    'Also record writes to these keys in the audit trail. Give keys or prefixes, such as config/*. By default no ' +
-    'keys are listed, because every recorded write adds a line to the trail.',
+    'Also record writes to these keys in the audit log. Accepts keys or prefixes, such as config/*. Empty by ' +
+    'default, because every audited write adds a log line.',
   fallback: { type: 'value', value: [] },
 };
 
@@ -37,6 +37,6 @@ export const AUDIT_READS: Setting<readonly string[]> = {
   kind: kinds.listOf(keys, 'KEYS,…'),
   group: 'security',
   about:
-    'Also record the requests that can reveal these keys: reads, watches, and writes that compare or return them.',
+    'Also audit requests that can reveal these keys: reads, watches, and writes that compare or return them.',
   fallback: { type: 'value', value: [] },
 };

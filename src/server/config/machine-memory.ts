@@ -27,8 +27,8 @@ function assertEnoughMemory({ memoryBytes, limits: { maxValueBytes } }: NodeSett
   const neededBytes = minMemoryFor(maxValueBytes);
   if (memoryBytes >= neededBytes) return;
   const [has, needs] = [memoryBytes, neededBytes].map((bytes) => Math.floor(bytes / MIB));
-  const message = `this container or machine has ${has} MiB of memory; with values up to ${maxValueBytes} bytes a node needs ${needs} MiB`;
+  const message = `this host or container has ${has} MiB of memory; with values up to ${maxValueBytes} bytes a node requires ${needs} MiB`;
   const least = Math.floor(minMemoryFor(0) / MIB);
-  const hint = `add memory, or lower maxValueBytes on all nodes: with 65536, ${least} MiB are enough`;
+  const hint = `add memory, or lower maxValueBytes on all nodes: 65536 requires only ${least} MiB`;
   throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
 }

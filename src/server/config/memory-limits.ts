@@ -1,5 +1,5 @@
 /**
- * The default limits for memory. They follow from the memory of the machine or container:
+ * The default limits for memory. They follow from the memory of the host or container:
  *
  *   with 1 GiB   with 4 GiB   limit for
  *       64 MiB      1 GiB     values
@@ -19,18 +19,18 @@ export const MEMORY_BUDGET_BYTES: Setting<number> = {
   kind: kinds.integer('bytes', 0, 1_024 * GIB),
   group: 'limits',
   about:
-    'Memory limit for current and earlier values. Above the limit, the oldest values move to a scratch file in the ' +
+    'Memory limit for current and historical values. Above the limit, the oldest values spill to a scratch file in the ' +
     '--data directory. Keys always stay in memory, about 250 bytes each. 0 keeps all values in memory.',
   fallback: {
     type: 'derived',
-    from: '64 MiB on a machine or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or more',
+    from: '64 MiB on a host or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or more',
   },
 };
 
 /**
  * Returns the default memory budget for values:
  *
- *   memory of the machine or container   256 MiB   1 GiB    2 GiB     3 GiB or more
+ *   memory of the host or container   256 MiB   1 GiB    2 GiB     3 GiB or more
  *   budget                               40 MiB    64 MiB   576 MiB   1 GiB
  *
  * The first 896 MiB are set aside for overhead. In a 1 GiB container, a node that was busy with large values used up to
@@ -57,11 +57,11 @@ export const CLIENT_MEMORY_BYTES: Setting<number> = {
   kind: kinds.integer('bytes', MIB, 1_024 * GIB),
   group: 'limits',
   about:
-    'Memory limit for watches, partly received requests, open etcd calls, and answers that clients have not read yet. ' +
-    'Above the limit, the clients that hold most are disconnected and new watches are rejected.',
+    'Memory limit for watches, partially received requests, open etcd calls and buffered responses. ' +
+    'Above the limit, the clients using the most memory are disconnected and new watches are rejected.',
   fallback: {
     type: 'derived',
-    from: '204 MiB on a machine or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more; at most the heap limit of Node.js',
+    from: '204 MiB on a host or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more; capped at the Node.js heap limit',
   },
 };
 

@@ -1,5 +1,5 @@
 /**
- * Divides the memory of a node. All shares follow from the limit of the machine or container, here in MiB:
+ * Divides the memory of a node. All shares follow from the limit of the host or container, here in MiB:
  *
  *   memory                                128 MiB   256 MiB   1 GiB   4 GiB
  *   garbage between two collections         8        40       128     128

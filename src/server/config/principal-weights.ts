@@ -10,7 +10,7 @@ import { integer, type SettingKind } from './setting-kinds.ts';
  */
 const weight = integer('count', 1, 1_000);
 const RULE =
-  'principals as quorate session list shows them, each with a number from 1 to 1000: user:ci=10,address:10.0.0.7=4';
+  'principals as shown by quorate session list, each with a weight from 1 to 1000: user:ci=10,address:10.0.0.7=4';
 
 export const principalWeights: SettingKind<PrincipalWeights> = {
   metavar: 'PRINCIPAL=N,…',

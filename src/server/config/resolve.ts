@@ -87,7 +87,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
   };
 }
 
-/** Returns the setting `standalone`. In the options of a program, its default is true if there are no `peers`. */
+/** Returns the setting `standalone`. In programmatic options, its default is true if there are no `peers`. */
 function isStandalone(given: UserSettings, { options }: SettingsInput): boolean {
   const isImplied = options !== undefined && given.sourceOf(table.STANDALONE.key).from === 'default';
   return isImplied ? given.get(table.PEERS) === undefined : given.require(table.STANDALONE);
@@ -95,8 +95,8 @@ function isStandalone(given: UserSettings, { options }: SettingsInput): boolean 
 
 function standaloneMembers(given: UserSettings, id: string): Pick<NodeSettings, 'clusterName' | 'peers'> {
   if (given.get(table.PEERS) !== undefined) {
-    throw configError('standalone and peers exclude each other', {
-      hint: 'leave standalone out if this node has other members, or is to get some',
+    throw configError('standalone and peers are mutually exclusive', {
+      hint: 'remove standalone if the cluster has, or will have, other members',
     });
   }
   return {
@@ -118,22 +118,22 @@ export function listEffectiveSettings(input: SettingsInput): readonly EffectiveS
 export async function readSettingsFile(path: string): Promise<SettingsFile> {
   const bytes = await readFile(path).catch((cause: unknown) => {
     const why = messageOf(cause);
-    throw new QuorateError('RESOURCE_UNAVAILABLE', `the configuration file cannot be read: ${why}`, {
+    throw new QuorateError('RESOURCE_UNAVAILABLE', `failed to read the configuration file: ${why}`, {
       cause,
     });
   });
   const decoded = decodeTextFile(bytes);
   try {
-    if (decoded === null) throw new Error('it is neither UTF-8 nor UTF-16 with a byte order mark');
+    if (decoded === null) throw new Error('the encoding is neither UTF-8 nor UTF-16 with a byte order mark');
     return { path, content: JSON.parse(decoded) };
   } catch (cause) {
     rejectOtherKind(bytes, path, { code: 'CONFIG_INVALID' });
     // A file may be cut off within a character.
     const text = decoded ?? bytes.toString('latin1');
     const why = messageOf(cause);
-    const message = `${path}${errorLineSuffix(text, why)} is not JSON: ${why}`;
+    const message = `${path}${errorLineSuffix(text, why)} is not valid JSON: ${why}`;
     if (isTruncatedJson(text)) {
-      const hint = 'the file is empty, or ends before its last "}"';
+      const hint = 'the file is empty or truncated (no closing "}")';
       throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
     }
     throw new QuorateError('CONFIG_INVALID', message, {
@@ -165,8 +165,8 @@ function ownAddress(id: string, peers: readonly PeerAddress[]): HostPort {
   const own = peers.find((peer) => peer.id === id);
   if (own !== undefined) return own.address;
   const ids = peers.map((peer) => peer.id).join(', ');
-  throw configError(`peers does not name this node: id is "${id}", peers has ${ids}`, {
-    hint: `add ${id}=HOST:7401 to peers, the same list on every node`,
+  throw configError(`peers does not include this node: id is "${id}", peers has ${ids}`, {
+    hint: `add ${id}=HOST:7401 to peers, and use the same list on every node`,
   });
 }
 
@@ -201,18 +201,18 @@ function checkConsistency(settings: NodeSettings): void {
   const { clientListen, peerListen, insecure, limits, tls = null } = settings;
   const { heartbeatMs, minElectionTimeoutMs: minMs, maxElectionTimeoutMs: maxMs } = settings;
   if (insecure && tls !== null) {
-    throw configError('insecure and tls exclude each other', {
-      hint: 'leave one of them out',
+    throw configError('insecure and tls are mutually exclusive', {
+      hint: 'remove one of them',
     });
   }
   if (tls === null && settings.requireClientCertificate === true)
-    throw configError('requireClientCertificate needs tls', {
-      hint: 'add --tls DIR; quorate certs makes the certificates',
+    throw configError('requireClientCertificate requires tls', {
+      hint: 'generate certificates with quorate certs and add --tls DIR',
     });
   if (tls === null) rejectExposedPorts(settings);
   if (peerListen.port === 0 && ownAddress(settings.id, settings.peers).port !== 0) {
     throw configError(`peer is ${formatEndpoint(peerListen)}, but the other nodes need a fixed port`, {
-      hint: 'leave peer out: the node then listens on its address in peers',
+      hint: 'omit peer to listen on this node’s address in peers',
     });
   }
   if (
@@ -221,7 +221,7 @@ function checkConsistency(settings: NodeSettings): void {
     formatEndpoint(clientListen) === formatEndpoint(peerListen)
   ) {
     throw configError(
-      `client and peer are both ${formatEndpoint(clientListen)}; each needs a port of its own`,
+      `client and peer are both ${formatEndpoint(clientListen)}; they must use different ports`,
     );
   }
   // The election timeout must span at least three heartbeats, so that one lost heartbeat does not cause an election.
@@ -235,7 +235,7 @@ function checkConsistency(settings: NodeSettings): void {
   if (maxMs < minMs + heartbeatMs) {
     throw configError(
       `maxElectionTimeoutMs is ${maxMs} with minElectionTimeoutMs ${minMs}; ` +
-        `allowed: that plus a heartbeat (${minMs + heartbeatMs}) or more`,
+        `allowed: the minimum plus one heartbeat (${minMs + heartbeatMs}) or more`,
     );
   }
   if (limits.maxRequestBytes < limits.maxValueBytes) {
@@ -267,11 +267,11 @@ export function rejectExposedPorts({
 function rejectExposedAddress(key: string, address: HostPort): void {
   if (isLoopback(address.host)) return;
   throw configError(
-    `${key} is ${formatEndpoint(address)}, which other machines can reach, and there is no TLS`,
+    `${key} is ${formatEndpoint(address)}, which is reachable from other hosts, but TLS is disabled`,
     {
       hint:
-        'use TLS (quorate certs makes the certificates, --tls DIR), or listen on 127.0.0.1; ' +
-        '--insecure allows it in a network where every machine is trusted',
+        'enable TLS (quorate certs, then --tls DIR), or listen on 127.0.0.1; ' +
+        'on a trusted network, use --insecure to override',
     },
   );
 }

@@ -30,8 +30,7 @@ export const ID: Setting<string> = {
   key: 'id',
   kind: kinds.name,
   group: 'node',
-  about:
-    'Name of this node in the cluster. Keep it when the node moves to another machine or has lost its data.',
+  about: 'Name of this node in the cluster. Keep it when the node moves to another host or loses its data.',
   fallback: { type: 'required' },
 };
 
@@ -39,7 +38,7 @@ export const DATA: Setting<string> = {
   key: 'data',
   kind: kinds.dir,
   group: 'node',
-  about: 'Directory for the data, created if it does not exist. Relative to the working directory.',
+  about: 'Data directory, created if it does not exist. Relative to the working directory.',
   fallback: { type: 'required' },
 };
 
@@ -65,8 +64,8 @@ export const STANDALONE: Setting<boolean> = {
   kind: kinds.toggle,
   group: 'node',
   about:
-    'Run as the only node, without a peer port and without quorate init: an empty data directory makes a new cluster. ' +
-    'It excludes --peers. --id defaults to n1, and --cluster to standalone.',
+    'Run a single node without a peer port. An empty data directory is bootstrapped without quorate init. ' +
+    'Conflicts with --peers. --id defaults to n1, and --cluster to standalone.',
   fallback: { type: 'value', value: false },
 };
 
@@ -74,8 +73,7 @@ export const ZONE: Setting<string> = {
   key: 'zone',
   kind: kinds.name,
   group: 'node',
-  about:
-    'Name of the site, data center or rack of this node. quorate placement says how many voters each zone has.',
+  about: 'This node’s site, data center or rack. Use quorate placement to set the number of voters per zone.',
   fallback: { type: 'derived', from: 'none' },
 };
 
@@ -84,7 +82,7 @@ export const CLIENT: Setting<HostPort> = {
   kind: kinds.listenAddress,
   group: 'listening',
   about:
-    'Address to listen on for clients and HTTP. Without TLS it must be a loopback address. Port 0 takes a free port.',
+    'Address to listen on for clients and HTTP. Without TLS it must be a loopback address. Port 0 picks a free port.',
   fallback: { type: 'value', value: { host: '127.0.0.1', port: DEFAULT_CLIENT_PORT } },
 };
 
@@ -93,8 +91,8 @@ export const PEER: Setting<HostPort> = {
   kind: kinds.listenAddress,
   group: 'listening',
   about:
-    'Address to listen on for other nodes. Needed if this machine cannot listen on the address that --peers gives ' +
-    'for this node, for example behind NAT.',
+    'Address to listen on for peer traffic. Required if the host cannot bind to this node’s address ' +
+    'in --peers, for example behind NAT.',
   fallback: { type: 'derived', from: 'this node’s address in --peers' },
 };
 
@@ -115,7 +113,7 @@ export const INSECURE: Setting<boolean> = {
   group: 'listening',
   about:
     'Allow non-loopback addresses without TLS. Nothing is encrypted or authenticated: ' +
-    'any program that reaches the ports can read and write everything.',
+    'anyone who can reach the ports has full read and write access.',
   fallback: { type: 'value', value: false },
 };
 
@@ -124,7 +122,7 @@ export const ALLOWED_ORIGINS: Setting<readonly string[]> = {
   kind: kinds.listOf(kinds.origin, 'ORIGIN,…'),
   group: 'listening',
   about:
-    'Origins of web pages that may connect. By default none, because every page in a browser can reach a loopback port.',
+    'Browser origins allowed to connect. None by default, because any web page can reach a loopback port.',
   fallback: { type: 'value', value: [] },
 };
 
@@ -133,7 +131,7 @@ export const ALLOWED_HOSTS: Setting<readonly string[]> = {
   kind: kinds.listOf(kinds.hostName, 'HOST,…'),
   group: 'listening',
   about:
-    'Host names that requests may use for this node, besides IP addresses and localhost. Prevents DNS rebinding.',
+    'Host names accepted in the Host header, besides IP addresses and localhost. Prevents DNS rebinding.',
   fallback: { type: 'value', value: [] },
 };
 
@@ -170,8 +168,8 @@ export const MAX_ELECTION_TIMEOUT_MS: Setting<number> = {
   kind: kinds.integer('ms', 100, 120_000),
   group: 'timing',
   about:
-    'Upper bound of the random election timeout. By default twice the lower bound, so that two nodes rarely stand ' +
-    'for election at the same time. A follower that often misses heartbeats automatically waits up to three times ' +
+    'Upper bound of the random election timeout. The default is twice the lower bound, which makes split votes ' +
+    'rare. A follower that often misses heartbeats automatically waits up to three times ' +
     'as long.',
   fallback: { type: 'value', value: 600 },
 };
@@ -181,8 +179,8 @@ export const WATCH_PROGRESS_MS: Setting<number> = {
   kind: kinds.integer('ms', 100, DAY_MS),
   group: 'timing',
   about:
-    'Interval of the progress notifications to a quiet watch of an etcd client that asks for them. Keep it well ' +
-    'below the interval of compactions, so that the watch can continue on another node.',
+    'Interval between progress notifications on idle etcd watches that request them. Keep it well ' +
+    'below the compaction interval, so that a watch can resume on another node.',
   fallback: { type: 'value', value: 5_000 },
 };
 
@@ -190,73 +188,72 @@ export const LOGIN_TTL_MS: Setting<number> = {
   key: 'loginTtlMs',
   kind: kinds.integer('ms', 3_000, 30 * DAY_MS),
   group: 'timing',
-  about:
-    'How long the login token of an etcd client stays valid after its last use. An open stream counts as use.',
+  about: 'TTL of an etcd client’s login token, measured from its last use. An open stream counts as use.',
   fallback: { type: 'value', value: 3_600_000 },
 };
 
 export const MAX_KEY_BYTES = limitSetting(
   'maxKeyBytes',
   kinds.integer('bytes', 16, DEFAULT_LIMITS.maxKeyBytes),
-  'Size limit for a key. All keys stay in memory.',
+  'Maximum key size. All keys stay in memory.',
 );
 
 export const MAX_VALUE_BYTES: Setting<number> = {
   key: 'maxValueBytes',
   kind: kinds.integer('bytes', 1, REQUEST_BYTES_HARD_LIMIT),
   group: 'limits',
-  about: 'Size limit for a value. A large value delays the writes of all clients.',
+  about: 'Maximum value size. Large values increase write latency for all clients.',
   fallback: { type: 'derived', from: 'maxRequestBytes' },
 };
 
 export const MAX_REQUEST_BYTES = limitSetting(
   'maxRequestBytes',
   kinds.integer('bytes', 1_024, REQUEST_BYTES_HARD_LIMIT),
-  'Size limit for a request, with all its keys and values. All nodes need the same value.',
+  'Maximum request size, including all keys and values. Must be the same on all nodes.',
 );
 
 export const MAX_TXN_OPS = limitSetting(
   'maxTxnOps',
   kinds.integer('count', DEFAULT_LIMITS.maxTxnOps, 10_000),
-  'Maximum number of comparisons, and of operations in each branch, of a transaction. Other writes wait while a ' +
+  'Maximum number of comparisons, and of operations per branch, in a transaction. Other writes wait while a ' +
     'transaction runs.',
 );
 
 export const MAX_CONCURRENT_STREAMS = limitSetting(
   'maxConcurrentStreams',
   kinds.integer('count', 1, 2 ** 32 - 1),
-  'Maximum number of open calls on one connection of an etcd client. Further calls get an error. By default only ' +
+  'Maximum number of concurrent streams per etcd client connection. Additional calls are rejected. By default only ' +
     'clientMemoryBytes limits them.',
 );
 
 export const MAX_PAGE_RECORDS = limitSetting(
   'maxPageRecords',
   kinds.integer('count', 1, MAX_KEYS_IN_READ),
-  'Maximum number of records in one page of a scan. While a page is read, other requests wait.',
+  'Maximum number of records per scan page. While a page is read, other requests wait.',
 );
 
 export const MAX_PAGE_BYTES = limitSetting(
   'maxPageBytes',
   kinds.integer('bytes', 1_024, 16 * MIB),
-  'Size limit for one page of a scan. A page has at least one record.',
+  'Maximum size of a scan page. A page contains at least one record.',
 );
 
 export const MAX_CONNECTIONS = limitSetting(
   'maxConnections',
   kinds.integer('count', 1, 100_000),
-  'Maximum number of client connections to this node. A low limit of open files lowers it.',
+  'Maximum number of client connections to this node. Also capped by the open file limit.',
 );
 
 export const MAX_IN_FLIGHT_PER_CONNECTION = limitSetting(
   'maxInFlightPerConnection',
   kinds.integer('count', 1, 65_536),
-  'Maximum number of requests in progress on one connection of the SDK, so that one client cannot use the whole node.',
+  'Maximum number of in-flight requests per SDK connection, so that one client cannot monopolize the node.',
 );
 
 export const MAX_WATCHES_PER_CONNECTION = limitSetting(
   'maxWatchesPerConnection',
   kinds.integer('count', 1, 1_000_000),
-  'Maximum number of watches on one connection. A program that needs more can watch wider ranges.',
+  'Maximum number of watches per connection. A client that needs more can watch wider ranges.',
 );
 
 export const PRINCIPAL_WEIGHTS: Setting<PrincipalWeights> = {
@@ -264,9 +261,9 @@ export const PRINCIPAL_WEIGHTS: Setting<PrincipalWeights> = {
   kind: principalWeights,
   group: 'limits',
   about:
-    'Raise the quotas of a principal that many clients use. A principal is a client identity: user:NAME or ' +
+    'Raise the quotas of a principal shared by many clients. A principal is a client identity: user:NAME or ' +
     'address:IP. With user:fleet=10, the clients of the user fleet may together use as much of the ' +
-    'node’s capacity as ten other principals. For the quotas of sessions, leases and fences, the leader’s setting ' +
+    'node’s capacity as ten other principals. For session, lease and fence quotas, the leader’s setting ' +
     'applies.',
   fallback: { type: 'value', value: new Map() },
 };
@@ -286,7 +283,7 @@ export const HISTORY_RETENTION_MS: Setting<number> = {
   kind: kinds.integer('ms', 10_000, 30 * DAY_MS),
   group: 'history',
   about:
-    'Age at which earlier revisions are discarded, even if the history is small. Limited to 30 seconds while ' +
+    'Age at which old revisions are compacted, even if the history is small. Limited to 30 seconds while ' +
     'disks are full. The leader’s setting applies.',
   fallback: { type: 'derived', from: 'no limit' },
 };
@@ -296,8 +293,8 @@ export const HISTORY_RETENTION_REVISIONS: Setting<number> = {
   kind: kinds.integer('count', 1, 1_000_000_000),
   group: 'history',
   about:
-    'Maximum number of revisions that remain readable. Limits the space that old values take: beyond this number, ' +
-    'the oldest revisions are discarded. The leader’s setting applies.',
+    'Maximum number of revisions that remain readable. Limits the space used by old values: beyond this number, ' +
+    'the oldest revisions are compacted. The leader’s setting applies.',
   fallback: { type: 'value', value: DEFAULT_HISTORY.retainedRevisions },
 };
 
@@ -306,11 +303,11 @@ export const HISTORY_RETENTION_BYTES: Setting<number> = {
   kind: kinds.integer('bytes', MIB, 1_024 * 1_024 * MIB),
   group: 'history',
   about:
-    'Size of the history above which the oldest revisions are discarded. A change counts with its key, the value that ' +
+    'History size above which the oldest revisions are compacted. Each change counts as its key, the value that ' +
     'it replaced or deleted, and about 100 bytes. At most an eighth of the free disk space above the reserve. The leader’s setting applies.',
   fallback: {
     type: 'derived',
-    from: 'about a quarter of the memory of the machine or container, and at most 1 GiB',
+    from: 'about a quarter of host or container memory, up to 1 GiB',
   },
 };
 
@@ -329,7 +326,7 @@ export const LOG_LEVEL: Setting<LogLevel> = {
   kind: kinds.choice<LogLevel>('LEVEL', 'silent', 'error', 'warn', 'info', 'debug', 'trace'),
   group: 'node',
   about:
-    'Log level: silent, error, warn, info, debug (reasons of decisions) or trace (every message). JSON lines on standard error.',
+    'Log level: silent, error, warn, info, debug (reasons for decisions) or trace (every message). JSON lines on standard error.',
   fallback: { type: 'value', value: 'info' },
 };
 
@@ -337,7 +334,7 @@ export const DRILLS: Setting<boolean> = {
   key: 'drills',
   kind: kinds.toggle,
   group: 'node',
-  about: 'Allow quorate drill to pause or isolate this node for some seconds while it leads.',
+  about: 'Allow quorate drill to pause or isolate this node for a few seconds while it is the leader.',
   fallback: { type: 'value', value: false },
 };
 

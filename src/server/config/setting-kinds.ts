@@ -19,7 +19,8 @@ export interface SettingKind<T> {
 }
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
-const NAME_RULE = 'letters, digits, dots, dashes and underscores, 63 at most, the first a letter or a digit';
+const NAME_RULE =
+  'letters, digits, dots, dashes and underscores, up to 63 characters, starting with a letter or digit';
 export const MAX_MEMBERS = 15;
 const MEMBERS_RULE = 'every member as ID=HOST:PORT, separated by commas';
 
@@ -47,14 +48,14 @@ export const dir: SettingKind<string> = {
   parse: (raw) =>
     typeof raw === 'string' && raw.length > 0 && !raw.includes('\0')
       ? accept(raw.replace(/(?<=.)\/+$/u, ''))
-      : reject('the path of a directory'),
+      : reject('a directory path'),
   show: (value) => value,
 };
 
 export const file: SettingKind<string> = {
   metavar: 'FILE',
   parse: (raw) =>
-    typeof raw === 'string' && /^[^\0]*[^\0/]$/u.test(raw) ? accept(raw) : reject('the path of a file'),
+    typeof raw === 'string' && /^[^\0]*[^\0/]$/u.test(raw) ? accept(raw) : reject('a file path'),
   show: (value) => value,
 };
 
@@ -111,7 +112,7 @@ export const address = addressFromPort(1);
 export const listenAddress = addressFromPort(0);
 
 function addressFromPort(minPort: number): SettingKind<HostPort> {
-  const rule = `HOST:PORT with a port from ${minPort} to 65535, an IPv6 address in brackets: 127.0.0.1:7400, [::1]:7400`;
+  const rule = `HOST:PORT with a port from ${minPort} to 65535 (IPv6 in brackets), such as 127.0.0.1:7400, [::1]:7400`;
   return {
     metavar: 'HOST:PORT',
     parse: (raw) => {
@@ -177,11 +178,11 @@ function splitPairs(raw: unknown): readonly (readonly [string, unknown])[] | nul
 /** Returns the member, or a sentence that says what is wrong with it. */
 function parseMember(id: string, where: unknown, others: readonly PeerAddress[]): PeerAddress | string {
   if (where === '') return `"${id}" has no address`;
-  if (!NAME.test(id)) return `"${id}" is not a valid node id: ${NAME_RULE}`;
+  if (!NAME.test(id)) return `"${id}" is not a valid node ID: ${NAME_RULE}`;
   const parsed = address.parse(where);
-  if (!parsed.ok) return `the address of ${id} is ${JSON.stringify(where)}; an address is ${parsed.rule}`;
+  if (!parsed.ok) return `the address of ${id} is ${JSON.stringify(where)}; expected ${parsed.rule}`;
   const same = others.find((other) => other.id === id);
-  if (same !== undefined) return `${id} is in the list twice`;
+  if (same !== undefined) return `${id} is listed twice`;
   const shown = formatEndpoint(parsed.value);
   const duplicate = others.find((other) => formatEndpoint(other.address) === shown);
   if (duplicate !== undefined) return `${duplicate.id} and ${id} have the same address ${shown}`;
@@ -212,7 +213,7 @@ export const origin: SettingKind<string> = {
   parse: (raw) =>
     typeof raw === 'string' && URL.canParse(raw) && new URL(raw).origin === raw
       ? accept(raw)
-      : reject('an origin as browsers send it, like https://app.example.com'),
+      : reject('a browser origin, such as https://app.example.com'),
   show: (value) => value,
 };
 

@@ -4,7 +4,7 @@ import type { LogLevel } from './settings.ts';
 export interface NodeSettingOptions {
   /** Name of this node in the cluster. */
   readonly id: string;
-  /** Directory for the data, created if it does not exist. */
+  /** Data directory, created if it does not exist. */
   readonly data: string;
   /** Name of the cluster. Required with `peers`. @default 'standalone' */
   readonly cluster?: string | undefined;
@@ -31,7 +31,7 @@ export interface NodeSettingOptions {
   readonly insecure?: boolean | undefined;
   /** Origins of web pages that may connect. */
   readonly allowedOrigins?: readonly string[] | undefined;
-  /** Host names that requests may use for this node, besides IP addresses and localhost. */
+  /** Host names accepted in the Host header, besides IP addresses and localhost. */
   readonly allowedHosts?: readonly string[] | undefined;
   /** Proxies in front of the client port, as addresses or networks. */
   readonly trustedProxies?: readonly string[] | undefined;
@@ -39,11 +39,11 @@ export interface NodeSettingOptions {
   readonly tls?: string | undefined;
   /** Rejects every client without a valid certificate. @default false */
   readonly requireClientCertificate?: boolean | undefined;
-  /** File for the audit trail. @default the log */
+  /** File for the audit log. @default the log */
   readonly auditFile?: string | undefined;
-  /** Keys or prefixes (`config/*`) whose writes are recorded in the audit trail. */
+  /** Keys or prefixes (`config/*`) whose writes are recorded in the audit log. */
   readonly auditWrites?: readonly string[] | undefined;
-  /** Keys or prefixes whose reads are recorded in the audit trail. */
+  /** Keys or prefixes whose reads are recorded in the audit log. */
   readonly auditReads?: readonly string[] | undefined;
   /** Maximum interval between a leader's messages to each follower. */
   readonly heartbeatMs?: number | undefined;
@@ -53,19 +53,19 @@ export interface NodeSettingOptions {
   readonly maxElectionTimeoutMs?: number | undefined;
   /** Interval of the progress notifications to a quiet watch of an etcd client. */
   readonly watchProgressMs?: number | undefined;
-  /** How long the login token of an etcd client stays valid after its last use. */
+  /** TTL of an etcd client’s login token, measured from its last use. */
   readonly loginTtlMs?: number | undefined;
-  /** Size limit for a key. */
+  /** Maximum key size. */
   readonly maxKeyBytes?: number | undefined;
   /** Size limit for a value. */
   readonly maxValueBytes?: number | undefined;
   /** Size limit for a request, with all its keys and values. */
   readonly maxRequestBytes?: number | undefined;
-  /** Maximum number of comparisons, and of operations in each branch, of a transaction. */
+  /** Maximum number of comparisons, and of operations per branch, in a transaction. */
   readonly maxTxnOps?: number | undefined;
   /** Maximum number of open calls on one connection of an etcd client. */
   readonly maxConcurrentStreams?: number | undefined;
-  /** Maximum number of records in one page of a scan. */
+  /** Maximum number of records per scan page. */
   readonly maxPageRecords?: number | undefined;
   /** Size limit for one page of a scan. */
   readonly maxPageBytes?: number | undefined;

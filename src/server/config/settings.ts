@@ -32,17 +32,17 @@ export interface NodeSettings {
   /** Whether the client port demands a certificate in the TLS handshake. It needs `tls`. @default false */
   readonly requireClientCertificate?: boolean;
   /**
-   * The file for the audit trail.
+   * The file for the audit log.
    * @default null: audit records go to the node's logger
    */
   readonly auditFile?: string | null;
   /**
-   * The keys whose writes are recorded in the audit trail: single keys (`config/db`) or prefixes (`config/*`).
+   * The keys whose writes are recorded in the audit log: single keys (`config/db`) or prefixes (`config/*`).
    * @default none
    */
   readonly auditWrites?: readonly string[];
   /**
-   * The keys whose reads and watches are recorded in the audit trail.
+   * The keys whose reads and watches are recorded in the audit log.
    * @default none
    */
   readonly auditReads?: readonly string[];
@@ -51,7 +51,7 @@ export interface NodeSettings {
   readonly maxElectionTimeoutMs: number;
   /** The interval of progress notifications to the quiet watches of etcd clients. */
   readonly watchProgressMs: number;
-  /** How long the login token of an etcd client stays valid after its last use. */
+  /** TTL of an etcd client’s login token, measured from its last use. */
   readonly loginTtlMs: number;
   readonly limits: NodeLimits;
   /** The disk space to keep free, in bytes. 0 disables the check of free space. */

@@ -150,8 +150,8 @@ export class UserSettings {
     const { key, kind, about } = setting;
     const hint =
       this.#options === undefined
-        ? `give ${toFlagName(key)} ${kind.metavar}, ${toEnvName(key)}, or "${key}" in a --config file${flagAdvice}`
-        : `give "${key}" in ${this.#options.name}`;
+        ? `set ${toFlagName(key)} ${kind.metavar}, ${toEnvName(key)}, or "${key}" in a --config file${flagAdvice}`
+        : `set "${key}" in ${this.#options.name}`;
     throw new QuorateError('CONFIG_INVALID', `${key} is not set. ${about}`, { details: { hint } });
   }
 
@@ -195,7 +195,8 @@ function unknownSettingError(
   meant: string | null,
   name: (key: string) => string,
 ): QuorateError {
-  const hint = meant === null ? 'quorate config print lists every setting' : `did you mean ${name(meant)}?`;
+  const hint =
+    meant === null ? 'run quorate config print to list all settings' : `did you mean ${name(meant)}?`;
   return new QuorateError('CONFIG_INVALID', `${what} is not a setting`, { details: { hint } });
 }
 

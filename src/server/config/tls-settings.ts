@@ -10,7 +10,7 @@ export const TLS: Setting<string> = {
   about:
     'Use TLS on the client and peer ports, with the files in this directory (quorate certs creates them): ' +
     `${TLS_FILES.cert}, ${TLS_FILES.key} and ${TLS_FILES.ca}. The common name in ${TLS_FILES.cert} must equal --id. ` +
-    `The node accepts certificates signed by ${TLS_FILES.ca}, unless quorate access revoke has named them. ` +
+    `The node accepts certificates signed by ${TLS_FILES.ca}, unless revoked with quorate access revoke. ` +
     `CAs in an optional ${TLS_FILES.clientCa} are trusted for clients only. ` +
     'Changed files are reloaded.',
   fallback: { type: 'derived', from: 'none: no encryption' },
@@ -21,7 +21,7 @@ export const REQUIRE_CLIENT_CERTIFICATE: Setting<boolean> = {
   kind: kinds.toggle,
   group: 'security',
   about:
-    'End the TLS handshake of every client without a valid certificate, even if it has a token or a password. ' +
+    'Reject TLS connections without a valid client certificate, even if the client has a token or password. ' +
     'Health checks and browsers then need a certificate too.',
   fallback: { type: 'value', value: false },
 };

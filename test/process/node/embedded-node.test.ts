@@ -41,7 +41,7 @@ test('a node without peers serves on a free port, and finds its data at the next
 });
 
 test.each<readonly [object, string, string]>([
-  [{ id: undefined }, 'id is not set', 'give "id" in the options of startNode'],
+  [{ id: undefined }, 'id is not set', 'set "id" in the options of startNode'],
   [{ heartbeatMS: 50 }, '"heartbeatMS" in the options of startNode is not a setting', '"heartbeatMs"'],
   [{ ports: 0 }, '"ports" in the options', 'did you mean "port"?'],
   [{ maxValueBytes: 1n }, 'maxValueBytes is 1n in the options of startNode; allowed: a whole number', ''],

@@ -252,7 +252,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
     [{ client: '::1:7400' }, 'an IPv6 address in brackets'],
     [{ insecure: 'perhaps' }, 'allowed: true or false'],
     [{ allowedOrigins: 'https://a.example/path' }, 'an origin as browsers send it'],
-    [{ data: '' }, 'allowed: the path of a directory'],
+    [{ data: '' }, 'allowed: a directory path'],
   ])('%j', (flags, sentence) => {
     expect(rejected(flags)).toContain(sentence);
   });
@@ -288,7 +288,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
   });
 
   test.each(['id', 'data', 'cluster', 'peers'])('a missing %s is rejected with a hint', (key) => {
-    expect(rejected({ [key]: undefined })).toMatch(new RegExp(`^${key} is not set\\..*\\| give --${key} `));
+    expect(rejected({ [key]: undefined })).toMatch(new RegExp(`^${key} is not set\\..*\\| set --${key} `));
   });
 
   test('the trailing slash that a shell adds to a directory is removed, so that printed paths can be extended', () => {
@@ -314,7 +314,7 @@ describe('inconsistent settings are rejected', () => {
 
   test('if the range of election timeouts is narrower than one heartbeat', () => {
     expect(rejected({ maxElectionTimeoutMs: '320' })).toContain(
-      'allowed: that plus a heartbeat (350) or more',
+      'allowed: the minimum plus one heartbeat (350) or more',
     );
   });
 
