@@ -16,7 +16,7 @@ import { DRILLS } from '../../server/config/setting-definitions.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { setPlacement } from '../placement/actions.ts';
 import { Output } from '../terminal/output.ts';
-import { machineMemoryBytes } from '../../server/config/machine-memory.ts';
+import { hostMemoryBytes } from '../../server/config/host-memory.ts';
 import { NodeProcess } from './node-process.ts';
 import type { ExitStatus } from './node-process.ts';
 import type { NodePorts } from './ports.ts';
@@ -187,7 +187,7 @@ const MALLOC_TUNABLES = [
  */
 function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessEnv {
   const { QUORATE_CONFIG: _config, QUORATE_ADVERTISE: _advertise, QUORATE_ZONE: _zone, ...rest } = env;
-  const memoryBytes = machineMemoryBytes() / nodes;
+  const memoryBytes = hostMemoryBytes() / nodes;
   return {
     GLIBC_TUNABLES: MALLOC_TUNABLES,
     [toEnvName(MEMORY_BUDGET_BYTES.key)]: String(memoryBudgetFor(memoryBytes)),

@@ -2,7 +2,7 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { resolveForMachine } from '../../server/config/machine-memory.ts';
+import { resolveForHost } from '../../server/config/host-memory.ts';
 import { readSettingsFile } from '../../server/config/resolve.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import type { SettingsInput } from '../../server/config/sources.ts';
@@ -45,8 +45,8 @@ export async function createNextSettingsReader(present: PresentStart): Promise<(
     const changes = unit && first && (await readUnitChanges(unit, first, present));
     const { config, ...next } = { ...input, config: present.config, ...changes };
     const isPipe = config === '-' || (config === present.config && config !== input.file?.path);
-    if (isPipe) return resolveForMachine(next);
-    return resolveForMachine({ ...next, file: config === undefined ? null : await readSettingsFile(config) });
+    if (isPipe) return resolveForHost(next);
+    return resolveForHost({ ...next, file: config === undefined ? null : await readSettingsFile(config) });
   };
 }
 

@@ -6,7 +6,7 @@ import type { RunningNode } from '../../server/node/node.ts';
 import { createLogger } from '../../server/runtime/host/json-logger.ts';
 import { divideMemory } from '../../server/config/memory-shares.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
-import { resolveForMachine } from '../../server/config/machine-memory.ts';
+import { resolveForHost } from '../../server/config/host-memory.ts';
 import type { SettingsInput } from '../../server/config/sources.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
@@ -38,7 +38,7 @@ export async function runStart(
   io: Io,
   options: StartCommandOptions,
 ): Promise<ExitCode> {
-  const settings = resolveForMachine(input);
+  const settings = resolveForHost(input);
   const logStream = createLogStream(io);
   try {
     return await runNode(settings, io, createLogger(settings, logStream), options);

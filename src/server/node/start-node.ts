@@ -4,7 +4,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { InitOptions, InitResult } from '../cluster/bootstrap/init-requests.ts';
 import { FREE_PORT, withBoundPorts } from '../config/bound-ports.ts';
-import { resolveForMachine } from '../config/machine-memory.ts';
+import { resolveForHost } from '../config/host-memory.ts';
 import type { NodeSettingOptions } from '../config/setting-options.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../runtime/host/deferred.ts';
@@ -63,7 +63,7 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
     logLevel: given.logLevel ?? 'warn',
   };
   const input = { options: { name: 'the options of startNode', values, otherKeys: ['port', 'log'] } };
-  const settings = resolveForMachine(input);
+  const settings = resolveForHost(input);
   const node = await openNode(settings, { log: log ?? (await openStderrLog(settings)) });
   try {
     if (settings.standalone === true) await bootstrapAndAwaitReady(node);

@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { resolveForMachine } from '../../server/config/machine-memory.ts';
+import { resolveForHost } from '../../server/config/host-memory.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import type { Backend, Hears } from '../cluster/backend.ts';
 import { Cluster } from '../cluster/cluster.ts';
@@ -68,6 +68,6 @@ class LocalBackend implements Backend<LocalMember> {
       client: member.clientAddress,
       drills: true,
     };
-    return resolveForMachine({ options: { name: 'the settings of startTestCluster', values } });
+    return resolveForHost({ options: { name: 'the settings of startTestCluster', values } });
   }
 }

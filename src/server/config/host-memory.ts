@@ -10,15 +10,15 @@ import type { SettingsInput } from './sources.ts';
 const MIB = 1_024 * 1_024;
 
 /** Returns the settings of a node that runs on this machine. Throws CONFIG_INVALID. */
-export function resolveForMachine(input: SettingsInput): NodeSettings {
+export function resolveForHost(input: SettingsInput): NodeSettings {
   const heapBytes = getHeapStatistics().heap_size_limit;
-  const { settings } = resolveSettings({ ...input, memoryBytes: machineMemoryBytes(), heapBytes });
+  const { settings } = resolveSettings({ ...input, memoryBytes: hostMemoryBytes(), heapBytes });
   assertEnoughMemory(settings);
   return settings;
 }
 
 /** Returns the memory of this machine, or of the container if its limit is lower. */
-export function machineMemoryBytes(): number {
+export function hostMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity);
 }
 
