@@ -35,7 +35,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} rejects clients: an import has not finished"
-          runbook: docs/guide/etcd.md#move-in-from-etcd
+          runbook: docs/guide/etcd.md#migrate-from-etcd
 
       - alert: QuorateHistoryForked
         expr: max by (job) (quorate_forks) > 0
@@ -83,7 +83,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} lacks data that the others have"
-          runbook: docs/operate/troubleshoot.md#a-node-is-behind
+          runbook: docs/operate/troubleshoot.md#replication-lag
 
       - alert: QuorateStateStale
         expr: quorate_staleness_seconds > 1
@@ -91,7 +91,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the state of {{ $labels.instance }} is {{ $value | humanizeDuration }} old: a recovery from it may lose that much"
-          runbook: docs/operate/troubleshoot.md#a-node-is-behind
+          runbook: docs/operate/troubleshoot.md#replication-lag
 
       - alert: QuorateNodeRepaired
         expr: sum by (job, instance) (increase(quorate_logged_problems_total{code=~"CORRUPT|REPAIRING"}[1h])) > 0
@@ -168,7 +168,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
-          runbook: docs/operate/troubleshoot.md#a-clock-is-off
+          runbook: docs/operate/troubleshoot.md#clock-skew
 
       - alert: QuorateCertificateExpiring
         expr: quorate_certificate_expiry_seconds < 30 * 86400
@@ -215,7 +215,7 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "{{ $labels.job }} has had no drill in the last 90 days"
-          runbook: docs/operate/maintain.md#practice-a-failure
+          runbook: docs/operate/maintain.md#failover-drills
 
       - alert: QuorateVersionSkew
         expr: count by (job) (count by (job, version) (quorate_node_info)) > 1

@@ -175,7 +175,7 @@ async function secure(operator: Operator): Promise<void> {
   const rejected = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/secret`;
   expect(await site.type(rejected)).toContain('PERMISSION_DENIED');
   await waitFor('the rejection in the audit trail', async () =>
-    (await operator.follow('Who did what')).includes('"principal":"user:app"') ? true : undefined,
+    (await operator.follow('Audit log')).includes('"principal":"user:app"') ? true : undefined,
   );
 }
 
@@ -238,7 +238,7 @@ async function changeCertificates(operator: Operator): Promise<void> {
 async function investigate(operator: Operator): Promise<void> {
   await operator.site.newMachine('10.0.0.9');
   // These sections are independent and mostly wait, so they run at the same time.
-  const sections = ['The leader changes often', 'A clock is off', 'The backup job fails', 'Back up'];
+  const sections = ['The leader changes often', 'Clock skew', 'The backup job fails', 'Back up'];
   const [findings] = await Promise.all(
     ['Find out what is wrong', ...sections].map((heading) => operator.follow(heading)),
   );
@@ -253,13 +253,13 @@ function echoScripts(code: string): string {
 }
 
 async function practice(operator: Operator): Promise<void> {
-  const output = await operator.follow('Run a command on one machine at a time', {
+  const output = await operator.follow('Run a command on one host at a time', {
     pages: ['docs/guide/cli.md'],
     adapt: echoScripts,
   });
   expect(output).toMatch(/^backup ran$.*^serve ran$/msu);
   // A drill is rejected while a node is behind, which it can be on a busy machine.
-  const report = await waitFor('a drill', async () => await operator.follow('Practice a failure'));
+  const report = await waitFor('a drill', async () => await operator.follow('Failover drills'));
   expect(report).toContain('leader-pause');
 }
 
@@ -284,7 +284,7 @@ async function loseMajority(operator: Operator): Promise<void> {
   // While n2 is down, a write needs the disk of n1. No backup has this key.
   await site.type('quorate put app/kept "by n1"');
   await operator.kill(N3);
-  await operator.follow('Lose a majority');
+  await operator.follow('Quorum loss');
 
   for (const address of [N2, N3]) {
     await operator.kill(address);
@@ -311,7 +311,7 @@ async function replaceNode(operator: Operator): Promise<void> {
 }
 
 function auditSettings(): object {
-  return JSON.parse(codeBelow(PAGES, 'Who did what', 'json').join(''));
+  return JSON.parse(codeBelow(PAGES, 'Audit log', 'json').join(''));
 }
 
 /** Returns the options of curl for a client. */
