@@ -40,7 +40,7 @@ function loginOf(env: Environment): ConnectOptions {
   if (accessToken !== undefined)
     throw new QuorateError('INVALID_ARGUMENT', 'set either QUORATE_ACCESS_TOKEN or QUORATE_USER, not both');
   const colon = login.indexOf(':');
-  if (colon === -1) throw new QuorateError('INVALID_ARGUMENT', 'QUORATE_USER takes NAME:PASSWORD');
+  if (colon === -1) throw new QuorateError('INVALID_ARGUMENT', 'QUORATE_USER must be NAME:PASSWORD');
   return { user: login.slice(0, colon), password: login.slice(colon + 1) };
 }
 

@@ -20,7 +20,7 @@ export * from './exports.ts';
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
   if (options.tls !== undefined) {
-    throw new QuorateError('INVALID_ARGUMENT', 'omit tls in a browser');
+    throw new QuorateError('INVALID_ARGUMENT', 'tls is not supported in browsers');
   }
   return await connectWithPlatform(browser, url, options);
 }
@@ -48,7 +48,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   socket.addEventListener('open', () => events.opened());
   socket.addEventListener('message', ({ data }) => {
     if (isBuffer(data)) events.frame(new Uint8Array(data));
-    else events.malformed('a text frame');
+    else events.malformed('unexpected text frame');
   });
   // Errors are ignored: a `close` event always follows, and the error event carries no reason. The listener is needed
   // because some WebSocket polyfills throw without one.

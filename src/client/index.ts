@@ -89,7 +89,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   socket.on('open', () => events.opened());
   socket.on('message', (data: unknown, isBinary: boolean) => {
     if (isBinary && isBytes(data)) events.frame(data);
-    else events.malformed('a text frame');
+    else events.malformed('unexpected text frame');
   });
   // Only record the error here. `ws` always emits `close` afterwards, and the `close` handler reports the error.
   socket.on('error', (error) => {
@@ -135,7 +135,7 @@ function enforceConnectTimeout(socket: TcpSocket): void {
   // established while this process was too busy to notice.
   const check = (): void =>
     void setImmediate(() => {
-      if (socket.connecting) socket.destroy(new Error(`no connection within ${CONNECT_MS} ms`));
+      if (socket.connecting) socket.destroy(new Error(`connection timed out after ${CONNECT_MS} ms`));
     });
   setTimeout(check, CONNECT_MS).unref();
 }

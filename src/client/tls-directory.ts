@@ -17,9 +17,9 @@ export function readTlsDirectory(dir: string): TlsOptions {
   const key = readOptionalFile(dir, TLS_FILES.key);
   if (ca !== undefined && (cert === undefined) === (key === undefined)) return { ca, cert, key };
   const message = existsSync(dir)
-    ? `${dir} has no certificates for TLS`
-    : `the directory of certificates does not exist: ${dir}`;
-  const hint = `it needs ${TLS_FILES.ca}, and both or none of ${TLS_FILES.cert}, ${TLS_FILES.key}; see quorate certs`;
+    ? `${dir} contains no TLS certificates`
+    : `certificate directory not found: ${dir}`;
+  const hint = `it must contain ${TLS_FILES.ca}, and both or neither of ${TLS_FILES.cert}, ${TLS_FILES.key}; see quorate certs`;
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 
@@ -29,6 +29,6 @@ function readOptionalFile(dir: string, name: string): string | undefined {
   } catch (cause) {
     if (isError(cause) && 'code' in cause && cause.code === 'ENOENT') return undefined;
     const why = messageOf(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `certificates for TLS cannot be read: ${why}`, { cause });
+    throw new QuorateError('INVALID_ARGUMENT', `failed to read TLS certificates: ${why}`, { cause });
   }
 }

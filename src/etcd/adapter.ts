@@ -44,7 +44,7 @@ const RESPONSE_TIMEOUT_MS = 300_000;
  * The only path of the JSON gateway that a web page may use without `ADMIN_REQUEST_HEADER`, as it may use `GET /v1/kv`.
  */
 const BROWSER_ALLOWED_PATH = '/kv/range';
-const CROSS_ORIGIN_MESSAGE = `a request with an Origin needs the header "${ADMIN_REQUEST_HEADER}: 1", which web pages cannot add`;
+const CROSS_ORIGIN_MESSAGE = `a request with an Origin requires the header "${ADMIN_REQUEST_HEADER}: 1", which web pages cannot add`;
 
 /** The adapter charges its time to this principal if several clients share one connection. It is never paused. */
 const SHARED_PRINCIPAL: Principal = 'node';
@@ -220,7 +220,7 @@ export class EtcdAdapter {
     // REFUSED_STREAM tells the client that it may repeat the call.
     if (connection.hasTooManyCalls) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
     if (streams.size > maxConcurrentStreams) {
-      const message = `etcdserver: this connection has ${maxConcurrentStreams} open calls, its limit (maxConcurrentStreams)`;
+      const message = `etcdserver: connection reached the limit of ${maxConcurrentStreams} concurrent calls (maxConcurrentStreams)`;
       return rejectCall(stream, new EtcdError(GRPC.RESOURCE_EXHAUSTED, message));
     }
     // The node may have closed the connection to free memory.

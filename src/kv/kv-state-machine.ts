@@ -75,7 +75,7 @@ export function createStateMachine(
       ifRevision: 0,
       changes: firstRules,
     });
-    invariant(rejection === null, 'the first rules of a cluster must be valid');
+    invariant(rejection === null, 'the initial access rules must be valid');
   }
   return stateMachineFromState(state);
 }

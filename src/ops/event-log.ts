@@ -24,5 +24,5 @@ export const eventLogWrite = defineOp({
   check: ({ kind, atMs, details }) =>
     kind < EVENT_LOG_KINDS.length && atMs <= MAX_DATE_MS && details.length <= MAX_EVENT_LOG_DETAILS_BYTES
       ? null
-      : 'a record of the event log needs a known kind, a date, and at most 4 KiB of details',
+      : 'an event log record requires a valid kind, a timestamp, and at most 4 KiB of details',
 });

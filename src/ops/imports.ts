@@ -46,14 +46,16 @@ export const importBatch = defineOp({
   },
   response: {},
   check({ leases, records }) {
-    if (leases.some(({ id }) => id === NO_LEASE)) return 'an imported lease cannot have the id 0';
+    if (leases.some(({ id }) => id === NO_LEASE)) return 'imported lease ID cannot be 0';
     if (records.some(({ modRevision, version }) => Math.max(modRevision, version) > MAX_IMPORTED_NUMBER))
       return 'the version and the revisions of an imported record must be at most 4e15';
     const areValid = records.every(
       ({ createRevision, modRevision, version }) =>
         createRevision >= 1 && modRevision >= createRevision && version >= 1,
     );
-    return areValid ? null : 'an imported record needs a version and revisions from 1, in their order';
+    return areValid
+      ? null
+      : 'an imported record requires version >= 1 and 1 <= createRevision <= modRevision';
   },
 });
 

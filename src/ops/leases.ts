@@ -77,5 +77,5 @@ export const leaseLimitSet = defineOp({
   check: ({ maxLeases }) =>
     maxLeases >= 1 && maxLeases <= HIGHEST_MAX_LEASES
       ? null
-      : `the limit on leases must be from 1 to ${HIGHEST_MAX_LEASES}`,
+      : `the lease limit must be from 1 to ${HIGHEST_MAX_LEASES}`,
 });

@@ -31,7 +31,7 @@ export const put = defineWrite({
   response: { previous: 'record' },
   check: ({ key, lease, ttlMs }) =>
     lease !== undefined && ttlMs !== undefined && !(lease === 'keep' && ttlMs === 'keep')
-      ? 'a key can have a lease or a time to live, but not both'
+      ? 'a key cannot have both a lease and a TTL'
       : checkQueueKeyLifetime(key, { lease, ttlMs }),
   touches: ({ key, sequential }) => [{ does: 'write', key, isPrefix: sequential }],
 });

@@ -179,7 +179,7 @@ export function checkQueueKeyLifetime(
 ): string | null {
   if (key[0] !== '~'.charCodeAt(0) || (lease ?? ttlMs) === undefined) return null;
   const dir = parseQueueKey(Reflect.apply(String.fromCharCode, null, key))?.dir;
-  if (dir === 'woken') return 'a woken/ key of a queue cannot be given a lease or a TTL';
+  if (dir === 'woken') return 'queue keys under woken/ cannot have a lease or a TTL';
   const isJob = dir === 'running' || dir === 'delayed';
-  return isJob && lease !== undefined ? `a ${dir}/ key of a queue cannot be given a lease` : null;
+  return isJob && lease !== undefined ? `queue keys under ${dir}/ cannot have a lease` : null;
 }

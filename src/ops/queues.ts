@@ -55,7 +55,7 @@ export const queuePush = defineWrite({
   check: ({ key, dedupId }, { maxKeyBytes }) =>
     key.length + DEDUP_DIRECTORY.length + dedupId.length <= maxKeyBytes
       ? null
-      : `the name of the queue and the dedupId do not fit into a key of ${maxKeyBytes} bytes`,
+      : `queue name and dedupId exceed the key size limit of ${maxKeyBytes} bytes`,
   touches: ({ key, dedupId }) => [
     { does: 'write', key, isPrefix: true, choosesKeys: true },
     ...(dedupId.length > 0 ? [readDedupKey(key, dedupId)] : []),
@@ -99,7 +99,7 @@ export const queueTake = defineOp({
     isBlocked: 'bool',
   },
   check: ({ ends }) =>
-    ends.length <= MAX_JOBS_PER_TAKE ? null : `a request ends at most ${MAX_JOBS_PER_TAKE} jobs`,
+    ends.length <= MAX_JOBS_PER_TAKE ? null : `a request can finish at most ${MAX_JOBS_PER_TAKE} jobs`,
   uses: movesJobs,
 });
 

@@ -283,7 +283,7 @@ export class DataDirectory {
     const known = this.#identity.genesis;
     if (known !== null) {
       if (JSON.stringify(known) === JSON.stringify(normalizeGenesis(genesis))) return;
-      throw new QuorateError('WRONG_CLUSTER', `this node belongs to cluster ${known.clusterId} already`);
+      throw new QuorateError('WRONG_CLUSTER', `this node already belongs to cluster ${known.clusterId}`);
     }
     await this.#updateIdentityFile({ genesis: normalizeGenesis(genesis) });
   }
@@ -382,7 +382,7 @@ export class DataDirectory {
     if (!(await this.#snapshots.isIntact(snapshot)))
       throw ioError(
         `${this.#parts.handle.path} has not stored the first snapshot of the recovered cluster`,
-        new Error('it reads back corrupt'),
+        new Error('verification failed after writing'),
       );
     const first = { index: last.index, membership };
     await this.#updateIdentityFile({ genesis, membership: first, memberSince: 0, retired: null });
@@ -528,7 +528,7 @@ export class DataDirectory {
   async openLog(genesisMembership: Membership): Promise<LogStore> {
     // After a failed write, LevelDB may acknowledge writes that it then loses. Only a new process may open it again.
     if (this.#log?.failure) throw this.#log.failure;
-    if (this.#log !== null && !this.#log.isClosedCleanly) throw new Error('the log is open already');
+    if (this.#log !== null && !this.#log.isClosedCleanly) throw new Error('the log is already open');
     const { handle, options } = this.#parts;
     this.#log = await openLog({
       engine: this.#engine,
@@ -545,7 +545,7 @@ export class DataDirectory {
     const { genesis, memberSince } = this.#identity;
     if (memberSince === 0 && this.#log.baseIndex <= (genesis?.recoveryOrigin?.lastIndex ?? -1))
       throw (
-        this.#snapshots.readError ?? corruptError(`${handle.path} has lost the first snapshot of its cluster`)
+        this.#snapshots.readError ?? corruptError(`${handle.path} is missing the initial cluster snapshot`)
       );
     return this.#log;
   }
@@ -560,7 +560,7 @@ export class DataDirectory {
       await checkPermissions(next);
       if ((await this.#engine.isAt?.(`${next.path}/${LOG_DIRECTORY}`)) === false) {
         if (next.path === own.path) throw deletedError(`${own.path}, or its log,`);
-        const hint = 'Correct the setting data, or move the directory while the node is stopped.';
+        const hint = 'Correct the data setting, or move the directory while the node is stopped.';
         throw unusableDirectoryError(next.path, `is not the directory in use, which is ${own.path}`, hint);
       }
       await assertKnownFormats(next, (await next.list()) ?? []);

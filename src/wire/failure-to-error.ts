@@ -3,7 +3,7 @@ import type { Failure, QuotaFailure } from '../kv/contract/operation-and-query-t
 import { QuorateError } from './errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from './errors.ts';
 
-export const IMPORTING_MESSAGE = 'the cluster serves no clients until its import has finished';
+export const IMPORTING_MESSAGE = 'the cluster is unavailable while an import is in progress';
 
 /** Returns the error for a node's `failed` message. */
 export function errorFromFailedMessage(failed: {
@@ -26,15 +26,18 @@ export function errorFromFailure(failure: Failure): QuorateError {
     case 'NOT_A_COUNTER':
       return new QuorateError('NOT_A_COUNTER', 'the value is not a decimal 64-bit integer');
     case 'COUNTER_OVERFLOW':
-      return new QuorateError('COUNTER_OVERFLOW', `${failure.value} plus the amount does not fit in 64 bits`);
+      return new QuorateError(
+        'COUNTER_OVERFLOW',
+        `incrementing ${failure.value} would overflow a 64-bit integer`,
+      );
     case 'COMPACTED': {
       const { compactRevision } = failure;
-      return new QuorateError('COMPACTED', `history begins at revision ${compactRevision}`, {
+      return new QuorateError('COMPACTED', `the oldest available revision is ${compactRevision}`, {
         details: { compactRevision },
       });
     }
     case 'DUPLICATE_KEY':
-      return new QuorateError('DUPLICATE_KEY', 'an earlier operation of the transaction writes the key');
+      return new QuorateError('DUPLICATE_KEY', 'duplicate key in transaction');
     case 'TXN_FAILED': {
       const { code, message, details } = errorFromFailure(failure.cause);
       return new QuorateError(code, `${failure.at}: ${message}`, { details: { ...details, at: failure.at } });
@@ -42,9 +45,9 @@ export function errorFromFailure(failure: Failure): QuorateError {
     case 'RESULT_TOO_LARGE': {
       const { limit } = failure;
       const hint =
-        'read fewer keys at once, or use a scan. Below 8 MiB, the limit is the room that is left for the ' +
-        'responses of this user: see quorate session list';
-      return new QuorateError('RESULT_TOO_LARGE', `the result is larger than ${limit} bytes`, {
+        'read fewer keys per request, or use a scan. A limit below 8 MiB is the remaining response ' +
+        'quota for this user: see quorate session list';
+      return new QuorateError('RESULT_TOO_LARGE', `the result exceeds ${limit} bytes`, {
         details: { limit, hint },
       });
     }
@@ -93,14 +96,14 @@ export function errorFromFailure(failure: Failure): QuorateError {
     case 'IMPORT_REJECTED':
       return new QuorateError('IMPORT_REJECTED', failure.reason, { details: { reason: failure.reason } });
     case 'RESOLVED_NEVER':
-      return new QuorateError('RESOLVED_NEVER', 'the write was cancelled');
+      return new QuorateError('RESOLVED_NEVER', 'the write was canceled');
     case 'TOO_MANY_UNACKNOWLEDGED': {
-      const message = `too many responses after sequence ${failure.acknowledgedThrough} are not acknowledged`;
+      const message = `too many unacknowledged responses after sequence ${failure.acknowledgedThrough}`;
       return new QuorateError('TOO_MANY_UNACKNOWLEDGED', message);
     }
     case 'FUTURE_REVISION': {
       const { revision } = failure;
-      return new QuorateError('FUTURE_REVISION', `the newest revision is ${revision}`, {
+      return new QuorateError('FUTURE_REVISION', `the current revision is ${revision}`, {
         details: { revision },
       });
     }
@@ -115,16 +118,16 @@ const TABLES = {
 
 function quotaError({ code, principal, own, free, limit }: QuotaFailure): QuorateError {
   const { rows, list } = TABLES[code];
-  const message = `${principal} has ${own} ${rows}, and may not have more while ${free} of ${limit} are free`;
-  const other = code === 'TOO_MANY_LEASES' ? ', give keys a ttlMs instead, raise quorate lease limit' : '';
-  const hint = `end those that are not needed (${list})${other}, or raise principalWeights`;
+  const message = `quota exceeded: ${principal} has ${own} ${rows} (${free} of ${limit} are free)`;
+  const other = code === 'TOO_MANY_LEASES' ? ', set ttlMs on keys instead, raise quorate lease limit' : '';
+  const hint = `remove unused ones (${list})${other}, or raise principalWeights`;
   return new QuorateError(code, message, { details: { limit, actual: own, hint } });
 }
 
 function fencedError(current: number): QuorateError {
-  const holder = current === 0 ? 'no program holds the lock' : `the current token is ${current}`;
-  const hint = 'write with the token of the lock (quorate fence list)';
-  return new QuorateError('FENCED', `the fencing token of the write is missing or stale: ${holder}`, {
+  const holder = current === 0 ? 'the lock is not held' : `the current token is ${current}`;
+  const hint = 'pass the current fencing token (quorate fence list)';
+  return new QuorateError('FENCED', `the fencing token is missing or stale: ${holder}`, {
     details: { current, hint },
   });
 }
@@ -132,5 +135,5 @@ function fencedError(current: number): QuorateError {
 function conflictError(currentRevision: number): QuorateError {
   const found = currentRevision === 0 ? 'the key does not exist' : `the key has revision ${currentRevision}`;
   const details = { currentRevision };
-  return new QuorateError('CONFLICT', `the condition does not hold: ${found}`, { details });
+  return new QuorateError('CONFLICT', `condition failed: ${found}`, { details });
 }

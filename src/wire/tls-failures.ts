@@ -11,7 +11,7 @@ const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string])[] = [
   [/^CERT_NOT_YET_VALID$/u, 'is not valid yet'],
   [UNKNOWN_ISSUER, 'is not signed by the trusted CA'],
   [/^CERT_REVOKED$/u, 'has been revoked'],
-  [/^INVALID_PURPOSE$/u, 'has a key usage that does not allow this; a client needs client auth'],
+  [/^INVALID_PURPOSE$/u, 'has an incompatible key usage; client certificates require client auth'],
   [/^CLIENT_CA_ONLY$/u, 'is from a CA that is trusted only for clients'],
   [/^(?:CERT_|INVALID_|PATH_LENGTH_)/u, 'is not accepted'],
 ];
@@ -30,14 +30,14 @@ export function errorFromTlsFailure(error: Error, isCaGiven = true): QuorateErro
   if (QuorateError.is(error)) return error;
   const code = 'code' in error ? String(error.code) : '';
   if (!isCaGiven && UNKNOWN_ISSUER.test(code)) {
-    const message = `the certificate of the server is signed by an unknown CA (${code}): pass the ca.crt of the cluster`;
+    const message = `the server certificate is signed by an unknown CA (${code}): pass the cluster CA certificate (ca.crt)`;
     return unauthenticatedError(message, error);
   }
   const fault = describeCertificateError(code);
-  if (fault !== null) return unauthenticatedError(`the certificate of the server ${fault}`, error);
+  if (fault !== null) return unauthenticatedError(`the server certificate ${fault}`, error);
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return unauthenticatedError(
-      `the certificate of the server is for another host name: ${error.message}`,
+      `the server certificate does not match the host name: ${error.message}`,
       error,
     );
   }

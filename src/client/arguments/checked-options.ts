@@ -101,7 +101,7 @@ export function checkOptionNames(kind: keyof typeof OPTION_NAMES, options: objec
   // These have no fields of their own, so they would pass as empty options.
   if (isSignal(options) || 'getTime' in options || 'then' in options)
     throw invalidArgument(
-      `options are an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not a signal, date or promise`,
+      `options must be an object with any of ${[...OPTION_NAMES[kind]].join(', ')}, not a signal, date or promise`,
     );
   for (const name of Object.keys(options)) {
     if (!OPTION_NAMES[kind].has(name)) {
@@ -120,7 +120,7 @@ function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null)
     kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${[...OPTION_NAMES[kind]].join(', ')}`;
   // Text in the place of the options of `connect` is probably a password or a token.
   const given = kind === 'connect' && typeof options === 'string' ? 'a string' : describeValue(options);
-  throw invalidArgument(`options are an object ${like}, not ${given}`);
+  throw invalidArgument(`options must be an object ${like}, not ${given}`);
 }
 
 /**
@@ -129,11 +129,11 @@ function checkIsObject(options: unknown, kind: keyof typeof OPTION_NAMES | null)
  */
 export function checkNoUnknownFields(what: string, given: object, fields: readonly string[]): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
-    throw invalidArgument(`${what} is an object, not ${describeValue(given)}`);
+    throw invalidArgument(`${what} must be an object, not ${describeValue(given)}`);
   }
   for (const field of Object.keys(given)) {
     if (!fields.includes(field))
-      throw invalidArgument(`${what} has no "${field}"; allowed: ${fields.join(', ')}`);
+      throw invalidArgument(`unknown field "${field}" in ${what}; allowed: ${fields.join(', ')}`);
   }
 }
 
@@ -145,7 +145,7 @@ export function toTimeoutAndSignal(
   checkIsObject(options, null);
   const { timeoutMs = connectionTimeoutMs, signal } = options;
   if (signal !== undefined && !isSignal(signal))
-    throw invalidArgument(`signal is an AbortSignal, not ${describeValue(signal)}`);
+    throw invalidArgument(`signal must be an AbortSignal, not ${describeValue(signal)}`);
   if (timeoutMs === undefined) return { timeoutMs: DEFAULT_TIMEOUT_MS, signal, [IS_DEFAULT_TIMEOUT]: true };
   const limits = { timeoutMs: checkTimeout(timeoutMs), signal };
   return IS_DEFAULT_TIMEOUT in options ? { ...limits, [IS_DEFAULT_TIMEOUT]: true } : limits;
@@ -158,7 +158,7 @@ function isSignal(value: unknown): boolean {
 
 export function checkArray<T>(name: string, list: readonly T[]): readonly T[] {
   if (Array.isArray(list)) return list;
-  throw invalidArgument(`${name} is a list, not ${describeValue(list)}`);
+  throw invalidArgument(`${name} must be an array, not ${describeValue(list)}`);
 }
 
 /**
@@ -169,14 +169,14 @@ export function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (typeof value === 'bigint') return `${value}n`;
   if (typeof value === 'function') return 'a function';
-  if (Array.isArray(value)) return 'a list';
+  if (Array.isArray(value)) return 'an array';
   return typeof value === 'object' && value !== null ? 'an object' : String(value);
 }
 
 function checkTimeout(timeoutMs: number): number {
   if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS) return timeoutMs;
   throw invalidArgument(
-    `timeoutMs is a number above 0, at most ${MAX_TIMEOUT_MS}, not ${describeValue(timeoutMs)}`,
+    `timeoutMs must be a positive number up to ${MAX_TIMEOUT_MS}, not ${describeValue(timeoutMs)}`,
   );
 }
 
@@ -243,7 +243,9 @@ function checkLogin({ user, password, accessToken }: ConnectOptions): string | n
     typeof password !== 'string' ||
     accessToken !== undefined
   )
-    throw invalidArgument('give a user without a colon, a password, and no accessToken');
+    throw invalidArgument(
+      'password authentication requires user (without a colon) and password, and no accessToken',
+    );
   const base64 = btoa(String.fromCharCode(...encoder.encode(`${user}:${password}`)));
   return PASSWORD_TOKEN_PREFIX + base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }
@@ -335,7 +337,7 @@ export function toConditions(options: PutOptions & DeleteOptions): readonly Cond
 function toLeaseField(options: LeaseOptions): { readonly lease?: bigint | 'keep' } {
   const keeps = checkBoolean('keepLease', options.keepLease, false);
   if (!('lease' in options)) return keeps ? { lease: 'keep' } : {};
-  if (keeps) throw invalidArgument('a put takes either lease or keepLease');
+  if (keeps) throw invalidArgument('lease and keepLease are mutually exclusive');
   const { lease } = options;
   return { lease: checkLeaseId('lease', typeof lease === 'object' && lease !== null ? lease.id : lease) };
 }
@@ -348,9 +350,9 @@ export function toLifetimeFields(options: LeaseOptions & TtlOptions): {
   const leased = toLeaseField(options);
   const keeps = checkBoolean('keepTtl', options.keepTtl, false);
   if (!keeps && options.ttlMs === undefined) return leased;
-  if (keeps && options.ttlMs !== undefined) throw invalidArgument('a put takes either ttlMs or keepTtl');
+  if (keeps && options.ttlMs !== undefined) throw invalidArgument('ttlMs and keepTtl are mutually exclusive');
   if (leased.lease !== undefined && !(keeps && leased.lease === 'keep'))
-    throw invalidArgument('a key can have a lease or a time to live, but not both');
+    throw invalidArgument('a key cannot have both a lease and a TTL');
   return keeps ? { ...leased, ttlMs: 'keep' } : toTtlField(options);
 }
 
@@ -373,14 +375,14 @@ export function sequentialOptionOf(options: SequentialOption & KeyConditions): {
 
 export function checkLeaseId(name: string, value: bigint | undefined): bigint {
   const id = checkInt64(name, value);
-  if (id === 0n) throw invalidArgument('a lease id cannot be 0');
+  if (id === 0n) throw invalidArgument('lease ID cannot be 0');
   return id;
 }
 
 export function checkBoolean(name: string, value: boolean | undefined, fallback: boolean): boolean {
   if (value === undefined) return fallback;
   if (typeof value === 'boolean') return value;
-  throw invalidArgument(`${name} is true or false, not ${describeValue(value)}`);
+  throw invalidArgument(`${name} must be a boolean, not ${describeValue(value)}`);
 }
 
 export function checkInteger(name: string, value: number | undefined, min: number): number {
@@ -390,25 +392,25 @@ export function checkInteger(name: string, value: number | undefined, min: numbe
 
 export function checkInt64(name: string, value: bigint | undefined): bigint {
   if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;
-  throw invalidArgument(`${name} is a bigint of 64 bits, such as 1n, not ${describeValue(value)}`);
+  throw invalidArgument(`${name} must be a 64-bit bigint, such as 1n, not ${describeValue(value)}`);
 }
 
 /** Checks the amount of an increment. A number must be an integer that it represents exactly. */
 export function checkAmount(by: number | bigint): bigint {
   if (typeof by === 'bigint' ? BigInt.asIntN(64, by) === by : Number.isSafeInteger(by)) return BigInt(by);
-  throw invalidArgument(`an increment is a safe integer or a bigint of 64 bits, not ${describeValue(by)}`);
+  throw invalidArgument(`increment must be a safe integer or a 64-bit bigint, not ${describeValue(by)}`);
 }
 
 /** Throws if a method that has no options was given some. `usage` shows its parameters. */
 export function checkNoOptions(usage: string, options: unknown): void {
   // A number is allowed, because `map` and `forEach` pass an index.
   if (options !== undefined && typeof options !== 'number')
-    throw invalidArgument(`${usage} takes no further argument`);
+    throw invalidArgument(`too many arguments for ${usage}`);
 }
 
 export function checkFunction(name: string, value: unknown): void {
   if (typeof value !== 'function')
-    throw invalidArgument(`${name} is a function, not ${describeValue(value)}`);
+    throw invalidArgument(`${name} must be a function, not ${describeValue(value)}`);
 }
 
 function invalidArgument(message: string): QuorateError {

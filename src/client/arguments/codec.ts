@@ -24,7 +24,10 @@ export const IDENTITY_CODEC: Codec<Value, Uint8Array> = {
 /** Throws if `codec` is not a codec. This reports early the common mistake of passing `json` instead of `json()`. */
 export function checkCodec<In, Out>(codec: Codec<In, Out>): Codec<In, Out> {
   if (isCodec(codec)) return codec;
-  throw new QuorateError('INVALID_ARGUMENT', 'a codec needs encode and decode: use json(), or json(schema)');
+  throw new QuorateError(
+    'INVALID_ARGUMENT',
+    'codec must implement encode and decode: use json(), or json(schema)',
+  );
 }
 
 function isCodec(codec: unknown): boolean {

@@ -20,7 +20,7 @@ export function withFenceInError<T>(fence: Fence | undefined, write: Promise<T>)
     if (!QuorateError.is(error) || error.code !== 'FENCED') throw error;
     const shown = `token ${fence.token} of ${describeWaitQueue(keyText(fence.waitQueue))}`;
     const { outcome, details, cause } = error;
-    throw new QuorateError('FENCED', `${error.message}; the write had ${shown}`, {
+    throw new QuorateError('FENCED', `${error.message}; the write used ${shown}`, {
       outcome,
       details,
       cause,
@@ -46,5 +46,5 @@ export function toWaitQueuePrefix(id: LockIdentifier | undefined, names: LockNam
     if ('lock' in id) return waitQueuePrefix('lock', names.fullName('lock', id.lock));
     if ('election' in id) return waitQueuePrefix('election', names.fullName('election', id.election));
   }
-  throw new QuorateError('INVALID_ARGUMENT', 'a fence needs a lock or an election, and a token');
+  throw new QuorateError('INVALID_ARGUMENT', 'fence requires a token and a lock or election');
 }

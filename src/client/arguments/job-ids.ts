@@ -22,6 +22,6 @@ export function jobIdOfKey(key: string): string {
 export function toStoredJobId(id: string): string {
   const [, revision, ordinal = 0] = /^(\d{1,16})(?:-(\d{1,5}))?$/u.exec(id) ?? [];
   if (revision !== undefined) return storedJobId(Number(revision), Number(ordinal));
-  const message = `a job is named by the id in the result of push, such as "42" or "42-1", not ${describeValue(id)}`;
+  const message = `expected a job ID returned by push, such as "42" or "42-1", not ${describeValue(id)}`;
   throw new QuorateError('INVALID_ARGUMENT', message);
 }

@@ -102,7 +102,7 @@ const MAX_TYPE_LENGTH = MAX_TEXT_LENGTHS.type;
 export function pushTargetOf<In>(queue: Pushable<In>, view: KeyspaceView<never, unknown>): PushTarget<In> {
   const target = queue?.[PUSH_TARGET];
   if (view.hasSameClient(target?.view)) return target;
-  throw invalidArgument('push needs a queue of the same client, such as db.queue("mails")');
+  throw invalidArgument('push requires a queue from the same client, such as db.queue("mails")');
 }
 
 export function toPush<In>(
@@ -126,7 +126,7 @@ function toDedupFields({ dedupId, dedupMs }: JobOptions): Pick<PushOperation, 'd
   if (dedupId === undefined && dedupMs === undefined) return { dedupId: new Uint8Array(0), dedupMs: 0 };
   if (typeof dedupId !== 'string' || dedupId === '' || dedupId.length > MAX_DEDUP_ID_LENGTH)
     throw invalidArgument(
-      `dedupId is a string of 1 to ${MAX_DEDUP_ID_LENGTH} characters, not ${describeValue(dedupId)}`,
+      `dedupId must be a string of 1 to ${MAX_DEDUP_ID_LENGTH} characters, not ${describeValue(dedupId)}`,
     );
   return { dedupId: keyBytes(dedupId, undefined), dedupMs: checkDelay('dedupMs', dedupMs ?? DEDUP_MS) };
 }
@@ -146,23 +146,23 @@ const MIN_RUN_AT_MS = 1e11;
 /** Returns the delay that `delayMs` or `runAt` asks for. `wallMs` is the time of day. */
 function delayOf({ delayMs, runAt }: JobOptions, wallMs: number): number {
   if (runAt === undefined) return checkDelay('delayMs', delayMs ?? 0);
-  if (delayMs !== undefined) throw invalidArgument('a job takes either delayMs or runAt');
+  if (delayMs !== undefined) throw invalidArgument('delayMs and runAt are mutually exclusive');
   const atMs: unknown = runAt?.valueOf();
   if (typeof atMs === 'number' && (atMs === 0 || atMs >= MIN_RUN_AT_MS) && atMs - wallMs <= MAX_DELAY_MS)
     return Math.max(0, Math.ceil(atMs - wallMs));
   throw invalidArgument(
-    `runAt is a valid Date or milliseconds (not seconds) since 1970, at most 17 years ahead, not ${describeValue(atMs ?? runAt)}`,
+    `runAt must be a valid Date or milliseconds (not seconds) since 1970, at most 17 years ahead, not ${describeValue(atMs ?? runAt)}`,
   );
 }
 
 function checkJobType(type: string | undefined): string | undefined {
   if (type === undefined || (typeof type === 'string' && type.length <= MAX_TYPE_LENGTH)) return type;
-  throw invalidArgument(`the type of a job is a string of at most ${MAX_TYPE_LENGTH} characters`);
+  throw invalidArgument(`job type must be a string of at most ${MAX_TYPE_LENGTH} characters`);
 }
 
 export function checkDelay(name: string, ms: number): number {
   if (typeof ms === 'number' && ms >= 0 && ms <= MAX_DELAY_MS) return Math.ceil(ms);
-  throw invalidArgument(`${name} is a number from 0 to ${MAX_DELAY_MS}, not ${describeValue(ms)}`);
+  throw invalidArgument(`${name} must be a number from 0 to ${MAX_DELAY_MS}, not ${describeValue(ms)}`);
 }
 
 function invalidArgument(message: string): QuorateError {

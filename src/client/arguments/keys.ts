@@ -42,7 +42,7 @@ export function rangeBoundBytes(
   const own = typeof key === 'string' ? bytesOfText(key) : copyKeyBytes(key);
   const bytes = prefix.length === 0 ? own : concatBytes(prefix, own);
   if (bytes.length <= limit) return bytes;
-  const message = `a key of ${bytes.length} bytes; the limit is ${limit}`;
+  const message = `key is too large: ${bytes.length} bytes; the limit is ${limit}`;
   throw new QuorateError('KEY_TOO_LARGE', message, { details: { limit, actual: bytes.length } });
 }
 
@@ -55,7 +55,7 @@ function concatBytes(prefix: Uint8Array, key: Uint8Array): Uint8Array {
 
 function copyKeyBytes(key: unknown): Uint8Array {
   if (isBytes(key)) return new Uint8Array(key);
-  throw new QuorateError('INVALID_ARGUMENT', `a key is a string or a Uint8Array, not ${typeNameOf(key)}`);
+  throw new QuorateError('INVALID_ARGUMENT', `key must be a string or a Uint8Array, not ${typeNameOf(key)}`);
 }
 
 function typeNameOf(value: unknown): string {

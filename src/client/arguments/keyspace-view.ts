@@ -66,7 +66,7 @@ export class KeyspaceView<In, Out> {
   /** Returns the view of another namespace or codec, for a part of a transaction. */
   switchTo<NewIn, NewOut>(keys: Viewed<NewIn, NewOut>): KeyspaceView<NewIn, NewOut> {
     if (this.hasSameClient(keys?.[VIEW])) return keys[VIEW];
-    const message = '"in" needs a namespace of the same client, such as db.namespace("users/")';
+    const message = '"in" requires a namespace from the same client, such as db.namespace("users/")';
     throw new QuorateError('INVALID_ARGUMENT', message);
   }
 
@@ -106,7 +106,7 @@ export class KeyspaceView<In, Out> {
     if (this.#prefix?.length && typeof target === 'string' && parseWaitQueue(target)?.kind === 'queue')
       throw new QuorateError(
         'INVALID_ARGUMENT',
-        'the key of a job is outside of every namespace; use the client itself, or "in" with it',
+        'job keys are not namespaced; use the root client, directly or through "in"',
       );
     return keyOrRangeToWire(target, this.#limits().maxKeyBytes, this.#prefix);
   }

@@ -21,7 +21,7 @@ export type Range = RangeBounds & {
 
 export type RangeBounds = { readonly prefix: Key } | { readonly start: Key; readonly end?: Key | undefined };
 
-const RANGE_USAGE = 'a range is { prefix } or { start, end }';
+const RANGE_USAGE = 'range must be { prefix } or { start, end }';
 
 /**
  * Converts a range to its wire form, and prepends the namespace's `prefix` to its bounds. Unknown fields are rejected,

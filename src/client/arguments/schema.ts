@@ -24,10 +24,7 @@ const MAX_SHOWN_ISSUES = 3;
 export function validatorOf<Out>(schema: StandardSchema<unknown, Out>): (value: unknown) => Out {
   const standard = schema?.['~standard'];
   if (typeof standard?.validate !== 'function')
-    throw new QuorateError(
-      'INVALID_ARGUMENT',
-      'the schema is not a Standard Schema, such as one of zod or valibot',
-    );
+    throw new QuorateError('INVALID_ARGUMENT', 'schema must implement Standard Schema (e.g. zod or valibot)');
   return (value) => {
     const result = standard.validate(value);
     if ('then' in result) {

@@ -15,7 +15,7 @@ export type Decoded<In> = [In, Value] extends [Value, In] ? Uint8Array : In;
 export function valueBytes(value: Value, maxBytes: number | undefined): Uint8Array {
   const bytes = typeof value === 'string' ? encoder.encode(value) : checkValueBytes(value);
   if (maxBytes === undefined || bytes.length <= maxBytes) return bytes;
-  const message = `a value of ${bytes.length} bytes; the limit is ${maxBytes}`;
+  const message = `value is too large: ${bytes.length} bytes; the limit is ${maxBytes}`;
   throw new QuorateError('VALUE_TOO_LARGE', message, { details: { limit: maxBytes, actual: bytes.length } });
 }
 
@@ -23,5 +23,5 @@ function checkValueBytes(value: unknown): Uint8Array {
   if (isBytes(value)) return value;
   const found = value === null ? 'null' : typeof value;
   const advice = value === undefined ? '' : '; for other values use db.withCodec(json())';
-  throw new QuorateError('INVALID_ARGUMENT', `a value is a string or a Uint8Array, not ${found}${advice}`);
+  throw new QuorateError('INVALID_ARGUMENT', `value must be a string or a Uint8Array, not ${found}${advice}`);
 }

@@ -52,7 +52,7 @@ export class LockKeyMonitor {
       undo = NO_OP;
     };
     const onDeleted = (): void => {
-      const message = `${describeWaitQueue(sequentialKey.key)} was lost: its key was deleted, or its lease has ended`;
+      const message = `${describeWaitQueue(sequentialKey.key)} was lost: its key was deleted, or its lease expired or was revoked`;
       void lease.end(undefined, new QuorateError('LEASE_NOT_FOUND', message));
     };
     const poll = async (): Promise<void> => {

@@ -51,7 +51,7 @@ export async function withLock<Result>(
     if (!held.lost.aborted) return result;
     const cause: unknown = held.lost.reason;
     const why = QuorateError.is(cause) ? cause.message : String(cause);
-    throw new QuorateError('LOCK_LOST', `the function has ended without its lock: ${why}`, { cause });
+    throw new QuorateError('LOCK_LOST', `lock lost before the callback finished: ${why}`, { cause });
   } finally {
     await held.release();
   }

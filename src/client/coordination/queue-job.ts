@@ -154,13 +154,13 @@ export class Job<Out = Uint8Array> extends JobData<Out> implements AsyncDisposab
   async #end(end: AttemptEnd, options: CallOptions): Promise<void> {
     const [claim, limits] = [this.#claim, this.#calls.limits(options)];
     if ((claim.outcome ?? end.outcome) !== end.outcome)
-      throw new QuorateError('FENCED', `attempt ${this.attempt} at ${claim.title} has already ended`);
+      throw new QuorateError('FENCED', `attempt ${this.attempt} of ${claim.title} has already finished`);
     claim.end(end);
     const leftMs = this.#calls.driver.countDown(limits);
     while (!claim.isSettled) {
       const code = limits.signal?.aborted === true ? 'ABORTED' : leftMs() > 0 ? null : 'TIMEOUT';
       if (code !== null)
-        throw new QuorateError(code, `the end of ${claim.title} is not confirmed yet`, {
+        throw new QuorateError(code, `the outcome of ${claim.title} is not confirmed yet`, {
           outcome: 'unknown',
         });
       await this.#calls.waitAtMost(claim.settled, { ...limits, timeoutMs: Math.max(1, leftMs()) });

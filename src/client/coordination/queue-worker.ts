@@ -299,7 +299,7 @@ export class QueueWorker<Out> {
       if (leftMs() > 0) this.#cancelGiveUp = driver.schedule(leftMs(), check);
       else
         this.#giveUp.abort(
-          new QuorateError('TIMEOUT', 'the worker stopped while the cluster did not answer'),
+          new QuorateError('TIMEOUT', 'the worker stopped while the cluster was unavailable'),
         );
     };
     check();

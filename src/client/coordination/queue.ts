@@ -79,7 +79,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
    * outages, and rejects only with an error that trying again cannot mend, such as PERMISSION_DENIED.
    */
   async work(handler: JobHandler<Out>, options: WorkOptions<Out> = {}): Promise<void> {
-    checkFunction('the handler of work', handler);
+    checkFunction('the job handler', handler);
     await new QueueWorker(this.#store, this.#target.retry, (job) => handler(job), options).run();
   }
 
@@ -135,7 +135,7 @@ export class Queue<In = Value, Out = Decoded<In>> {
     checkOptionNames('listJobs', options);
     const { status = 'waiting', after = '0' } = options;
     if (!JOB_STATUSES.includes(status))
-      throw new QuorateError('INVALID_ARGUMENT', `the status of a job is one of ${JOB_STATUSES.join(', ')}`);
+      throw new QuorateError('INVALID_ARGUMENT', `job status must be one of ${JOB_STATUSES.join(', ')}`);
     try {
       yield* this.#store.list(status, toStoredJobId(after), this.#calls.limits(options));
     } catch (error) {

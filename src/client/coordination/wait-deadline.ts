@@ -44,7 +44,7 @@ const DELETIONS = {
 
 /** What has not happened when a wait times out. */
 const NOT_IN_TIME: Readonly<Record<WaitQueueKind, string>> = {
-  lock: 'was not free',
+  lock: 'was not acquired',
   election: 'was not won',
   semaphore: 'had no free permit',
   queue: 'had no job',

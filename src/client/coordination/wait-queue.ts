@@ -62,7 +62,7 @@ export async function enqueueAndWaitUntilFirst(
       return !knowsAll || isDecided();
     };
     if (!isDecided()) await deadline.waitForDeletions({ range, revision: seen.revision, until }, lease.lost);
-    if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'the place in the wait queue is gone');
+    if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'position in the wait queue was lost');
     lease.lost.throwIfAborted();
     if (isDecided()) return { waitQueue, token, sequentialKey: own, lease };
     const read = await deadline.repeat((limits) => store.txn(query, limits));

@@ -184,7 +184,7 @@ export class ConnectionPool {
     const endpoint = this.#byConnection.get(connection);
     if (endpoint === undefined) return;
     if (endpoint.phase.kind === 'open') {
-      return this.drop(connection, protocolViolation(endpoint.phase.link, 'sent a second welcome'), now);
+      return this.drop(connection, protocolViolation(endpoint.phase.link, 'sent a duplicate handshake'), now);
     }
     const relation = relationTo(this.view, welcome);
     if (relation === 'replaced') return this.drop(connection, replacedError(), now);
@@ -293,7 +293,7 @@ export class ConnectionPool {
           break;
         case 'dialing':
           if (phase.deadline <= now && !isInGrace) {
-            const message = `no welcome within ${DIAL_TIMEOUT_MS} ms`;
+            const message = `handshake timed out after ${DIAL_TIMEOUT_MS} ms`;
             this.drop(phase.connection, new QuorateError('UNAVAILABLE', message), now);
           }
           break;

@@ -306,7 +306,7 @@ export class Engine {
     }
     const link = this.#connections.linkOf(connection);
     if (link === undefined) {
-      const error = new QuorateError('FRAME_INVALID', 'sent a message before its welcome');
+      const error = new QuorateError('FRAME_INVALID', 'sent a message before the handshake');
       return this.#connections.drop(connection, error, now);
     }
     if ((message.type === 'failed' || message.type === 'writeResponse') && isUnauthenticated(message))
@@ -350,7 +350,7 @@ export class Engine {
   #logInAgain(link: NodeConnection, { type, id }: FailedMessage | WriteResponseMessage, now: Millis): void {
     link.leaving = true;
     if (type === 'writeResponse') this.#requests.markNotApplied(link, id);
-    const message = `${link.nodeId} no longer accepts the login of this connection`;
+    const message = `${link.nodeId} no longer accepts the credentials for this connection`;
     this.#handleServerMessage(
       link.connection,
       { type: 'failed', id, code: 'UNAVAILABLE', message, outcome: 'not-applied', details: {} },

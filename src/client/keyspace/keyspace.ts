@@ -266,7 +266,7 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     if (typeof options === 'function' || typeof arguments[2] === 'function')
       throw new QuorateError(
         'INVALID_ARGUMENT',
-        'watch takes no listener; use for await (const batch of db.watch(…))',
+        'watch does not accept a listener; use for await (const batch of db.watch(…))',
       );
     return new Watch(this.#calls, this.#view, target, options);
   }
@@ -316,7 +316,8 @@ export class Keyspace<In = Value, Out = Decoded<In>> {
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
     checkOptionNames('transact', options);
-    if (typeof body !== 'function') throw new QuorateError('INVALID_ARGUMENT', 'transact needs a function');
+    if (typeof body !== 'function')
+      throw new QuorateError('INVALID_ARGUMENT', 'transact requires a function');
     const maxAttempts = checkInteger('maxAttempts', options.maxAttempts ?? MAX_ATTEMPTS, 1);
     // Validate `fence` before running the function, so that an invalid option fails at once.
     const checked = toFenceField(options, this.#view);

@@ -286,7 +286,7 @@ class Attempt {
   }
 
   checkOpen(): void {
-    if (this.#isOver) throw new QuorateError('INVALID_ARGUMENT', 'this transaction has ended');
+    if (this.#isOver) throw new QuorateError('INVALID_ARGUMENT', 'the transaction has already finished');
   }
 
   /**

@@ -175,7 +175,7 @@ export class Lease implements AsyncDisposable {
 }
 
 function notRenewedError(id: bigint, cause: QuorateError | null): QuorateError {
-  const why = cause === null ? 'this program was paused' : cause.message;
+  const why = cause === null ? 'this process was paused' : cause.message;
   const message = `lease ${id} could not be renewed in time: ${why}`;
   return new QuorateError(cause?.code ?? 'TIMEOUT', message, { cause: cause ?? undefined });
 }

@@ -70,7 +70,7 @@ function toResolvedWrite({ resolution }: Extract<OperationResponse, { type: 'res
   if (response.type === 'failure')
     return { outcome: 'not-applied', error: errorFromFailure(response.failure) };
   if (response.type === 'txn' && !response.succeeded && response.results.length === 0) {
-    return { outcome: 'not-applied', error: new QuorateError('CONFLICT', 'its condition did not hold') };
+    return { outcome: 'not-applied', error: new QuorateError('CONFLICT', 'its condition failed') };
   }
   return { outcome: 'applied', revision: response.revision, result: resultOf(response) };
 }

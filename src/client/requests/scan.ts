@@ -67,7 +67,7 @@ export async function* fetchPages({
       yield { ...page, records, resume: rest && page.resume };
     }
   } finally {
-    next?.call.cancel('the scan has ended');
+    next?.call.cancel('the scan is closed');
   }
 }
 

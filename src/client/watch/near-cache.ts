@@ -111,7 +111,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     const bytes = this.#view.key(key);
     const name = this.#view.nameOf(bytes);
     if (!isInAny(bytes, this.#parts)) {
-      throw new QuorateError('INVALID_ARGUMENT', `"${name}" is not in the range of this cache`);
+      throw new QuorateError('INVALID_ARGUMENT', `"${name}" is outside the cached range`);
     }
     return this.#loadedEntries().get(name);
   }
@@ -165,7 +165,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
         throw new QuorateError('ABORTED', 'the wait was aborted', { ...NO_EFFECT, cause: signal.reason });
       const waitMs = leftMs();
       if (waitMs <= 0) {
-        const message = `the cache has not reached revision ${revision} within ${timeoutMs} ms`;
+        const message = `the cache did not reach revision ${revision} within ${timeoutMs} ms`;
         throw new QuorateError('TIMEOUT', message, NO_EFFECT);
       }
       const undo = [driver.schedule(waitMs, wake), driver.onAbort(signal, wake)];

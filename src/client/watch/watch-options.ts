@@ -112,7 +112,7 @@ export function checkWatchOptions(options: WatchOptions): CheckedWatchOptions {
   if (!FILTERS.has(filter)) {
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      `filter is 'all', 'puts' or 'deletes', not ${describeValue(filter)}`,
+      `filter must be 'all', 'puts' or 'deletes', not ${describeValue(filter)}`,
     );
   }
   const progressMs =

@@ -29,5 +29,5 @@ export async function runLeaseOrFenceQuery<Type extends LeaseOrFenceResult['type
     query,
   });
   if (hasType(result, type)) return { result, revision, term };
-  throw new QuorateError('INTERNAL', `${type} was answered with ${result.type}`);
+  throw new QuorateError('INTERNAL', `unexpected response to ${type}: ${result.type}`);
 }

@@ -76,11 +76,11 @@ export const ETCD_ERRORS = {
   /** etcd has no such error. */
   standalone: [
     FAILED_PRECONDITION,
-    'etcdserver: a standalone node takes no members; start it with --peers instead',
+    'etcdserver: cannot add members in standalone mode; start the node with --peers instead',
   ],
   placementDecides: [
     FAILED_PRECONDITION,
-    'etcdserver: the placement decides which members vote; see quorate placement',
+    'etcdserver: voters are managed by the placement policy; see quorate placement',
   ],
   notLearner: [FAILED_PRECONDITION, 'etcdserver: can only promote a learner member'],
   learnerNotReady: [

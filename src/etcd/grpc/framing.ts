@@ -92,7 +92,7 @@ class MessageBuffer {
 
   /** Called when the stream ends. Throws `EtcdError` if it ended in the middle of a message. */
   end(): void {
-    if (this.length > 0) throw new EtcdError(GRPC.INTERNAL, 'the request ends within a message');
+    if (this.length > 0) throw new EtcdError(GRPC.INTERNAL, 'the request message is truncated');
   }
 }
 

@@ -150,7 +150,7 @@ export class MessageType<T> implements FieldCodec<T, PartialMessage<T>> {
       if (row === undefined) skipField(from, tag & 7);
       else if (tag === row.tag) setField(values, row, row.type.read(from, limits));
       else if (row.rule === 'many' && (tag & 7) === 2) readPacked(from, limits, row, values);
-      else throw new MalformedMessage(`the field ${row.name} has the wire type ${tag & 7}`);
+      else throw new MalformedMessage(`field ${row.name} has unexpected wire type ${tag & 7}`);
     }
     return asMessage<T>(values);
   }
@@ -302,5 +302,5 @@ export function asList(value: unknown): readonly unknown[] {
 
 function requireJsonArray(json: Json): readonly Json[] {
   if (Array.isArray(json)) return json;
-  throw new MalformedMessage(`expected a list, not ${JSON.stringify(json)}`);
+  throw new MalformedMessage(`expected an array, not ${JSON.stringify(json)}`);
 }

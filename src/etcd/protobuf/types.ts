@@ -162,5 +162,5 @@ function parseIntegerInRange(json: Json, { min, max }: typeof INT64): bigint {
 function parseInteger(json: Json): bigint {
   if (typeof json === 'number' && Number.isInteger(json)) return BigInt(json);
   if (typeof json === 'string' && /^-?\d{1,20}$/u.test(json)) return BigInt(json);
-  throw new MalformedMessage(`expected a whole number, not ${JSON.stringify(json)}`);
+  throw new MalformedMessage(`expected an integer, not ${JSON.stringify(json)}`);
 }

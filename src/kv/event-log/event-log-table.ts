@@ -37,7 +37,7 @@ export class EventLogTable {
   /** Stores the record, and drops the one that was written first if there are too many. See `eventLogWrite`. */
   write({ kind: number, atMs, details }: Omit<EventLogRecord, 'type'>, minGapMs = 0): boolean {
     const kind = EVENT_LOG_KINDS[number];
-    invariant(kind !== undefined, 'a record of the event log must have a known kind');
+    invariant(kind !== undefined, 'an event log record must have a known kind');
     const before = this.#current[kind];
     if (before.some((other) => Math.abs(other.atMs - atMs) < minGapMs)) return false;
     // The copy keeps the record from holding on to the whole log entry.

@@ -13,14 +13,14 @@ import {
  * peers fetches its data again automatically (data-loss.ts).
  */
 const DATA_LOSS_HINT =
-  'No other node has this data, so keep this directory. Put back a copy of it, or salvage it or restore a backup with quorate snapshot restore --data.';
+  'No other node has this data, so keep this directory. Replace it with a copy, or use quorate snapshot restore --data to salvage it or restore a backup.';
 
 export function corruptError(message: string, cause?: unknown): QuorateError {
   return new QuorateError('CORRUPT', message, { details: { hint: DATA_LOSS_HINT }, cause });
 }
 
 export function dataLossError(message: string): QuorateError {
-  return new QuorateError('REPAIRING', `${message}: acknowledged data may be lost here`, {
+  return new QuorateError('REPAIRING', `${message}: this node may have lost acknowledged data`, {
     details: { hint: DATA_LOSS_HINT },
   });
 }
@@ -47,14 +47,14 @@ export function assertFeatureLevel(
   if (needed === null) return;
   throw new QuorateError(
     'FORMAT_UNSUPPORTED',
-    `${what} has the feature level ${releaseOfLevel(level)}, which this version does not support`,
+    `${what} has feature level ${releaseOfLevel(level)}, which this version does not support`,
     { details: { hint: `Start ${needed}; nothing was changed.` } },
   );
 }
 
 export function lockedError(path: string, cause?: unknown): QuorateError {
-  return new QuorateError('DATA_LOCKED', `another process has ${path} open`, {
-    details: { hint: 'Stop that process, or give this node a data directory of its own.' },
+  return new QuorateError('DATA_LOCKED', `${path} is locked by another process`, {
+    details: { hint: 'Stop that process, or use a separate data directory for this node.' },
     cause,
   });
 }
@@ -63,7 +63,7 @@ export function lockedError(path: string, cause?: unknown): QuorateError {
 export function deletedError(path: string, cause?: unknown): QuorateError {
   const hint =
     'If it was moved, move it back. Otherwise restart only this node, which then fetches the data from a majority of the others. ' +
-    'If they lack it too, first export the keys from a node that still runs.';
+    'If they have lost it too, first export the keys from a running node.';
   return unusableDirectoryError(
     path,
     'was deleted, moved or replaced while the node was running',
@@ -83,7 +83,7 @@ export function unusableDirectoryError(
 
 export function wrongNodeError(path: string, owner: string, requested: string): QuorateError {
   return new QuorateError('WRONG_NODE', `${path} belongs to node ${owner}, not to ${requested}`, {
-    details: { hint: `Start it with the id ${owner}, or name the data directory of ${requested}.` },
+    details: { hint: `Start it with ID ${owner}, or specify the data directory for ${requested}.` },
   });
 }
 
@@ -104,7 +104,7 @@ export function nonessentialWriteError(what: string, cause: Error): QuorateError
 export function ioError(what: string, cause: Error): QuorateError {
   if (QuorateError.is(cause)) return cause;
   return new QuorateError('IO_FAILED', `${what}: ${cause.message}`, {
-    details: { hint: 'Check the disk (space, health, mount), then start the node again.' },
+    details: { hint: 'Check the disk (space, health, mount), then restart the node.' },
     cause,
   });
 }

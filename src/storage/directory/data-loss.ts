@@ -61,6 +61,6 @@ export function replacedByRecoveredCluster(
   }: { readonly recoveredCluster: Genesis; readonly roster: readonly MemberRecord[] },
 ): ReplacedDirectory {
   const { clusterId, voters } = recoveredCluster;
-  const reason = `quorate recover has replaced its cluster by ${clusterId}, bootstrapped on ${voters[0]?.id}`;
+  const reason = `quorate recover replaced its cluster with ${clusterId}, bootstrapped on ${voters[0]?.id}`;
   return { reason, incarnation, clusterId, roster, recoveredCluster };
 }

@@ -80,8 +80,9 @@ export function classifyDataDirectory(dir: string, names: readonly string[] | nu
   if (names.includes(IDENTITY_FILE)) return 'ours';
   if (names.includes(UNFINISHED_LOST_DIRECTORY)) return 'unfinished quarantine';
   if (hasSnapshots(names))
-    throw corruptError(`${dir} has snapshots but its file ${IDENTITY_FILE} is missing`);
-  if (names.includes(PEER_WRITE_COUNTS_FILE)) throw corruptError(`${dir} has lost its file ${IDENTITY_FILE}`);
+    throw corruptError(`${dir} has snapshots but its ${IDENTITY_FILE} file is missing`);
+  if (names.includes(PEER_WRITE_COUNTS_FILE))
+    throw corruptError(`${dir} is missing its ${IDENTITY_FILE} file`);
   if (lostDirectoriesAmong(names).length > 0) return 'unfinished renewal';
   const unknownFile = names.find((name) => !PARTIAL_CREATION_FILES.has(name));
   if (unknownFile !== undefined) throw notDataDirectoryError(dir, unknownFile);
@@ -92,7 +93,7 @@ export function classifyDataDirectory(dir: string, names: readonly string[] | nu
 export function assertNoPendingRestore(dir: string, names: readonly string[]): void {
   if (!names.includes(PENDING_RESTORE_DIRECTORY)) return;
   const details = {
-    hint: 'Repeat quorate snapshot restore --data to complete it.',
+    hint: 'Rerun quorate snapshot restore --data to complete it.',
     reason: 'pendingRestore',
   };
   throw new QuorateError('DATA_DIR_UNUSABLE', `${dir} has an unfinished restore`, { details });
@@ -126,7 +127,7 @@ export async function assertLogNeverWritten(directory: DirectoryHandle): Promise
   const slots = await directory.files.read(WATERMARK_FILE);
   const started = slots !== null && decodeWatermarkFile(slots).newest?.writes !== 0;
   if (started || log.kind === 'records') {
-    throw corruptError(`${directory.path} has a log but its file ${IDENTITY_FILE} is missing`);
+    throw corruptError(`${directory.path} has a log but its ${IDENTITY_FILE} file is missing`);
   }
 }
 
@@ -165,11 +166,11 @@ export function errorCodeOf(error: unknown): string | undefined {
 }
 
 function notDataDirectoryError(dir: string, name: string): QuorateError {
-  const ifEtcd = name === 'member' ? ' Then quorate import etcd copies the data of etcd.' : '';
-  const hint = `Name an empty directory, or one that Quorate made (--data).${ifEtcd}`;
+  const ifEtcd = name === 'member' ? ' Then run quorate import etcd to copy the etcd data.' : '';
+  const hint = `Specify an empty directory or an existing Quorate data directory (--data).${ifEtcd}`;
   return unusableDirectoryError(
     dir,
-    `is not empty and not a Quorate data directory (it holds ${name})`,
+    `is not empty and not a Quorate data directory (it contains ${name})`,
     hint,
   );
 }

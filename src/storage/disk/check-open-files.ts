@@ -38,7 +38,7 @@ export async function checkPermissions(handle: DirectoryHandle): Promise<void> {
     throw unusableDirectoryError(
       path.join(handle.path, own[place] ?? ''),
       `cannot be used by this user (${errorCodeOf(result.reason)})`,
-      'Give it back its owner, mode and attributes.',
+      'Restore its owner, mode and attributes.',
     );
   }
 }

@@ -193,7 +193,7 @@ export class LevelEngine implements KeyValueEngine {
     } catch (error) {
       return unwrapLevelError(error).cause;
     }
-    return deletedError(`${this.#location}, or its file LOCK,`);
+    return deletedError(`${this.#location} (or its LOCK file)`);
   }
 }
 

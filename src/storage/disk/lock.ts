@@ -67,10 +67,10 @@ function lockPermissionError(dir: string, error: unknown): QuorateError {
  */
 function tempDirectoryError(dir: string, error: unknown): QuorateError {
   const why = messageOf(error);
-  const hint = 'Set TMPDIR to a directory on a disk with room, such as /dev/shm.';
+  const hint = 'Set TMPDIR to a directory with free space, such as /dev/shm.';
   return unusableDirectoryError(
     dir,
-    `cannot store the files that are needed to lock a data directory: ${why}`,
+    `cannot store the temporary files for the data directory lock: ${why}`,
     hint,
     error,
   );

@@ -234,7 +234,7 @@ export class ScratchFile implements ColdBlockStore {
    */
   #checksumError(): QuorateError {
     const message = `the scratch file ${this.#path} returned data that differs from what was written`;
-    const hint = 'No durable data is lost. Start the node again, and check its disk and memory for faults.';
+    const hint = 'No durable data is lost. Restart the node, and check its disk and memory for faults.';
     return new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } });
   }
 }

@@ -16,14 +16,14 @@ export class ByteCursor {
 
   byte(): number {
     const byte = this.#bytes[this.#at];
-    if (byte === undefined) throw new MalformedBytesError('the bytes end too early');
+    if (byte === undefined) throw new MalformedBytesError('unexpected end of data');
     this.#at += 1;
     return byte;
   }
 
   bytes(length: number): Uint8Array {
     const end = this.#at + length;
-    if (end > this.#bytes.length) throw new MalformedBytesError('the bytes end too early');
+    if (end > this.#bytes.length) throw new MalformedBytesError('unexpected end of data');
     const found = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return found;
@@ -41,7 +41,7 @@ export class ByteCursor {
       if (byte === 0 && scale > 1) break;
       if (byte < 128) return value;
     }
-    throw new MalformedBytesError('a number is too long');
+    throw new MalformedBytesError('varint is too long');
   }
 
   string(): Uint8Array {

@@ -76,7 +76,7 @@ function readFragmentAt(block: Uint8Array, at: number, start: number, isLast: bo
     return isLast ? { kind: 'torn', offset } : { kind: 'corrupt', offset, what: 'a record is too long' };
   }
   if (maskedCrc(block.subarray(at + HEADER_BYTES - 1, end)) !== crc) {
-    return { kind: 'corrupt', offset, what: 'a record fails its check' };
+    return { kind: 'corrupt', offset, what: 'a record has a checksum mismatch' };
   }
   return { kind: 'fragment', offset, type, data: block.subarray(at + HEADER_BYTES, end) };
 }

@@ -41,7 +41,7 @@ export function readManifest(file: Uint8Array): ManifestResult {
     }
   }
   if (NEEDED_TAGS.every((tag) => found.tags.has(tag))) return { kind: 'valid', live: found };
-  return { kind: 'corrupt', offset: file.length, what: 'it ends too early' };
+  return { kind: 'corrupt', offset: file.length, what: 'it is truncated' };
 }
 
 /** Tags of the fields that every manifest must have: the first log file, the next file number, the last sequence. */

@@ -105,7 +105,7 @@ export async function findCorruptionWhileOpen(files: DatabaseFiles): Promise<Fil
   if (content === null) return { file, offset: 0, what: MISSING };
   for (const part of readLogFile(content))
     if (part.kind === 'corrupt' || (part.kind === 'torn' && part.offset === 0))
-      return { file, offset: part.offset, what: part.kind === 'torn' ? 'it ends too early' : part.what };
+      return { file, offset: part.offset, what: part.kind === 'torn' ? 'it is truncated' : part.what };
   const newest = Math.max(...live.tables);
   const isNewest = (name: string): boolean => TABLE_NAME.test(name) && Number.parseInt(name, 10) === newest;
   return await findCorruptTable(files, files.names.filter(isNewest));
@@ -210,7 +210,7 @@ async function findLiveFiles(files: DatabaseFiles): Promise<LiveFilesResult> {
   const current = await files.read('CURRENT');
   if (current === null) return corruptManifestResult('CURRENT', 0, MISSING);
   const name = /^(MANIFEST-\d+)\n$/u.exec(Buffer.from(current).toString('latin1'))?.[1];
-  if (name === undefined) return corruptManifestResult('CURRENT', 0, 'it does not name a manifest file');
+  if (name === undefined) return corruptManifestResult('CURRENT', 0, 'it does not refer to a manifest file');
   const content = await files.read(name);
   if (content === null) return corruptManifestResult(name, 0, MISSING);
   const manifest = readManifest(content);
@@ -286,7 +286,7 @@ class KeyIndexBuilder {
       this.#lastRead?.file === file ? this.#lastRead : { file, values: await this.#readNewestValues(file) };
     this.#lastRead = last;
     const value = last.values.get(key);
-    if (value === undefined) throw new Error(`${file} has changed while it was read`);
+    if (value === undefined) throw new Error(`${file} changed while being read`);
     return value;
   }
 
@@ -346,7 +346,7 @@ function readWriteBatch(record: Uint8Array): readonly KeyVersion[] {
   const versions: KeyVersion[] = [];
   while (!cursor.isAtEnd) {
     const kind = cursor.byte();
-    if (kind !== PUT && kind !== DELETION) throw new MalformedBytesError(`unknown kind of change: ${kind}`);
+    if (kind !== PUT && kind !== DELETION) throw new MalformedBytesError(`unknown change type: ${kind}`);
     const key = cursor.string();
     versions.push({ key, sequence: first + versions.length, value: kind === PUT ? cursor.string() : null });
   }

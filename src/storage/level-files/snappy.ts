@@ -17,7 +17,7 @@ export function decompressSnappy(compressed: Uint8Array): Uint8Array {
     const size =
       kind === 0 ? literalLength(tag >> 2, input) : kind === 1 ? ((tag >> 2) & 7) + 4 : (tag >> 2) + 1;
     if (at + size > length)
-      throw new MalformedBytesError('a compressed block is longer than its header says');
+      throw new MalformedBytesError('a compressed block is longer than its declared length');
     if (kind === 0) output.set(input.bytes(size), at);
     else
       copyBackReference(
@@ -28,7 +28,7 @@ export function decompressSnappy(compressed: Uint8Array): Uint8Array {
       );
     at += size;
   }
-  if (at < length) throw new MalformedBytesError('a compressed block is shorter than its header says');
+  if (at < length) throw new MalformedBytesError('a compressed block is shorter than its declared length');
   return output;
 }
 

@@ -47,7 +47,7 @@ export function readBlock(file: Uint8Array, handle: BlockHandle): TableBlock {
   const content = tryParse(() => (file[offset + bytes] === SNAPPY ? decompressSnappy(stored) : stored));
   const records: TableBlock['records'][number][] = [];
   const isParsed = content !== null && tryParse(() => parseRecords(content, records)) !== null;
-  if (!isValid) return { records, corruption: 'fails its check' };
+  if (!isValid) return { records, corruption: 'has a checksum mismatch' };
   return { records, corruption: isParsed ? null : 'is invalid' };
 }
 
@@ -65,7 +65,7 @@ function parseRecords(content: Uint8Array, records: TableBlock['records'][number
     const rest = cursor.varint();
     const valueBytes = cursor.varint();
     if (shared > key.length)
-      throw new MalformedBytesError('a key shares more bytes than the key before it has');
+      throw new MalformedBytesError('shared key prefix is longer than the previous key');
     key = Buffer.concat([key.subarray(0, shared), cursor.bytes(rest)]);
     records.push([key, cursor.bytes(valueBytes)]);
   }

@@ -54,7 +54,7 @@ export function findTableCorruption(file: Uint8Array): TableCorruption | null {
   for (const part of readBlockHandles(file)) {
     if (part.kind === 'corrupt') return part;
     if (tryParse(() => hasValidChecksum(file, part.handle)) !== true) {
-      return tableCorruption(part.handle.offset, 'a block fails its check');
+      return tableCorruption(part.handle.offset, 'a block has a checksum mismatch');
     }
   }
   return null;
@@ -66,7 +66,7 @@ function* readBlockHandles(
 ): Generator<TableCorruption | { readonly kind: 'block'; readonly handle: BlockHandle }> {
   const offset = Math.max(0, file.length - FOOTER_BYTES);
   const footer = readFooter(file.subarray(offset));
-  if (footer === null) return yield tableCorruption(offset, 'its end is missing or corrupt');
+  if (footer === null) return yield tableCorruption(offset, 'its footer is missing or corrupt');
   const { records, corruption } = readBlock(file, footer.index);
   if (corruption !== null) yield tableCorruption(footer.index.offset, `its index ${corruption}`);
   for (const [, value] of records) {

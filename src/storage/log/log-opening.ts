@@ -122,7 +122,7 @@ async function readStoredState(
 ): Promise<{ readonly found: DecodedState; readonly stored: StateRecord }> {
   const found = await readState(engine);
   if (found.kind === 'unsupported')
-    throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
+    throw unsupportedFormatError('the hard state record', found.version, STATE_VERSION);
   return { found, stored: found.kind === 'valid' ? found.state : initialStateRecord(start) };
 }
 

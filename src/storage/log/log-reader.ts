@@ -171,9 +171,9 @@ export class LogReader {
 function decodeBlockOrThrow(record: EngineRecord, index: LogIndex): LogBlock {
   const decoded = decodeBlock(record.value);
   if (decoded.kind === 'unsupported')
-    throw unsupportedFormatError('a block of the log', decoded.version, BLOCK_VERSION);
+    throw unsupportedFormatError('a log block', decoded.version, BLOCK_VERSION);
   if (decoded.kind === 'corrupt' || !matchesKey(decoded.block, record)) {
-    throw corruptError(`the block of the log that should hold index ${index} fails its checks`);
+    throw corruptError(`the log block for index ${index} failed verification`);
   }
   return decoded.block;
 }

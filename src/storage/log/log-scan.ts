@@ -96,11 +96,9 @@ class LogScanner {
   #scanStateRecord(record: EngineRecord): ScanStopReason | null {
     const found = decodeStateRecord(record);
     if (found.kind === 'unsupported')
-      throw unsupportedFormatError('the record of term and vote', found.version, STATE_VERSION);
+      throw unsupportedFormatError('the hard state record', found.version, STATE_VERSION);
     if (found.kind !== 'valid') {
-      return corruptionStopReason(
-        `the record of term and vote behind index ${this.end.index} fails its checks`,
-      );
+      return corruptionStopReason(`the hard state record after index ${this.end.index} failed verification`);
     }
     const { writes, end } = found.state;
     if (end.index > this.end.index) return this.#missingEntriesReason(end.index);
@@ -109,7 +107,7 @@ class LogScanner {
     if (writes <= this.#writes) {
       return {
         kind: 'gap',
-        detail: `write ${this.#writes} truncated the log, and the removed entries are back`,
+        detail: `write ${this.#writes} truncated the log, but the removed entries reappeared`,
       };
     }
     this.#writes = writes;
@@ -119,15 +117,15 @@ class LogScanner {
   #scanBlock(first: LogIndex, value: Uint8Array): ScanStopReason | null {
     const decoded = decodeBlock(value);
     if (decoded.kind === 'unsupported')
-      throw unsupportedFormatError('a block of the log', decoded.version, BLOCK_VERSION);
+      throw unsupportedFormatError('a log block', decoded.version, BLOCK_VERSION);
     if (decoded.kind === 'corrupt')
-      return corruptionStopReason(`the block at index ${first} fails its checks`);
+      return corruptionStopReason(`the block at index ${first} failed verification`);
     const { block } = decoded;
     if (block.previous.index + 1 !== first)
-      return corruptionStopReason(`the block at index ${first} is out of place`);
+      return corruptionStopReason(`the block at index ${first} is out of order`);
     if (first > this.end.index + 1) return this.#missingEntriesReason(first - 1);
     if (!isSameChainPoint(block.previous, this.end)) {
-      return corruptionStopReason(`the block at index ${first} does not continue the log before it`);
+      return corruptionStopReason(`the block at index ${first} does not chain to the previous block`);
     }
     this.#recordVerifiedBlock(block);
     return null;

@@ -54,13 +54,13 @@ const RULES: readonly RecoveryRule[] = [
   },
   {
     matches: ({ state }) => state.kind === 'corrupt',
-    rejection: () => corruptError('the record of term and vote fails its checks'),
+    rejection: () => corruptError('the hard state record failed verification'),
   },
   {
     // The log has entries but does not end with a state record (term, vote and log bounds). Every batch ends with such
     // a record, so data was lost.
     matches: ({ state, scan }) => state.kind === 'absent' && (scan.end.index > 0 || scan.stop.kind !== 'end'),
-    rejection: () => dataLossError('the record of term and vote is missing'),
+    rejection: () => dataLossError('the hard state record is missing'),
   },
   {
     // The watermark file has counted more durable batches than the database has. So LevelDB has lost whole batches,

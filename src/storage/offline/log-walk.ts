@@ -64,12 +64,12 @@ function decodeBlockToItems(
     return { pieces: [...pieces, corruptionItem(first, `a block of format ${decoded.version}`)], end: null };
   }
   if (decoded.kind === 'corrupt' || decoded.block.previous.index + 1 !== first) {
-    const what = `the block of ${value.length} bytes that begins here fails its checks`;
+    const what = `the block of ${value.length} bytes at this index failed verification`;
     return { pieces: [...pieces, corruptionItem(first, what)], end: null };
   }
   const { previous, entries, end } = decoded.block;
   if (before !== null && !gap && !isSameChainPoint(before, previous)) {
-    pieces.push(corruptionItem(first, 'the block that begins here does not continue the one before it'));
+    pieces.push(corruptionItem(first, 'the block at this index does not chain to the previous block'));
   }
   return { pieces: [...pieces, ...entries.map((entry) => ({ kind: 'entry', entry }) as const)], end };
 }

@@ -124,7 +124,7 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   begin(id: string): SnapshotWriter {
-    assert(isSnapshotId(id), `${id} is not a snapshot id`);
+    assert(isSnapshotId(id), `${id} is not a valid snapshot ID`);
     this.#creatingId = id;
     return new LocalSnapshotWriter({
       id,
@@ -158,7 +158,7 @@ export class SnapshotFiles implements SnapshotStore {
     // A failed read is not corrupt if the snapshot was deleted during the read.
     if (found !== null || !this.#manifests.includes(manifest)) return found;
     const reason = this.#readError === null ? '' : ` (${this.#readError.message})`;
-    throw corruptError(`chunk ${chunk} of snapshot ${id} fails its check${reason}`);
+    throw corruptError(`chunk ${chunk} of snapshot ${id} has a checksum mismatch${reason}`);
   }
 
   async isManifestIntact(manifest: SnapshotManifest): Promise<boolean> {
@@ -200,7 +200,7 @@ export class SnapshotFiles implements SnapshotStore {
     const isValid = manifest !== null && manifest.id === id;
     if (!isValid || !hasData) this.#hasLostSnapshot = true;
     if (!isValid) warn(`the manifest of snapshot ${id} is corrupt`);
-    else if (!hasData) warn(`the data of snapshot ${id} is missing`);
+    else if (!hasData) warn(`the data file for snapshot ${id} is missing`);
     else if (manifest.clusterId !== (clusterId() ?? manifest.clusterId))
       warn(`snapshot ${id} belongs to another cluster`);
     else this.#addManifest(manifest);

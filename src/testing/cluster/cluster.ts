@@ -131,7 +131,7 @@ export class Cluster<M extends Member> {
       if (found !== undefined) return found;
       if (systemClock.now() >= deadline) {
         const message = `${idsOf(this.#inState('running'))} have not ${goal} within ${ELECTION_LIMIT_MS} ms`;
-        const hint = "settings: { logLevel: 'info' } shows what the nodes do";
+        const hint = "settings: { logLevel: 'info' } enables node logs";
         throw new QuorateError('TIMEOUT', message, { details: { hint } });
       }
       await sleep(this.#backend.pollIntervalMs);
@@ -143,10 +143,10 @@ export class Cluster<M extends Member> {
     const faults = Object.entries({
       killed: idsOf(this.#inState('down')),
       paused: idsOf(this.#inState('paused')),
-      'cut off': idsOf(this.#cutOff),
-      'cut links': this.#cutLinks.map(({ from, to }) => `${from} to ${to}`).join(', '),
+      isolated: idsOf(this.#cutOff),
+      'blocked links': this.#cutLinks.map(({ from, to }) => `${from} to ${to}`).join(', '),
     }).flatMap(([fault, ids]) => (ids === '' ? [] : [`${fault}: ${ids}`]));
-    const message = `the test cluster has no majority that could elect a leader; ${faults.join('; ')}`;
+    const message = `the test cluster has no quorum to elect a leader; ${faults.join('; ')}`;
     return new QuorateError('NO_QUORUM', message, {
       details: { hint: 'call heal() or restart(node) first' },
     });
@@ -168,8 +168,8 @@ export class Cluster<M extends Member> {
     this.#requireSeveralNodes('partition');
     const side = nodes === undefined ? [await this.#leader()] : this.membersOf(nodes);
     if (side.length === 0 || side.length === this.#members.length) {
-      const message = `a partition needs nodes on both sides, but it was given ${side.length === 0 ? 'none' : 'all'}`;
-      const hint = "name one side: partition('n1'); heal() ends a partition";
+      const message = `a partition requires nodes on both sides, but it was given ${side.length === 0 ? 'none' : 'all'}`;
+      const hint = "specify one side: partition('n1'); heal() removes the partition";
       throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
     }
     this.#cutOff = side;
@@ -180,7 +180,7 @@ export class Cluster<M extends Member> {
   /** Only for a back end that can cut one direction of a link. */
   async cutLink(from: M, to: M): Promise<void> {
     if (from === to) {
-      const hint = "name the sender and the receiver: cutLink('n1', 'n2')";
+      const hint = "specify the sender and the receiver: cutLink('n1', 'n2')";
       throw new QuorateError('INVALID_ARGUMENT', `${from.id} has no link to itself`, { details: { hint } });
     }
     this.#cutLinks = [...this.#cutLinks, { from: from.id, to: to.id }];
@@ -197,10 +197,10 @@ export class Cluster<M extends Member> {
 
   #requireSeveralNodes(method: string): void {
     if (this.#members.length > 1) return;
-    const hint = "use startTestCluster({ nodes: 3 }); kill('n1') and heal() make an outage of a single node";
+    const hint = "use startTestCluster({ nodes: 3 }); kill('n1') and heal() simulate a single-node outage";
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      `${method}() needs three nodes, and this test cluster has one`,
+      `${method}() requires three nodes, but this test cluster has one`,
       {
         details: { hint },
       },
@@ -216,7 +216,7 @@ export class Cluster<M extends Member> {
     const member = this.#members.find((each) => each.id === node || this.#nodeOf(each) === node);
     if (member !== undefined) return member;
     const message = `${inspect(node, { depth: 0, breakLength: Infinity })} is not a node of this test cluster`;
-    const hint = `pass one of cluster.nodes, the result of await cluster.leader(), or an id: ${idsOf(this.#members)}`;
+    const hint = `pass one of cluster.nodes, the result of await cluster.leader(), or an ID: ${idsOf(this.#members)}`;
     throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
   }
 

@@ -34,19 +34,16 @@ export function checkOptions(
   const { nodes = sizes[0], settings = {}, image } = options;
   const unknown = Object.keys(options).find((key) => !keys.some((known) => known === key));
   if (unknown !== undefined)
-    throw optionError(`"${unknown}" is not an option of ${caller}; allowed: ${keys.join(', ')}`, example);
+    throw optionError(`unknown option "${unknown}" for ${caller}; allowed: ${keys.join(', ')}`, example);
   if (!sizes.some((size) => size === nodes))
     throw optionError(`nodes is ${inspect(nodes)}; allowed: ${sizes.join(', ')}`, example);
   if (image !== undefined && (typeof image !== 'string' || image === ''))
-    throw optionError(
-      `image is ${inspect(image)}; allowed: the name of an image`,
-      "for example 'quorate:latest'",
-    );
+    throw optionError(`image is ${inspect(image)}; allowed: an image name`, "for example 'quorate:latest'");
   requireObject('settings', settings, example);
   const reserved = [...RESERVED_SETTINGS, 'port'].find((key) => key in settings);
   if (reserved !== undefined) {
-    const hint = 'startNode of quorate/server takes every setting';
-    throw optionError(`a test cluster chooses the setting "${reserved}" itself`, hint);
+    const hint = 'use startNode from quorate/server to control all settings';
+    throw optionError(`the setting "${reserved}" is managed by the test cluster`, hint);
   }
   // A test needs little disk space, so it must not wait for the reserve that protects a real node.
   const { logLevel = 'silent', diskReserveBytes = 0, allowedOrigins = TEST_ORIGINS } = settings;

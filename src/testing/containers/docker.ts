@@ -18,13 +18,13 @@ export interface DockerConnection {
 export async function connectToDocker(): Promise<DockerConnection> {
   // An optional peer dependency: programs that use only `startTestCluster` do not have it.
   const library = await import('testcontainers').catch((cause: unknown) => {
-    const problem = `the package testcontainers cannot be loaded (${messageOf(cause)})`;
+    const problem = `failed to load the testcontainers package (${messageOf(cause)})`;
     throw unavailableError(problem, 'run npm install --save-dev testcontainers@11', cause);
   });
   const client = await library.getContainerRuntimeClient().catch((cause: unknown) => {
     const advice =
-      'install and start Docker Engine or Docker Desktop. On Linux, this user must be root or in the group docker. If `docker info` works, set DOCKER_HOST to the address in `docker context ls`';
-    throw unavailableError('no Docker Engine answers', advice, cause);
+      'install and start Docker Engine or Docker Desktop. On Linux, this user must be root or in the docker group. If `docker info` works, set DOCKER_HOST to the address in `docker context ls`';
+    throw unavailableError('cannot connect to Docker Engine', advice, cause);
   });
   return { library, client };
 }

@@ -32,8 +32,7 @@ function dependencyFiles(target: string, dir: string, dependents: readonly strin
   const searched = createRequire(manifest).resolve.paths('any-package') ?? [];
   return Object.keys(dependencies).flatMap((name) => {
     const found = searched.map((each) => path.join(each, name)).find((each) => existsSync(each));
-    if (found === undefined)
-      throw new Error(`${name}, which ${dir} needs, is not in a node_modules directory`);
+    if (found === undefined) throw new Error(`${name} (required by ${dir}) not found in node_modules`);
     const [below, source] = [`${target}/node_modules/${name}`, realpathSync(found)];
     if (dependents.includes(source)) return [];
     return [...directoryFiles(below, source), ...dependencyFiles(below, source, [...dependents, dir])];

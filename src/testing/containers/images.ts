@@ -40,8 +40,8 @@ export async function provideBaseImage(engine: Engine): Promise<string> {
   } catch (cause) {
     if (process.platform !== 'linux' || !tools.some(({ name }) => name === 'nft')) {
       const advice =
-        "let Docker reach Docker Hub and Debian's packages, or on Linux install nftables on this machine";
-      throw unavailableError(`the base image cannot be made (${messageOf(cause)})`, advice, cause);
+        'give Docker access to Docker Hub and the Debian mirrors, or on Linux install nftables on this host';
+      throw unavailableError(`failed to build the base image (${messageOf(cause)})`, advice, cause);
     }
   }
   const programs = [{ name: 'node', file: process.execPath }, ...tools];
@@ -67,7 +67,7 @@ export async function provideNodeImage(engine: Engine, base: string): Promise<st
 export async function pullImage({ client, library }: Engine, image: string): Promise<string> {
   const name = library.ImageName.fromString(image);
   await client.image.pull(name).catch((cause: unknown) => {
-    throw new Error(`the image ${image} cannot be pulled: ${messageOf(cause).trim()}`, { cause });
+    throw new Error(`failed to pull image ${image}: ${messageOf(cause).trim()}`, { cause });
   });
   return name.string;
 }
@@ -99,5 +99,5 @@ async function build(
   );
   await rm(context, { recursive: true });
   if ((await imageId(engine, image)) !== null) return image;
-  throw new Error(`the build of ${image} failed:\n${output.split('\n').slice(-8).join('\n')}`);
+  throw new Error(`failed to build ${image}:\n${output.split('\n').slice(-8).join('\n')}`);
 }

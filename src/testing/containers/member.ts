@@ -34,7 +34,7 @@ export class ContainerMember implements Member {
   get failure(): QuorateError | null {
     if (!this.#shouldRun || this.#node.alive) return this.#failure;
     const log = this.#node.log.slice(-FAILURE_LOG_LINES).join('\n');
-    return new QuorateError('UNAVAILABLE', `its container has ended:\n${log}`);
+    return new QuorateError('UNAVAILABLE', `its container exited:\n${log}`);
   }
 
   async leaderId(): Promise<string | null> {
@@ -92,7 +92,7 @@ export class ContainerMember implements Member {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         const sent = request(url, options, resolve);
         sent
-          .on('timeout', () => sent.destroy(new Error('no response in time')))
+          .on('timeout', () => sent.destroy(new Error('request timed out')))
           .on('error', reject)
           .end();
       });

@@ -138,7 +138,7 @@ export class NodeContainer {
     this.#exitCode = null;
     this.#state = 'running';
     const name = `${this.#plan.pod.name}-life-${this.#count.starts}`;
-    this.#note(`-- starts as ${name}`);
+    this.#note(`-- starting as ${name}`);
     const container = this.#plan.engine.docker.getContainer(name);
     try {
       await withWait(this.#container(name)).start();
@@ -146,7 +146,7 @@ export class NodeContainer {
     } catch (error) {
       await container.kill().catch(() => {});
       await this.#untilEnd(container);
-      throw new Error(`${this.id} does not start: ${messageOf(error)}\n${this.#log.slice(-40).join('\n')}`, {
+      throw new Error(`${this.id} failed to start: ${messageOf(error)}\n${this.#log.slice(-40).join('\n')}`, {
         cause: error,
       });
     }
@@ -178,7 +178,7 @@ export class NodeContainer {
       ({ StatusCode }: { readonly StatusCode: number }) => StatusCode,
       () => null,
     );
-    this.#note(`-- ended: exit code ${code}`);
+    this.#note(`-- exited with code ${code}`);
     this.#exitCode = code;
     this.#state = 'down';
     this.#life = null;

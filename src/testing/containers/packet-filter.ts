@@ -149,7 +149,7 @@ interface NamedCounter {
 
 function countersIn(json: string): readonly NamedCounter[] {
   const parsed: unknown = JSON.parse(json);
-  if (!hasList(parsed)) throw new Error(`nft answers without a list: ${json}`);
+  if (!hasList(parsed)) throw new Error(`unexpected nft output: ${json}`);
   return parsed.nftables.flatMap((each) => (isCounter(each) ? [each.counter] : []));
 }
 

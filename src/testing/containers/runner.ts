@@ -32,7 +32,7 @@ export async function startRunner(container: EngineContainer): Promise<Run> {
     stream.write(`${JSON.stringify({ program, args, input })}\n`);
     // The responses come in the order of the requests.
     const response = await responses.next();
-    if (response.done === true) throw new Error(`cannot run ${program}: the container has ended`);
+    if (response.done === true) throw new Error(`cannot run ${program}: the container exited`);
     const { ok, text } = JSON.parse(response.value);
     if (ok !== true) throw new Error(`${program} ${args.join(' ')} failed in its container:\n${text}`);
     return String(text);

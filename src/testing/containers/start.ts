@@ -42,7 +42,7 @@ async function startNodes(deployment: Deployment, settings: TestSettings): Promi
     const problems = backend.members.flatMap(({ lastProblem }) => lastProblem ?? []);
     if (problems.length === 0) throw cause;
     const advice =
-      "containers must reach each other, and this process their published ports. If it runs in a container, set TESTCONTAINERS_HOST_OVERRIDE to the address of Docker's host";
+      "containers must be able to reach each other, and this process must be able to reach their published ports. If it runs in a container, set TESTCONTAINERS_HOST_OVERRIDE to the address of Docker's host";
     throw unavailableError(`${cause.message} (${problems.join('; ')})`, advice, cause);
   });
   return {

@@ -71,7 +71,7 @@ export function readFrameHeader(
   { maxFrameBytes, maxElements = frame.length }: FrameLimits,
 ): { readonly reader: WireReader; readonly count: number } {
   if (frame.length > maxFrameBytes) {
-    throw new SchemaMismatchError(`a frame of ${frame.length} bytes; the limit is ${maxFrameBytes}`);
+    throw new SchemaMismatchError(`frame is too large: ${frame.length} bytes; the limit is ${maxFrameBytes}`);
   }
   const reader = new WireReader(frame, Math.min(maxElements, frame.length));
   const count = reader.enterList();

@@ -32,10 +32,10 @@ export function waitQueueNamePrefix(kind: WaitQueueKind, start: string): string 
 /** Returns `namespace` followed by `name`. Throws unless `name` is non-empty text and `namespace` is text. */
 export function checkWaitQueueName(kind: WaitQueueKind, name: string, namespace = ''): string {
   if (typeof name !== 'string' || name === '' || LONE_SURROGATE.test(name)) {
-    throw new QuorateError('INVALID_ARGUMENT', `the name of the ${kind} must be a non-empty string`);
+    throw new QuorateError('INVALID_ARGUMENT', `${kind} name must be a non-empty string`);
   }
   if (!LONE_SURROGATE.test(namespace)) return namespace + name;
-  throw new QuorateError('INVALID_ARGUMENT', `${kind} "${name}" needs a namespace whose prefix is UTF-8`);
+  throw new QuorateError('INVALID_ARGUMENT', `${kind} "${name}" requires a UTF-8 namespace prefix`);
 }
 
 /** Returns the kind and the name of the wait queue that a key or prefix belongs to; null for any other key. */

@@ -37,7 +37,7 @@ export const memberId: Shape<MemberId> = {
   read: (from) => {
     const id = name.read(from);
     if (id !== '') return asMemberId(id);
-    throw new SchemaMismatchError('a member id cannot be empty');
+    throw new SchemaMismatchError('member ID cannot be empty');
   },
 };
 

@@ -65,7 +65,7 @@ const entries: Shape<readonly Entry[]> = {
   read: (from) => {
     if (from.skipNil()) return [];
     const decoded = decodeEntries(bytes.read(from));
-    if (decoded === null) throw new SchemaMismatchError('the entries of an append cannot be read');
+    if (decoded === null) throw new SchemaMismatchError('malformed entries in append message');
     return decoded;
   },
 };
@@ -135,7 +135,7 @@ const hexId: Shape<string> = {
   read: (from) => {
     const wire = from.read();
     if (typeof wire === 'string' && /^[0-9a-f]{32}$/.test(wire)) return wire;
-    throw new SchemaMismatchError('an id must be 32 hex digits');
+    throw new SchemaMismatchError('ID must be 32 hex digits');
   },
 };
 
@@ -176,7 +176,7 @@ const genesis: Shape<Genesis> = {
       voters: initialMembers.read(from),
     };
     if (length === 5 && nullable(recoveryOrigin).read(from) !== null)
-      throw new SchemaMismatchError('a recovered cluster has no first rules');
+      throw new SchemaMismatchError('a recovered cluster cannot have initial access rules');
     const value = {
       ...bootstrapping,
       ...(length === 4 ? { recoveryOrigin: recoveryOrigin.read(from) } : {}),

@@ -24,9 +24,9 @@ export function parseReadLevel(level: unknown = 'linearizable', maxStalenessMs?:
   }
   if (known !== 'bounded') {
     if (maxStalenessMs === undefined) return known;
-    throw invalidArgumentError(`maxStalenessMs needs level bounded, not ${known}`);
+    throw invalidArgumentError(`maxStalenessMs requires level bounded, not ${known}`);
   }
-  if (maxStalenessMs === undefined) throw invalidArgumentError('level bounded needs maxStalenessMs');
+  if (maxStalenessMs === undefined) throw invalidArgumentError('level bounded requires maxStalenessMs');
   if (Number.isSafeInteger(maxStalenessMs) && maxStalenessMs >= 1 && maxStalenessMs <= MAX_STALENESS_MS) {
     return { maxStalenessMs };
   }

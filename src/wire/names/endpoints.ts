@@ -30,7 +30,7 @@ export function loginOfUrl(url: string): string | undefined {
   try {
     return login === undefined ? undefined : decodeURIComponent(login);
   } catch {
-    throw invalidArgumentError('the login in the URL has an invalid escape; write % as %25');
+    throw invalidArgumentError('invalid escape in URL credentials; encode % as %25');
   }
 }
 
@@ -43,15 +43,17 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
   const list = scheme === undefined ? url : url.slice(scheme.length).replace(/\/$/, '');
   const [other] = /^[a-z]+:\/\//u.exec(list) ?? [];
   if (other !== undefined)
-    throw invalidArgumentError(`the URL begins with ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);
+    throw invalidArgumentError(`unsupported URL scheme ${other}; use ${SCHEME}, or ${SECURE_SCHEME} for TLS`);
   if (/[@?=]/u.test(list))
-    throw invalidArgumentError(`the URL takes no parameters; a login is written ${SCHEME}NAME:PASSWORD@HOST`);
+    throw invalidArgumentError(
+      `URL parameters are not supported; specify credentials as ${SCHEME}NAME:PASSWORD@HOST`,
+    );
   return list.split(',').map((part) => {
     if (part.trim() === '') throw invalidArgumentError(`an address is missing in "${url}"`);
     const endpoint = parseEndpoint(part.trim());
     // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket rejects them.
     if (URL.canParse(`ws://${formatEndpoint(endpoint)}`)) return endpoint;
-    throw invalidEndpointError(part.trim(), 'the host is neither a name nor an IP address');
+    throw invalidEndpointError(part.trim(), 'invalid host name or IP address');
   });
 }
 
@@ -73,7 +75,7 @@ export function formatEndpoint({ host, port }: Endpoint): string {
 function invalidEndpointError(text: string, rule: string): QuorateError {
   // If the host was forgotten, a password stands in the place of the port.
   const shown = text.replace(/^([^:[]+:)(?!\d{0,5}$).*/su, '$1…');
-  return invalidArgumentError(`"${shown}" is not an endpoint: ${rule}`);
+  return invalidArgumentError(`"${shown}" is not a valid endpoint: ${rule}`);
 }
 
 function invalidArgumentError(message: string): QuorateError {

@@ -23,13 +23,13 @@ export interface ZoneLoss extends ZoneCount {
 
 /** What the loss of a zone means, as a clause for tables and messages. */
 export const ZONE_LOSS_TEXTS: Readonly<Record<VoterShare, string>> = {
-  minority: 'the cluster continues, and no write is lost',
-  half: 'the cluster stops; quorate recover loses no write',
-  majority: 'the cluster stops; quorate recover may lose the newest writes',
+  minority: 'the cluster stays available; no data loss',
+  half: 'quorum loss; quorate recover preserves all writes',
+  majority: 'quorum loss; quorate recover may lose recent writes',
 };
 
 /** What the loss of the only zone means. */
-export const LAST_ZONE_LOSS_TEXT = 'no node is left; only a backup helps';
+export const LAST_ZONE_LOSS_TEXT = 'all nodes are lost; restore from a backup';
 
 export function voterShare(count: number, total: number): VoterShare {
   if (2 * count === total) return 'half';

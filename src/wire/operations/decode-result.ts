@@ -41,6 +41,6 @@ export function checkValueSize(value: Bytes, limits: OperationLimits): DecodeFai
 function tooLargeFailure(what: 'KEY' | 'VALUE', bytes: number, maxBytes: number): DecodeFailure {
   return decodeFailure(
     `${what}_TOO_LARGE`,
-    `a ${what.toLowerCase()} of ${bytes} bytes; the limit is ${maxBytes}`,
+    `${what.toLowerCase()} is too large: ${bytes} bytes; the limit is ${maxBytes}`,
   );
 }

@@ -89,7 +89,7 @@ class OperationFieldReader {
 
   note(name: string): Bytes {
     const note = this.input.reader.key();
-    if (note.length > MAX_NOTE_BYTES) this.require(false, `${name} has more than ${MAX_NOTE_BYTES} bytes`);
+    if (note.length > MAX_NOTE_BYTES) this.require(false, `${name} exceeds ${MAX_NOTE_BYTES} bytes`);
     return note;
   }
 
@@ -120,13 +120,12 @@ type FieldReader<T> = (from: OperationFieldReader, input: OperationInput, name: 
 
 const ttlMs: FieldReader<number> = (from, { reader }) => {
   const ms = reader.uint53();
-  if (ms < MIN_TTL_MS || ms > MAX_TTL_MS)
-    from.require(false, `the time to live must be from ${MIN_TTL_MS} ms to 2^40 ms`);
+  if (ms < MIN_TTL_MS || ms > MAX_TTL_MS) from.require(false, `TTL must be from ${MIN_TTL_MS} ms to 2^40 ms`);
   return ms;
 };
 
 function checkKeyTtl(from: OperationFieldReader, ms: number): number {
-  from.require(ms >= 1 && ms <= MAX_TTL_MS, 'the time to live of a key must be from 1 ms to 2^40 ms');
+  from.require(ms >= 1 && ms <= MAX_TTL_MS, 'key TTL must be from 1 ms to 2^40 ms');
   return ms;
 }
 
@@ -165,7 +164,7 @@ const READERS: {
   count: (from, _, name) => from.count(name),
   revision: (from, { reader }, _, type) => {
     const revision = reader.uint53();
-    from.require(revision >= 1, `${type} needs a revision (1 to 2^53 - 1)`);
+    from.require(revision >= 1, `${type} requires a revision (1 to 2^53 - 1)`);
     return revision;
   },
   ttlMs,
@@ -200,7 +199,10 @@ const READERS: {
   bool: (from, _, name) => from.choice(name, [false, true]),
   queue: (from) => {
     const key = from.key(QUEUE_SUFFIX_BYTES);
-    from.require(isQueuePrefix(toLatin1(key)), 'a queue is ~queue/NAME#, with a name of 1 to 4096 bytes');
+    from.require(
+      isQueuePrefix(toLatin1(key)),
+      'queue prefix must be ~queue/NAME#, with a name of 1 to 4096 bytes',
+    );
     return key;
   },
   note: (from, _, name) => from.note(name),

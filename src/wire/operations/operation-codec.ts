@@ -57,7 +57,7 @@ export function encodeOperation(operation: Operation): Uint8Array {
 function writeOperation(writer: ByteWriter, operation: Operation): void {
   const conditions = 'conditions' in operation ? operation.conditions : [];
   if (conditions.length > MAX_CONDITIONS) {
-    throw new QuorateError('INVALID_ARGUMENT', `a write takes at most ${MAX_CONDITIONS} conditions`);
+    throw new QuorateError('INVALID_ARGUMENT', `a write can have at most ${MAX_CONDITIONS} conditions`);
   }
   const start = writer.length;
   writeHeader(writer, operation, conditions.length);

@@ -37,7 +37,7 @@ export function checkTxn(txn: TxnOperation, maxOperations: number): TxnRejection
   if (tooLarge !== null) return tooLarge;
   const duplicateAt = collectTxnWriteSet(txn, '').duplicateAt;
   if (duplicateAt === null) return null;
-  return { code: 'DUPLICATE_KEY', message: `${duplicateAt} writes a key that an earlier operation writes` };
+  return { code: 'DUPLICATE_KEY', message: `${duplicateAt} writes the same key as an earlier operation` };
 }
 
 /**

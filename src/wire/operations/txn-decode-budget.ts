@@ -21,13 +21,13 @@ export function maxTxnItems(maxTxnOps: number): number {
 
 export function checkTxnItems(items: number, maxItems: number): DecodeFailure | null {
   if (items <= maxItems) return null;
-  const message = `a transaction has at most ${maxItems} operations and compares in all`;
+  const message = `transaction exceeds the total limit of ${maxItems} operations and compares`;
   return decodeFailure('TOO_MANY_OPERATIONS', message);
 }
 
 export function checkTxnDepth(depth: number): DecodeFailure | null {
   if (depth <= MAX_TXN_DEPTH) return null;
-  return decodeFailure('TOO_MANY_OPERATIONS', `transactions nest at most ${MAX_TXN_DEPTH} deep`);
+  return decodeFailure('TOO_MANY_OPERATIONS', `transaction nesting exceeds ${MAX_TXN_DEPTH} levels`);
 }
 
 /** Counts the items and the nesting depth of a transaction while it is decoded, and enforces their limits. */

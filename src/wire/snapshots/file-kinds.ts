@@ -19,9 +19,9 @@ interface FileKind {
 const FROM_ETCD = 'start an empty cluster, and run quorate import etcd';
 const FROM_MEMBER = `stop etcd cleanly, ${FROM_ETCD} --from-snapshot DATA_DIR/member/snap/db`;
 const CONSUL_TO_KEYS = `jq -c '.[] | {key, value: {b64: .value}}'`;
-const FROM_CONSUL = `from a Consul that has this data: consul kv export | ${CONSUL_TO_KEYS} | quorate import -`;
-const AS_LINES = 'write a line {"key": K, "value": V} for each key, and give them to quorate import';
-const FROM_REDIS = `Quorate reads no files of Redis. Read the strings from a running Redis (SCAN, GET), ${AS_LINES}`;
+const FROM_CONSUL = `from a running Consul cluster: consul kv export | ${CONSUL_TO_KEYS} | quorate import -`;
+const AS_LINES = 'write a line {"key": K, "value": V} for each key, and pass the file to quorate import';
+const FROM_REDIS = `Quorate cannot read Redis files. Read the strings from a running Redis (SCAN, GET), ${AS_LINES}`;
 
 function compressed(program: string, hex: RegExp): FileKind {
   return {
@@ -34,76 +34,76 @@ function compressed(program: string, hex: RegExp): FileKind {
 /** The first kind that matches counts. */
 const KINDS = {
   backup: {
-    is: 'a snapshot of Quorate',
+    is: 'a Quorate snapshot',
     begins: { text: /^quorate snapshot/u },
-    hint: 'quorate snapshot restore makes a new cluster from it',
+    hint: 'use quorate snapshot restore to create a cluster from it',
   },
   etcdSnapshot: {
-    is: 'a snapshot of etcd, or another file of bbolt',
+    is: 'an etcd snapshot or another bbolt file',
     begins: { hex: /^.{32}edda0ced/u },
     hint: `${FROM_ETCD} --from-snapshot FILE`,
   },
-  etcdLog: { is: 'a write-ahead log of etcd', begins: { hex: /^..0{12}..080410/u }, hint: FROM_MEMBER },
+  etcdLog: { is: 'an etcd write-ahead log', begins: { hex: /^..0{12}..080410/u }, hint: FROM_MEMBER },
   etcdRaftSnapshot: {
-    is: 'a .snap file of etcd, which lacks the keys of the v3 API',
+    is: 'an etcd .snap file, which contains no v3 keys',
     begins: { text: /^\p{Cc}.{1,24}\{"Root":\{"Path"/su },
     hint: FROM_MEMBER,
   },
   etcdJson: {
-    is: 'a response of etcd, whose keys and values are base64',
+    is: 'an etcd response with base64-encoded keys and values',
     begins: { text: /^\s*\{\s*"header"\s*:.*"kvs"/su },
     hint:
-      `${FROM_ETCD} --from URL. To put only this file's keys that have no lease: ` +
+      `${FROM_ETCD} --from URL. To import only the unleased keys in this file: ` +
       `jq -c '.kvs[] | select(.lease == null) | {key: {b64: .key}, value: {b64: (.value // "")}}' FILE | quorate import -`,
   },
   etcdOutput: {
-    is: 'an output of an etcd client',
+    is: 'etcd client output',
     begins: { text: /^"ClusterID" : |^[\s[]*\{[^}]*"(?:create_revision"\s*:|createRevision"\s*:\s*")/u },
     hint: `${FROM_ETCD} --from URL`,
   },
   etcdTxn: {
-    is: 'a transaction for etcdctl',
+    is: 'an etcdctl transaction',
     begins: { text: /^\s*(?:c|create|m|mod|val|value|ver|version|lease)\("|^\r?\n(?:put|get|del) /u },
-    hint: 'etcdctl txn works with the endpoints of Quorate; quorate txn --help shows the same as JSON',
+    hint: 'etcdctl txn works with Quorate endpoints; see quorate txn --help for the JSON equivalent',
   },
   etcdSettings: {
-    is: 'a configuration of etcd',
+    is: 'an etcd configuration file',
     begins: {
       text: /^(?:[^\0]*\n)?(?:(?:export )?ETCD_\w+=|(?:data-dir|listen-client-urls|initial-cluster):)/u,
     },
-    hint: 'Quorate has other settings, in a file of JSON; quorate config print lists them',
+    hint: 'Quorate uses different settings, in a JSON file; quorate config print lists them',
   },
   consulSnapshot: {
-    is: 'a snapshot of Consul, Vault or Nomad',
+    is: 'a Consul, Vault or Nomad snapshot',
     begins: { text: /^meta\.json\0/u },
     hint: FROM_CONSUL,
   },
   consulExport: {
-    is: 'an export of Consul, whose values are base64',
+    is: 'a Consul export with base64-encoded values',
     begins: { text: /^\s*\[\s*\{\s*"key"\s*:\s*".*?",\s*"flags"/u },
     hint: `convert it: ${CONSUL_TO_KEYS} FILE | quorate import -`,
   },
   consulOutput: {
-    is: 'an output of Consul, whose values are base64',
+    is: 'Consul output with base64-encoded values',
     begins: { text: /^[\s[]*\{(?:[^}]*"LockIndex"|\s*"key"\s*:\s*".*?",\s*"flags")/u },
     hint: FROM_CONSUL,
   },
   redis: {
-    is: 'a file of Redis or Valkey',
+    is: 'a Redis or Valkey file',
     begins: {
       text: /^(?:REDIS\d{4}|VALKEY\d{3}|(?:#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n|file \S+ seq \d+ type )/u,
     },
     hint: FROM_REDIS,
   },
   zooKeeper: {
-    is: 'a file of ZooKeeper',
+    is: 'a ZooKeeper file',
     begins: { text: /^ZK(?:SN|LG)\0/u },
     hint: `read the nodes from a running ZooKeeper, ${AS_LINES}`,
   },
-  sqlite: { is: 'a database of SQLite', begins: { text: /^SQLite format 3\0/u }, hint: AS_LINES },
+  sqlite: { is: 'a SQLite database', begins: { text: /^SQLite format 3\0/u }, hint: AS_LINES },
   gzip: {
     ...compressed('gzip', /^1f8b08/u),
-    hint: `unpack it first: gzip -dc <FILE >UNPACKED. If it is a snapshot of Consul, export the keys instead, ${FROM_CONSUL}`,
+    hint: `unpack it first: gzip -dc <FILE >UNPACKED. If it is a Consul snapshot, export the keys instead, ${FROM_CONSUL}`,
   },
   zstd: compressed('zstd', /^28b52ffd/u),
   xz: compressed('xz', /^fd377a585a00/u),
@@ -116,12 +116,12 @@ const KINDS = {
     hint: 'unpack it first: tar -xf FILE',
   },
   keys: {
-    is: 'a file of keys',
+    is: 'a key-value export',
     begins: { text: /^\{\s*"(?:format"\s*:\s*"quorate-keys|key"\s*:)/u },
-    hint: 'quorate import FILE puts them into a running cluster',
+    hint: 'use quorate import FILE to load it into a running cluster',
   },
   variables: {
-    is: 'a file of variables',
+    is: 'an environment file',
     begins: { text: /^(?:(?:#.*)?\r?\n)*(?:export )?[A-Za-z_][\w.]*=/u },
     hint: `settings (QUORATE_…) belong in the environment of the node. To store the variables, ${AS_LINES}`,
   },
@@ -156,7 +156,7 @@ export function rejectOtherDataDirectory(dir: string, exists: (file: string) => 
   const find = (...names: readonly string[]): string | undefined =>
     names.map((name) => `${dir.replace(/\/$/u, '')}/${name}`).find((file) => exists(file));
   const reject = (store: string, hint: string): never => {
-    throw new QuorateError('INVALID_ARGUMENT', `${dir} is a data directory of ${store}`, {
+    throw new QuorateError('INVALID_ARGUMENT', `${dir} contains ${store} data`, {
       details: { hint },
     });
   };

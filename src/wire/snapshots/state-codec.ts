@@ -136,7 +136,7 @@ export class StateRowReader {
 
 function checkFormat(format: number): void {
   if (format === FORMAT) return;
-  const message = `a snapshot of format ${format}; this version reads format ${FORMAT}`;
+  const message = `unsupported snapshot format ${format}; this version reads format ${FORMAT}`;
   throw new QuorateError('FORMAT_UNSUPPORTED', message);
 }
 
@@ -244,7 +244,7 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
 
 function decodeImport(reader: ByteReader): ImportProgress {
   const phase = IMPORT_PHASES[readCount(reader)];
-  if (phase === undefined) throw corruptSnapshotError('an import has an unknown phase');
+  if (phase === undefined) throw corruptSnapshotError('unknown import phase');
   return { phase, id: reader.int64(), batchCount: readCount(reader), revision: readCount(reader) };
 }
 
@@ -283,7 +283,7 @@ function readCount(reader: ByteReader): number {
 
 function readLeaseFlags(reader: ByteReader): { readonly isInherited: boolean; readonly isShared: boolean } {
   const flags = readCount(reader);
-  if (flags > 3) throw corruptSnapshotError(`the flags of a lease are ${flags}, expected 0 to 3`);
+  if (flags > 3) throw corruptSnapshotError(`invalid lease flags ${flags}, expected 0 to 3`);
   return { isInherited: (flags & 1) !== 0, isShared: (flags & 2) !== 0 };
 }
 
@@ -294,5 +294,5 @@ function readPrincipal(reader: ByteReader): Principal {
 }
 
 function corruptSnapshotError(reason: string): QuorateError {
-  return new QuorateError('CORRUPT', `a snapshot cannot be read: ${reason}`);
+  return new QuorateError('CORRUPT', `failed to read snapshot: ${reason}`);
 }

@@ -56,6 +56,6 @@ test('the data of a running node cannot be inspected, and that of a stopped one 
   expect(await quorate(['inspect', 'log', dataDir])).toMatchObject({
     code: 7,
     out: expect.stringContaining('command'),
-    err: expect.stringContaining('log/CURRENT, at byte 0: it does not name a manifest file'),
+    err: expect.stringContaining('log/CURRENT, at byte 0: it does not refer to a manifest file'),
   });
 });

@@ -121,7 +121,7 @@ test('a standalone node opens no peer port, and takes no member through any prot
   const etcd = new Etcd3({ hosts: client });
   onTestFinished(() => etcd.close());
   await expect(etcd.cluster.memberAdd({ peerURLs: ['http://127.0.0.1:1'] })).rejects.toThrow(
-    /FAILED_PRECONDITION.*a standalone node takes no members/u,
+    /FAILED_PRECONDITION.*cannot add members in standalone mode/u,
   );
   expect((await etcd.cluster.memberList({})).members).toHaveLength(1);
 });

@@ -157,7 +157,7 @@ export const CLIENT = [
     effect:
       'A client takes a lock when no other client is before it in the queue, without checking that it is still in the queue itself.',
     file: 'src/client/coordination/wait-queue.ts',
-    find: "if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'the place in the wait queue is gone');",
+    find: "if (!keys.has(own)) throw new QuorateError('LEASE_NOT_FOUND', 'position in the wait queue was lost');",
     replace: '',
     finder: { test: 'test/unit/client/coordination/lock.test.ts' },
   },

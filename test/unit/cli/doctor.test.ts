@@ -335,7 +335,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ],
     [
       'a node that is rejected for its certificate',
-      { n1: LOST, n2: LOST, n3: 'the certificate of the server has expired (CERT_HAS_EXPIRED)' },
+      { n1: LOST, n2: LOST, n3: 'the server certificate has expired (CERT_HAS_EXPIRED)' },
       ['certificate-expired n3', 'quorum-at-risk n3'],
       {},
     ],

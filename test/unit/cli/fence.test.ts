@@ -55,7 +55,7 @@ test('a fence on a prefix can be set, listed and removed, and a write that it re
     '0 {"prefix":"jobs/","waitQueue":"~lock/nightly%231#","principal":"node"}\n',
   );
   expect(await quorate('fence list -o raw')).toBe('0 jobs/\t~lock/nightly%231#\n');
-  expect(await quorate('put jobs/1 x')).toMatch(/^4 error\[FENCED\]: .*no program holds the lock/);
+  expect(await quorate('put jobs/1 x')).toMatch(/^4 error\[FENCED\]: .*the lock is not held/);
   expect(await quorate('fence remove jobs/')).toBe('0 jobs/\n');
   expect(await quorate('fence remove jobs/')).toMatch(/^3 error\[NOT_FOUND\]/);
   expect(await quorate('put jobs/1 x')).toMatch(/^0 /);

@@ -47,7 +47,7 @@ test.each([
   'a restore onto a full disk fails with %s, and the hint suggests another --dir',
   async (code, exitCode) => {
     const failure = new QuorateError(code, 'no space left on device', {
-      details: { hint: 'Check the disk, then start the node again.' },
+      details: { hint: 'Check the disk, then restart the node.' },
     });
     vi.mocked(restoreNewCluster).mockRejectedValueOnce(failure);
     const io = fakeIo();

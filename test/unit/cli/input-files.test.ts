@@ -111,7 +111,7 @@ test.each([
   ['a log of Redis', '*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n', 'running Redis'],
   ['a snapshot of Consul', gzipSync('meta.json'.padEnd(1_024, '\0')), 'consul kv export'],
   ['a compressed file', gzipSync('{"key":"a","value":"b"}\n'), 'gzip -dc'],
-  ['a file of variables', '# local\nexport A=1\n', 'a file of variables'],
+  ['an environment file', '# local\nexport A=1\n', 'an environment file'],
   ['the settings of etcd', 'name: one\ndata-dir: /var/lib/etcd\n', 'quorate config print'],
   ['a transaction of etcdctl', 'mod("a") > "0"\n\nput a 1\n\n\n', 'etcdctl txn works'],
 ])('every command says what to do with %s', async (_, content, advice) => {

@@ -23,7 +23,7 @@ test('the keys of a lease are printed as get prints them, even if they are not U
 });
 
 test.each(['lease grant 10s --id 0', 'lease keep-alive 0', 'put a 1 --lease 0'])(
-  '%s is an error, because a lease id cannot be 0',
+  '%s is an error, because lease ID cannot be 0',
   async (line) => {
     await using store = await StoreNode.start();
     const { code, err } = await quorate(store, line);
@@ -56,7 +56,7 @@ test('keep-alive continues after a failed renewal, because an outage ends no lea
     return true;
   };
   expect(await runCli(['lease', 'keep-alive', '7', '--timeout', '1s'], io)).toBe(0);
-  expect(io.said.err()).toMatch(/^not renewed yet, trying again: n1 did not answer within .*\n$/);
+  expect(io.said.err()).toMatch(/^not renewed yet, trying again: n1 did not respond within .*\n$/);
   expect(io.said.out()).toMatch(/^150\n/);
 });
 

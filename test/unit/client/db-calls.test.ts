@@ -246,21 +246,27 @@ test.each(MISTAKES)('%s rejects with %s and is not sent', async (_, code, call) 
 
 test.each<[string, (db: Db) => unknown]>([
   [
-    'timeoutMs is a number above 0, at most 2147483647, not "5000"',
+    'timeoutMs must be a positive number up to 2147483647, not "5000"',
     (db) => untyped(db, 'get', 'a', { timeoutMs: '5000' }),
   ],
-  ['an increment is a safe integer or a bigint of 64 bits, not 0.5', (db) => db.increment('a', 0.5)],
+  ['increment must be a safe integer or a 64-bit bigint, not 0.5', (db) => db.increment('a', 0.5)],
   ['permits must be an integer >= 1, not 5n', (db) => untyped(db, 'semaphore', 'a', 5n)],
-  ['a range is { prefix } or { start, end }; prefix or start is missing', (db) => untyped(db, 'delete', {})],
+  [
+    'range must be { prefix } or { start, end }; prefix or start is missing',
+    (db) => untyped(db, 'delete', {}),
+  ],
   [
     'unknown option "ttl"; allowed: timeoutMs, signal, ttlMs, who',
     (db) => untyped(db, 'lock', 'a', { ttl: 5 }),
   ],
   [
-    'options are an object with any of timeoutMs, signal, ttlMs, id, not 5000',
+    'options must be an object with any of timeoutMs, signal, ttlMs, id, not 5000',
     (db) => untyped(db, 'lease', 5000),
   ],
-  ['a codec needs encode and decode: use json(), or json(schema)', (db) => untyped(db, 'withCodec', json)],
+  [
+    'codec must implement encode and decode: use json(), or json(schema)',
+    (db) => untyped(db, 'withCodec', json),
+  ],
 ])('invalid arguments cause a specific message: %s', async (message, call) => {
   await using db = await connect('quorate://127.0.0.1:1', { lazy: true });
   const made = Promise.resolve().then(() => call(db));

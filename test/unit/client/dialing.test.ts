@@ -15,7 +15,7 @@ test('an invalid address is rejected at once, although others are valid', async 
   for (const host of ['10.0.0.256', 'node.1', 'foo^bar']) {
     await expect(connect(`quorate://${host}:7400,${node.address}`)).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
-      message: `"${host}:7400" is not an endpoint: the host is neither a name nor an IP address`,
+      message: `"${host}:7400" is not a valid endpoint: invalid host name or IP address`,
     });
   }
 });

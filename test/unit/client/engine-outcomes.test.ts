@@ -25,7 +25,7 @@ test('a write whose connection breaks is unknown, and is never repeated', () => 
   expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
   bench.cut('a:1', 'ECONNRESET');
   expect(bench.result(write)).toBe('UNAVAILABLE unknown');
-  expect(bench.error(write).message).toMatch(/n1 broke before the write was answered: ECONNRESET/);
+  expect(bench.error(write).message).toMatch(/n1 broke before the write was acknowledged: ECONNRESET/);
   bench.passAlive(5_000, ['b:1', 'c:1']);
   expect(sentAnywhere(bench)).toEqual([]);
 });
@@ -138,7 +138,7 @@ test('at the deadline, the caller gets the last error of a node instead of a tim
   // Both have been sent again by then, so the result of the write is unknown.
   expect(bench.result(write)).toBe('NO_QUORUM unknown');
   expect(bench.error(write).message).toMatch(
-    /^the node says NO_QUORUM; then n\d did not answer within 1000 ms/,
+    /^the node says NO_QUORUM; then n\d did not respond within 1000 ms/,
   );
   expect(bench.result(read)).toBe('NO_QUORUM not-applied');
 });
@@ -160,7 +160,7 @@ test('a read that finds no free connection for its retry fails with a message th
   expect(bench.sentTo('a:1')).toEqual([`read ${read}`]);
   // a:1 is silent, and the other nodes are overloaded.
   bench.passAlive(2_000, ['b:1', 'c:1']);
-  expect(bench.error(read).message).toBe('the request waited 2000 ms for its turn on a connection');
+  expect(bench.error(read).message).toBe('the request waited 2000 ms in the client queue');
 });
 
 test('a read that a node ends with TIMEOUT long before the deadline of the caller is sent to another node', () => {

@@ -34,8 +34,8 @@ test('an option replaces its variable, and an empty variable counts as unset', (
 });
 
 test.each([
-  [{ QUORATE_ENDPOINTS: 'http://a' }, /^QUORATE_ENDPOINTS: the URL begins with http:\/\/; use quorate:/u],
-  [{ QUORATE_USER: 'secret' }, /^QUORATE_USER takes NAME:PASSWORD$/u],
+  [{ QUORATE_ENDPOINTS: 'http://a' }, /^QUORATE_ENDPOINTS: unsupported URL scheme http:\/\/; use quorate:/u],
+  [{ QUORATE_USER: 'secret' }, /^QUORATE_USER must be NAME:PASSWORD$/u],
   [{ QUORATE_USER: 'a:b', QUORATE_ACCESS_TOKEN: 't' }, /not both$/u],
 ])('the error for %o names the variable', (env, message) => {
   expect(() => connectionFromEnvironment(env, {})).toThrow(message);

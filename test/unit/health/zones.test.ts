@@ -64,11 +64,11 @@ function causes(report: ClusterReport): readonly string[] {
   return diagnose(report).findings.map(({ cause, nodes }) => [cause, ...nodes].join(' '));
 }
 
-const CONTINUES = 'the cluster continues, and no write is lost';
-const STOPS = 'the cluster stops; quorate recover loses no write';
-const MAY_LOSE = 'the cluster stops; quorate recover may lose the newest writes';
+const CONTINUES = 'the cluster stays available; no data loss';
+const STOPS = 'quorum loss; quorate recover preserves all writes';
+const MAY_LOSE = 'quorum loss; quorate recover may lose recent writes';
 const LOSES = `${MAY_LOSE} (of the last 200 ms)`;
-const ENDS = 'no node is left; only a backup helps';
+const ENDS = 'all nodes are lost; restore from a backup';
 
 describe('what the loss of a zone means', () => {
   test.each([

@@ -58,7 +58,7 @@ describe('a quorate:// URL', () => {
       thrown = error;
     }
     if (!QuorateError.is(thrown)) throw new Error('not a QuorateError');
-    expect(thrown.message).toBe('"b:70000" is not an endpoint: the port must be from 1 to 65535');
+    expect(thrown.message).toBe('"b:70000" is not a valid endpoint: the port must be from 1 to 65535');
     expect(thrown.details.hint).toBe(`for example ${DEFAULT_ENDPOINTS}`);
   });
 });

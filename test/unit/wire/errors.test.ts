@@ -79,7 +79,7 @@ describe('a QuorateError', () => {
 
 describe('the error for a rejection by the state machine', () => {
   it.each([
-    [{ code: 'CONFLICT', current: null } as const, 'the condition does not hold: the key does not exist', 0],
+    [{ code: 'CONFLICT', current: null } as const, 'condition failed: the key does not exist', 0],
     [
       {
         code: 'CONFLICT',
@@ -92,7 +92,7 @@ describe('the error for a rejection by the state machine', () => {
           lease: 0n,
         },
       } as const,
-      'the condition does not hold: the key has revision 7',
+      'condition failed: the key has revision 7',
       7,
     ],
   ])('contains the current revision if a condition failed', (failure, message, currentRevision) => {
@@ -109,7 +109,7 @@ describe('the error for a rejection by the state machine', () => {
     });
     expect(errorFromFailure({ code: 'FUTURE_REVISION', revision: 41 })).toMatchObject({
       code: 'FUTURE_REVISION',
-      message: 'the newest revision is 41',
+      message: 'the current revision is 41',
       details: { revision: 41 },
     });
   });
@@ -119,7 +119,7 @@ describe('the error for a rejection by the state machine', () => {
     const error = errorFromFailure({ code: 'TXN_FAILED', at, cause: { code: 'CONFLICT', current: null } });
     expect(error).toMatchObject({
       code: 'CONFLICT',
-      message: 'do[1].otherwise[0]: the condition does not hold: the key does not exist',
+      message: 'do[1].otherwise[0]: condition failed: the key does not exist',
       details: { currentRevision: 0, at },
     });
     const again = errorFromFailure({ code: 'TXN_FAILED', at, cause: { code: 'DUPLICATE_KEY' } });

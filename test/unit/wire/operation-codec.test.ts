@@ -37,7 +37,7 @@ describe('an operation', () => {
     [
       'no revision to compact to',
       { type: 'compact', revision: 0 },
-      'INVALID_ARGUMENT: compact needs a revision (1 to 2^53 - 1)',
+      'INVALID_ARGUMENT: compact requires a revision (1 to 2^53 - 1)',
     ],
     ['the smallest amount', increment(-(2n ** 63n)), 'ok'],
   ])('with %s gets the expected result from the decoder', (_, operation, verdict) => {

@@ -47,8 +47,8 @@ export function finalError(request: PendingRequest, final: QuorateError): Quorat
 }
 
 export function queueFullError(): QuorateError {
-  const message = 'too many requests are waiting in this client';
-  const hint = `make fewer calls at a time; without a timeoutMs, ${MAX_WAITING_BYTES / 2 ** 20} MiB of calls can wait`;
+  const message = 'client request queue is full';
+  const hint = `reduce concurrency; without a timeoutMs, up to ${MAX_WAITING_BYTES / 2 ** 20} MiB of requests are queued`;
   const details = { retryAfterMs: OVERLOADED_RETRY_MS, hint };
   return withoutStackTrace(() => new QuorateError('OVERLOADED', message, { details }));
 }
@@ -94,8 +94,8 @@ export function withUnknownIfMaybeApplied(request: PendingRequest, error: Quorat
  * the retry would undo it.
  */
 export function staleRetryError({ bestError }: PendingRequest): QuorateError {
-  const why = bestError?.message ?? 'the session stores too many responses';
-  const message = `${why}; it was not repeated, as a later write may have changed the key`;
+  const why = bestError?.message ?? 'too many unacknowledged responses in the session';
+  const message = `${why}; not retried because a later write may have changed the key`;
   const options = { outcome: 'not-applied', details: bestError?.details ?? {} } as const;
   return new QuorateError(bestError?.code ?? 'OVERLOADED', message, options);
 }
@@ -122,10 +122,10 @@ export function connectionLostError(
   cause: QuorateError,
 ): QuorateError {
   const outcome = outcomeIfFailedNow(request);
-  const effect = outcome === 'unknown' ? 'before the write was answered' : 'before it answered';
+  const effect = outcome === 'unknown' ? 'before the write was acknowledged' : 'before it responded';
   return new QuorateError(
     'UNAVAILABLE',
-    `the connection to ${link.nodeId} broke ${effect}: ${cause.message}`,
+    `the connection to ${link.nodeId} was lost ${effect}: ${cause.message}`,
     {
       outcome,
       cause,
@@ -137,7 +137,7 @@ export function noResponseError(request: PendingRequest, link: NodeConnection, n
   const outcome = outcomeIfFailedNow(request);
   const waitedMs = Math.round(now - request.submittedAt);
   const effect = outcome === 'unknown' ? '; the write may have been applied, or may still be' : '';
-  return new QuorateError('TIMEOUT', `${link.nodeId} did not answer within ${waitedMs} ms${effect}`, {
+  return new QuorateError('TIMEOUT', `${link.nodeId} did not respond within ${waitedMs} ms${effect}`, {
     outcome,
   });
 }
@@ -150,13 +150,13 @@ export function allNodesUnresponsiveError(links: readonly NodeConnection[]): Quo
 export function queueTimeoutError(request: PendingRequest, now: Millis): QuorateError {
   const waitedMs = Math.round(now - request.submittedAt);
   const never = request.attempts === 0 ? ' and was never sent' : '';
-  const message = `the request waited ${waitedMs} ms for its turn on a connection${never}`;
+  const message = `the request waited ${waitedMs} ms in the client queue${never}`;
   return new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
 }
 
 export function noLeaderError(links: readonly NodeConnection[]): QuorateError {
   const names = links.map(({ nodeId }) => nodeId).join(', ');
-  return new QuorateError('NO_QUORUM', `connected to ${names}, but without a leader`);
+  return new QuorateError('NO_QUORUM', `connected to ${names}, but there is no leader`);
 }
 
 /**
@@ -165,12 +165,12 @@ export function noLeaderError(links: readonly NodeConnection[]): QuorateError {
  */
 export function noSessionError(cause: QuorateError): QuorateError {
   if (cause.outcome === 'not-applied') return cause;
-  const message = `no session could be opened: ${cause.message}`;
+  const message = `failed to open a session: ${cause.message}`;
   return new QuorateError(cause.code, message, { outcome: 'not-applied', details: cause.details, cause });
 }
 
 export function requestTooLarge(actual: number, limit: number): QuorateError {
-  const message = `a request of ${actual} bytes; the limit is ${limit}`;
+  const message = `request is too large: ${actual} bytes; the limit is ${limit}`;
   return new QuorateError('REQUEST_TOO_LARGE', message, { details: { actual, limit } });
 }
 
@@ -181,11 +181,11 @@ export function watchCompactedError(next: number, cause: QuorateError): QuorateE
 }
 
 export function watchStalledError({ nodeId }: { readonly nodeId: string }): QuorateError {
-  return new QuorateError('UNAVAILABLE', `${nodeId} no longer reports on the watch`);
+  return new QuorateError('UNAVAILABLE', `${nodeId} stopped reporting watch progress`);
 }
 
 export function watchStartTimeoutError(): QuorateError {
-  return new QuorateError('TIMEOUT', 'no node has accepted the watch in time', { outcome: 'not-applied' });
+  return new QuorateError('TIMEOUT', 'timed out creating the watch', { outcome: 'not-applied' });
 }
 
 export function protocolViolation(link: NodeConnection, what: string): QuorateError {
@@ -193,7 +193,7 @@ export function protocolViolation(link: NodeConnection, what: string): QuorateEr
 }
 
 export function replacedError(code: 'UNAVAILABLE' | 'LEASE_NOT_FOUND' = 'UNAVAILABLE'): QuorateError {
-  return new QuorateError(code, 'a recovery has replaced its cluster');
+  return new QuorateError(code, 'its cluster was superseded by a recovery');
 }
 
 export function pingTimeoutError(link: NodeConnection, now: Millis): QuorateError {
@@ -218,7 +218,7 @@ export function noNodeReachableError(tried: readonly FailedEndpoint[]): QuorateE
   if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isPermanentRejection(failure))) {
     return new QuorateError(cause.code, message, { details: cause.details, cause });
   }
-  const hint = 'check that the nodes run, and their client addresses';
+  const hint = 'check that the nodes are running and the client addresses are correct';
   return new QuorateError('UNAVAILABLE', message, { cause, details: { hint } });
 }
 
@@ -232,6 +232,6 @@ export function twoClustersError(
   });
   const hint =
     'after a restore from a backup, stop the old nodes and open a new client; quorate doctor lists both clusters';
-  const message = `this client has met two clusters (${met.join('; ')})`;
+  const message = `the endpoints belong to two clusters (${met.join('; ')})`;
   return new QuorateError('WRONG_CLUSTER', message, { details: { hint } });
 }

@@ -45,7 +45,8 @@ export class RevisionRollbackDetector {
     this.observe(revision);
     if (revision >= seenBefore || !(isWritten || response.level === 'linearizable')) return true;
     const message = `the cluster has lost writes: ${nodeId} is at revision ${revision}, but this client has seen ${seenBefore}`;
-    const hint = 'were data directories replaced by older copies? A new client accepts the present state';
+    const hint =
+      'were data directories replaced by older copies? Create a new client to accept the current state';
     this.fork = new QuorateError('HISTORY_FORKED', message, { details: { revision, hint } });
     return false;
   }

@@ -37,7 +37,7 @@ export async function executeWrite<Type extends SuccessResponse['type']>(
 ): Promise<Extract<SuccessResponse, { type: Type }> & { readonly term: number }> {
   const { response, term } = await writes.track(link.write({ operation, timeoutMs }));
   if (hasType(response, type)) return { term, ...response };
-  throw new QuorateError('INTERNAL', `${type} was answered with ${response.type}`);
+  throw new QuorateError('INTERNAL', `unexpected response to ${type}: ${response.type}`);
 }
 
 export async function put(request: PutRequest, call: CallContext): Promise<PartialMessage<PutResponse>> {

@@ -43,7 +43,8 @@ export class ResponseMemory {
   keepForSorting(records: readonly KvRecord[]): void {
     const bytes = memoryOf(records);
     if (this.#bytes + bytes > MAX_SORTED_BYTES) {
-      const message = 'etcdserver: sorting this range needs more than 128 MiB; sort it by key, or narrow it';
+      const message =
+        'etcdserver: sorting this range requires more than 128 MiB; sort it by key, or narrow it';
       throw new EtcdError(GRPC.OUT_OF_RANGE, message);
     }
     this.add(bytes);

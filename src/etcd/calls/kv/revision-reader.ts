@@ -79,7 +79,7 @@ export class RevisionReader implements RecordSource {
     const result = await this.#read({ type: 'get', keys });
     const got = result.type === 'historical' ? result.result : result;
     if (got.type === 'get') return got.records.filter((record) => record !== null);
-    throw new QuorateError('INTERNAL', `a get was answered with ${got.type}`);
+    throw new QuorateError('INTERNAL', `unexpected response to a get: ${got.type}`);
   }
 
   /** Checks that the snapshot's revision can be read. Throws if it is compacted or in the future. */
@@ -124,7 +124,8 @@ export class RevisionReader implements RecordSource {
       filter,
     );
     const scan = result.type === 'historical' ? result.result : result;
-    if (scan.type !== 'scan') throw new QuorateError('INTERNAL', `a scan was answered with ${scan.type}`);
+    if (scan.type !== 'scan')
+      throw new QuorateError('INTERNAL', `unexpected response to a scan: ${scan.type}`);
     const last =
       result.type === 'historical'
         ? result.resume
@@ -139,7 +140,7 @@ export class RevisionReader implements RecordSource {
     for (;;) {
       const isFirst = this.revision === 0;
       if (!isFirst && this.#call.signal.aborted)
-        throw new EtcdError(GRPC.CANCELLED, 'the client has cancelled the call');
+        throw new EtcdError(GRPC.CANCELLED, 'the client canceled the call');
       try {
         return await this.#readOnce(read, filter);
       } catch (error) {

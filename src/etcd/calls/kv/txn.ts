@@ -103,7 +103,7 @@ async function executeTxn(
     query: operation,
   });
   if (result.type === 'txn') return { response: result, term };
-  throw new QuorateError('INTERNAL', `a transaction was answered with ${result.type}`);
+  throw new QuorateError('INTERNAL', `unexpected response to a transaction: ${result.type}`);
 }
 
 /** Converts an etcd transaction. Without `hasRecords`, its result has no records at all. */
@@ -337,7 +337,7 @@ function requireStepResult<Type extends StepResult['type']>(
   type: Type,
 ): Extract<StepResult, { type: Type }> {
   if (result !== undefined && hasType(result, type)) return result;
-  throw new QuorateError('INTERNAL', `a step of a transaction was answered with ${result?.type}`);
+  throw new QuorateError('INTERNAL', `unexpected response to a transaction step: ${result?.type}`);
 }
 
 // Validates a transaction as etcd does, with the same errors in the same order. A key that is written twice is not

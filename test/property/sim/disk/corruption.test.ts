@@ -151,7 +151,7 @@ describe('corruption to a closed directory', () => {
     await life.write({ cut: 0, sizes: [8], newTerm: false });
     await life.rest();
     life.crash('exit');
-    await expect(life.open()).rejects.toThrow('does not continue the log before it');
+    await expect(life.open()).rejects.toThrow('does not chain to the previous block');
   });
 
   it('is detected if a truncation was lost and the truncated entry exists again', async () => {
@@ -163,7 +163,7 @@ describe('corruption to a closed directory', () => {
     await life.write({ cut: 1, sizes: [], newTerm: false });
     await life.write({ cut: 0, sizes: [], newTerm: true });
     life.crash('power cut');
-    await expect(life.open()).rejects.toThrow('acknowledged data may be lost here');
+    await expect(life.open()).rejects.toThrow('this node may have lost acknowledged data');
   });
 
   it('is detected if the log is older than the identity and the watermark', async () => {
