@@ -12,7 +12,7 @@ fi
 key=
 for label in $(echo "$1" | tr '.A-Z' ' a-z'); do key=/$label$key; done
 
-# The record ends with its lease, also if this host fails and no other one takes over.
+# The record expires with its lease, also if this host fails and no other one takes over.
 lease=$(quorate lease grant 10s --output raw)
 trap 'quorate lease revoke "$lease" >/dev/null' EXIT
 trap 'exit 0' TERM INT HUP

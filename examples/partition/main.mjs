@@ -75,7 +75,7 @@ async function tell() {
   printTimeline(cutMs, healMs);
 }
 
-/** Writes new keys through one node, and records each answer. @param {Node} node */
+/** Writes new keys through one node, and records each response. @param {Node} node */
 async function write(node) {
   const db = await clientOf(node);
   for (let count = 0; state.isWriting; count += 1) {
@@ -97,11 +97,11 @@ async function observe(node) {
   }
 }
 
-/** Waits until each node has answered a new write. @param {readonly Node[]} nodes */
+/** Waits until each node has responded to a new write. @param {readonly Node[]} nodes */
 async function untilAnswered(nodes, outcome = '', sinceMs = now()) {
   const answers = () => history.filter((each) => each.sentMs > sinceMs && each.outcome.includes(outcome));
   for (; !nodes.every((node) => answers().some((each) => each.node === node)); await sleep(50))
-    if (now() - sinceMs > 30_000) throw new Error(`${names(nodes)} did not all answer within 30000 ms`);
+    if (now() - sinceMs > 30_000) throw new Error(`${names(nodes)} did not all respond within 30000 ms`);
 }
 
 /** A write with an unknown outcome may be in the store or not. @param {import('quorate').Db} db */

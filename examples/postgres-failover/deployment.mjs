@@ -71,7 +71,7 @@ export class Deployment {
     );
   }
 
-  /** Starts `psql` at HAProxy. It ends at the first error. */
+  /** Starts `psql` at HAProxy. It exits at the first error. */
   psql() {
     const url = `postgresql://postgres@${this.address}/postgres?connect_timeout=2`;
     const args = ['--no-psqlrc', '--quiet', '--tuples-only', '--no-align', '--set=ON_ERROR_STOP=1', url];

@@ -77,7 +77,9 @@ async function failOver(db, writer, primary) {
   say(`${primary.name} and its Patroni are killed after ${writer.rows.length} committed rows`);
   for await (const { events } of changes) {
     const next = events[0]?.entry?.text();
-    say(next === undefined ? `the lease of ${primary.name} in Quorate ends` : `${next} becomes the primary`);
+    say(
+      next === undefined ? `the lease of ${primary.name} in Quorate expires` : `${next} becomes the primary`,
+    );
     if (next !== undefined) break;
   }
   const { committedAt } = await writer.commit(killedAt);

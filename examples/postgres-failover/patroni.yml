@@ -3,7 +3,7 @@ scope: demo
 
 bootstrap:
   dcs:
-    # A dead primary is replaced when its lease ends. 20 is the minimum of Patroni.
+    # A dead primary is replaced when its lease expires. 20 is the minimum of Patroni.
     ttl: 20
     loop_wait: 2
     retry_timeout: 5

@@ -63,7 +63,7 @@ export class Server {
     this.#patroni.stdout?.resume();
     this.#patroni.once('exit', (code) => {
       if (code !== null)
-        throw new Error(`Patroni of ${this.name} ended with ${code}:\n${this.#programs.printed}`);
+        throw new Error(`Patroni of ${this.name} exited with ${code}:\n${this.#programs.printed}`);
     });
   }
 

@@ -6,7 +6,7 @@ const db = await connect(url);
 
 const web = db.namespace('services/web/');
 
-// The key is deleted when the lease ends, and the lease ends with this program.
+// The key is deleted when the lease expires, which happens after this process exits.
 const lease = await db.lease({ ttlMs: 2_000 });
 await web.put(address, 'up', { lease });
 

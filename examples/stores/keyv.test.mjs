@@ -17,7 +17,7 @@ vitest.afterAll(async () => {
 keyvTestSuite(vitest, Keyv, () => new KeyvStore(db));
 keyvIteratorTests(vitest, Keyv, () => new KeyvStore(db));
 
-vitest.test('the cluster deletes an expired value that no program reads again', async () => {
+vitest.test('the cluster deletes an expired value that no client reads again', async () => {
   const deletes = db.watch('keyv/keyv:short', { filter: 'deletes' });
   await deletes.started();
   await new Keyv({ store: new KeyvStore(db) }).set('short', 'lived', 20.5);

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 export const BRIDGE = 'switch';
-/** The shell is the first process of the host. It ends with its input, and the kernel then ends all others. */
+/** The shell is the first process of the host. It exits when its input closes, and the kernel then kills all others. */
 const NAMESPACES = ['--net', '--uts', '--pid', '--mount-proc', '--kill-child', 'sh', '-s'];
 
 /** A machine made of Linux namespaces, with its own network, name and processes, and a cable to the bridge. */
@@ -62,7 +62,7 @@ export class Host {
     ip(`link set ${this.#cable} ${state}`);
   }
 
-  /** Asks the kernel, so the answer is right for a host that is cut off or frozen, too. @param {string} address */
+  /** Asks the kernel, so the result is correct for a host that is isolated or frozen, too. @param {string} address */
   has(address) {
     return this.#child !== null && readProc(`${this.#child.pid}/net/fib_trie`).includes(`|-- ${address}\n`);
   }

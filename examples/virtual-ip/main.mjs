@@ -112,7 +112,7 @@ try {
     begunAt = performance.now();
     begin(failed);
     holder = await nextHolder(failed);
-    tell(`${holder.name} answers at ${VIRTUAL_IP}`);
+    tell(`${holder.name} responds at ${VIRTUAL_IP}`);
     if (failed.isOn) {
       failed.setCable('up');
       failed.signal('SIGCONT');
@@ -128,7 +128,7 @@ console.log(`${faults.length} failovers; the address was on two hosts ${overlaps
 if (flags['ignore-sigterm']) console.log(`two commands ran at once ${overlaps.commands} times`);
 process.exitCode = overlaps.addresses + overlaps.commands === 0 ? 0 : 1;
 
-/** What each host runs: a service, and a candidate that is started again when it ends, as systemd would do. */
+/** What each host runs: a service, and a candidate that is restarted when it exits, as systemd would do. */
 function bootScript() {
   const fencingStep = flags['no-power-switch'] ? '' : `curl --fail --silent http://${OUTSIDE}/off --data`;
   // The hosts share their files, so a lock on a file shows whether the command of another host still exists.
@@ -148,7 +148,7 @@ function holders() {
   return hosts.filter((host) => host.has(VIRTUAL_IP));
 }
 
-/** Waits until a client gets an answer at the address from another host than `failed`. @param {Host} [failed] */
+/** Waits until a client gets a response at the address from another host than `failed`. @param {Host} [failed] */
 async function nextHolder(failed) {
   const ask = async () => {
     const options = { agent: false, signal: AbortSignal.timeout(500) };
@@ -156,7 +156,7 @@ async function nextHolder(failed) {
     const name = await text(response);
     return hosts.find((host) => host !== failed && host.name === name);
   };
-  return await waitFor(`an answer at ${VIRTUAL_IP}`, ask, PATIENCE_MS);
+  return await waitFor(`a response at ${VIRTUAL_IP}`, ask, PATIENCE_MS);
 }
 
 /** @param {string} line */

@@ -14,7 +14,7 @@ test('a virtual IP follows the leader, which switches off a predecessor that may
   await using example = new Running([], {}, EXAMPLE);
   const { code, out } = await example.ended;
   expect(out).toMatch(
-    /\n(h\d) has \S+ and freezes.*\n(?:.*\n)*? .* switches \1 off\n(?:.*\n)*? .* answers at/u,
+    /\n(h\d) has \S+ and freezes.*\n(?:.*\n)*? .* switches \1 off\n(?:.*\n)*? .* responds at/u,
   );
   expect(out).toContain('4 failovers; the address was on two hosts 0 times');
   expect(code).toBe(0);

@@ -14,8 +14,8 @@ const FIGURE = String.raw`\d(?:[\d.,-]*\d)?`;
 
 function quotes(): readonly Quote[] {
   const [killedMs, etcdKilledMs] = benchmark('the leader is killed, and the next one stopped');
-  const [cutFromS, cutToS] = find('docs/operate/sites.md', /([\d.]+) to ([\d.]+) s if it is cut off/u);
-  const [busyS] = find('docs/operate/sites.md', /a cut took up to ([\d.]+) s/u);
+  const [cutFromS, cutToS] = find('docs/operate/sites.md', /([\d.]+) to ([\d.]+) s if it is isolated/u);
+  const [busyS] = find('docs/operate/sites.md', /a partition took up to ([\d.]+) s/u);
   const [sitesDate, tripMs] = find(
     'docs/operate/sites.md',
     /figures are from ([\d-]+),.* round trip of (\d+) ms/u,
@@ -35,14 +35,14 @@ function quotes(): readonly Quote[] {
   const [, etcdCatchUp, catchUp] = benchmark('a follower catches up with 100,000 puts');
   return [
     quote`**${killedMs} ms** after the leader's process dies (etcd: ${etcdKilledMs} ms)`,
-    quote`**${cutFromS} to ${cutToS} s** after it falls silent`,
+    quote`**${cutFromS} to ${cutToS} s** after it becomes unresponsive`,
     quote`| ${killedMs} ms | ${etcdKilledMs} ms |`,
     quote`| ${many}× etcd with the SDK, ${manyFromGo}× with etcd's client | ${etcdMany} |`,
     quote`one at a time | ${single}× etcd | ${etcdSingle} |`,
     quote`with 100,000 keys | ${memory}× etcd | ${etcdMemory} MiB |`,
     quote`with 100,000 writes | ${catchUp}× etcd's time | ${etcdCatchUp} ms |`,
     quote`medians, measured on ${date} against etcd ${etcd}`,
-    quote`on ${sitesDate}, with the leader's whole site cut off and ${tripMs} ms of added delay between the sites`,
+    quote`on ${sitesDate}, with the leader's whole site isolated and ${tripMs} ms of added delay between the sites`,
     quote`it took up to ${busyS} s`,
     quote`[${millions} million keys or ${gib} GiB of values]`,
   ];

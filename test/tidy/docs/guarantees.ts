@@ -12,7 +12,7 @@ export interface Citation {
 const CLAIM_ID = /(?<=^(?:- )?\[)[A-Z]+-\d+(?=\] )|(?<=^\| )[A-Z]+-\d+(?= \|)/u;
 const CITATION = /^ *\/\/ Guarantees: (.+)\n(?=(.*))/gmu;
 /** The first line of a test, of a suite, or of a fault matrix scenario. */
-const TEST = /^ *(?:(?:test|describe)[.(]|name: )/u;
+const TEST = /^ *(?:(?:test|testOverTrials|it|describe)[.(]|name: )/u;
 /** Sections that list limitations, where IDs are optional. */
 const LIMITATIONS = /^## What (?:is not|cannot)/u;
 

@@ -176,6 +176,6 @@ function describeRivals(...rivals: readonly PeerStatus[]): string {
   );
   return (
     `quorate recover has left two clusters of one origin: ${sides.join(', and ')}. Both can accept writes and grant ` +
-    'the same lock. Choose one, save the data of the other, and stop its nodes: see docs/operate/recovery.md#choose-between-split-brain'
+    'the same lock. Choose one, save the data of the other, and stop its nodes: see docs/operate/recovery.md#resolve-a-split-brain'
   );
 }
